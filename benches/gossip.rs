@@ -26,7 +26,7 @@ enum Event {
     BackgroundTimer { node: NodeId, wake: BackgroundTimer },
 }
 
-fn shared(nodes: u32) -> Shared {
+fn shared_state(nodes: u32) -> Shared {
     let members: Vec<NodeId> = (0..nodes).map(NodeId).collect();
     let layout = Layout::new(RingConfig {
         nodes: vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; nodes as usize],
@@ -94,7 +94,7 @@ fn config() -> Config {
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         selection: None,
         detection: None,
-        transfer: transfer(),
+        transfer: transfer_config(),
         moves_bulk: false,
         deletes: Deletes::kept_for(None),
         storage: instant_storage(),
@@ -122,7 +122,7 @@ fn instant_storage() -> Storage {
     }
 }
 
-fn transfer() -> Transfer {
+fn transfer_config() -> Transfer {
     Transfer {
         cleanup_before_leave: false,
         source_crash_fails_join: false,
@@ -153,7 +153,7 @@ fn cpu_seconds() -> f64 {
 }
 
 fn run(node_count: u32, changes_per_second: u32, seconds: u64) {
-    let mut shared = shared(node_count);
+    let mut shared = shared_state(node_count);
     let initial = View::below(node_count);
     let mut nodes: Vec<Node> = (0..node_count).map(|i| Node::new(&shared, NodeId(i), initial.clone())).collect();
     let mut queue: Queue<Event> = Queue::new();

@@ -36,14 +36,14 @@ fn measure<T>(name: &str, mut call: impl FnMut() -> T) {
 }
 
 /// Samples delays in advance, so that only the queue is measured.
-fn delays() -> Vec<u64> {
+fn sample_delays() -> Vec<u64> {
     let sampler = Dist::Exponential { mean: 1e6 }.compile();
     let mut rng = Stream::new(1, Purpose::Delay, 0);
     (0..1 << 16).map(|_| sampler.sample(rng.bits())).collect()
 }
 
-fn pop_and_push() {
-    let delays = delays();
+fn bench_queue() {
+    let delays = sample_delays();
     for pending in [100u64, 10_000, 1_000_000] {
         let mut queue = Queue::new();
         for seq in 0..pending {
@@ -73,8 +73,8 @@ fn pop_and_push() {
     }
 }
 
-fn agenda() {
-    let delays = delays();
+fn bench_agenda() {
+    let delays = sample_delays();
     let mut agenda = Agenda::<[u64; 8], u64>::new();
     for i in 0..1_000 {
         agenda.schedule(SimTime(delays[i as usize]), [i; 8]);
@@ -94,7 +94,7 @@ fn agenda() {
     });
 }
 
-fn draws() {
+fn bench_sampling() {
     let rng = Keyed::new(1);
     let mut op = 0u64;
     measure("rng/keyed_bits", || {
@@ -120,7 +120,7 @@ fn draws() {
     }
 }
 
-fn digest() {
+fn bench_digest() {
     let mut digest = Digest::new(100_000);
     let mut i = 0;
     measure("digest/record", || {
@@ -131,7 +131,7 @@ fn digest() {
 
 const NODES: u32 = 100;
 
-fn send(name: &str, mut network: Network) {
+fn bench_send(name: &str, mut network: Network) {
     let mut op = 0u64;
     measure(name, || {
         op += 1;
@@ -150,27 +150,27 @@ fn send(name: &str, mut network: Network) {
     });
 }
 
-fn sends() {
+fn bench_network() {
     let simple = || Config::simple(NODES, Dist::Exponential { mean: 1e6 });
-    send("send/simple", Network::new(&simple(), 1));
-    send("send/lossy", Network::new(&Config { loss: 0.01, ..simple() }, 1));
+    bench_send("send/simple", Network::new(&simple(), 1));
+    bench_send("send/lossy", Network::new(&Config { loss: 0.01, ..simple() }, 1));
     let link = LinkRule {
         from: EndpointSet::of_nodes([0]),
         to: EndpointSet::of_nodes([1]),
         fifo: Some(true),
         ..LinkRule::default()
     };
-    send("send/one_link", Network::new(&Config { links: vec![link], ..simple() }, 1));
+    bench_send("send/one_link", Network::new(&Config { links: vec![link], ..simple() }, 1));
     let mut network = Network::new(&simple(), 1);
     network.add_cut(FaultId(0), &CutSpec::Between(vec![EndpointSet::of_nodes([0]), EndpointSet::of_nodes(1..NODES)]));
-    send("send/one_cut", network);
-    send("send/bandwidth", Network::new(&Config { bandwidth: Some(1e8), ..simple() }, 1));
+    bench_send("send/one_cut", network);
+    bench_send("send/bandwidth", Network::new(&Config { bandwidth: Some(1e8), ..simple() }, 1));
 }
 
 fn main() {
-    pop_and_push();
-    agenda();
-    draws();
-    digest();
-    sends();
+    bench_queue();
+    bench_agenda();
+    bench_sampling();
+    bench_digest();
+    bench_network();
 }

@@ -36,7 +36,7 @@ fn config(case: &str, text: &str, seconds: Option<&str>) -> RunConfig {
 }
 
 /// The observers of a run: recorder and checker, only the recorder, or none.
-const WATCHED: [&str; 3] = ["judged", "measured", "no"];
+const OBSERVER_MODES: [&str; 3] = ["judged", "measured", "no"];
 
 fn simulate(config: &RunConfig, mode: &str) -> RunEnd {
     let mut recorder = Recorder::new(config);
@@ -49,17 +49,17 @@ fn simulate(config: &RunConfig, mode: &str) -> RunEnd {
     dynamo_sim::cluster::run(config, &mut observers)
 }
 
-fn operations(end: &RunEnd) -> u64 {
+fn operation_count(end: &RunEnd) -> u64 {
     end.nodes.iter().map(|node| node.gets_coordinated + node.puts_coordinated).sum()
 }
 
 /// A request to a replica in the bare loop, or its response.
 #[derive(Clone, Copy)]
-struct Bare {
+struct BareMessage {
     session: usize,
     op: u64,
     copy: usize,
-    is_answer: bool,
+    is_response: bool,
 }
 
 /// Runs the upper bound on throughput and returns its operation count. The sessions of the reference case query three
@@ -74,18 +74,18 @@ fn bare_loop() -> u64 {
     // real one.
     let mut sessions = [(0, SimTime::ZERO, 1); 200];
     for session in 0..sessions.len() {
-        agenda.schedule(SimTime::ZERO, Bare { session, op: 0, copy: 0, is_answer: true });
+        agenda.schedule(SimTime::ZERO, BareMessage { session, op: 0, copy: 0, is_response: true });
     }
     let mut started = 0;
     while started < OPERATIONS {
         let (now, seq, Due::Event(event)) = agenda.next().expect("sessions never end") else { continue };
-        let Bare { session, op, copy, is_answer } = event;
+        let BareMessage { session, op, copy, is_response: is_answer } = event;
         digest.record([now.0, seq, op, copy as u64]);
         let arrival = |replica: usize| now + Span(delays.sample(derive(seq << 2, replica as u64)));
         let (current, started_at, responses) = &mut sessions[session];
         if !is_answer {
             copies[copy] = op.max(copies[copy]);
-            agenda.schedule(arrival(0), Bare { is_answer: true, ..event });
+            agenda.schedule(arrival(0), BareMessage { is_response: true, ..event });
         } else if op == *current && std::mem::replace(responses, 1) == 1 {
             latencies.record(now.since(*started_at).0);
             started += 1;
@@ -94,7 +94,7 @@ fn bare_loop() -> u64 {
             for replica in 0..3 {
                 agenda.schedule(
                     arrival(replica),
-                    Bare { session, op: started, copy: replica * KEYS + key, is_answer: false },
+                    BareMessage { session, op: started, copy: replica * KEYS + key, is_response: false },
                 );
             }
             agenda.set_timer(now, Span::from_secs(1), (session, started), |&(session, op)| sessions[session].0 == op);
@@ -105,7 +105,7 @@ fn bare_loop() -> u64 {
 }
 
 /// Returns the operations per CPU second of `work`, which returns its operation count.
-fn rate(work: impl FnOnce() -> u64) -> f64 {
+fn ops_per_cpu_second(work: impl FnOnce() -> u64) -> f64 {
     let before = cpu_ns();
     work() as f64 * 1e9 / (cpu_ns() - before) as f64
 }
@@ -128,22 +128,27 @@ fn main() {
     {
         let (case, text) = CASES.iter().find(|(name, _)| name == case).expect("a case of this bench");
         let end = simulate(&config(case, text, Some(seconds)), "measured");
-        println!("{}", operations(&end));
+        println!("{}", operation_count(&end));
         return;
     }
     println!("case         observed  ops/CPU-s  bare loop  share  events/op  digest");
     for (case, text) in CASES {
         let config = config(case, text, None);
-        for mode in WATCHED {
+        for mode in OBSERVER_MODES {
             let mut end = None;
-            let pairs = [(); 5].map(|()| (rate(|| operations(end.insert(simulate(&config, mode)))), rate(bare_loop)));
+            let pairs = [(); 5].map(|()| {
+                (
+                    ops_per_cpu_second(|| operation_count(end.insert(simulate(&config, mode)))),
+                    ops_per_cpu_second(bare_loop),
+                )
+            });
             let end = end.expect("it was played");
             println!(
                 "{case:<12} {mode:<9} {:>9.0} {:>10.0} {:>6.3} {:>10.2}  {:032x}",
                 median(pairs.map(|(full, _)| full)),
                 median(pairs.map(|(_, bare)| bare)),
                 median(pairs.map(|(full, bare)| full / bare)),
-                end.events as f64 / operations(&end) as f64,
+                end.events as f64 / operation_count(&end) as f64,
                 end.digest
             );
         }

@@ -7,18 +7,18 @@ use dynamo_sim::{ConsistencyLevel, Error, Levels, Policies, PolicyContext, Reque
 
 /// Chooses the last listed level for a fraction of the requests, and the first level otherwise.
 struct Coin {
-    share: f64,
+    fraction: f64,
 }
 
 impl Levels for Coin {
     fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
-        request.among[if cx.unit() < self.share { request.among.len() - 1 } else { 0 }]
+        request.among[if cx.unit() < self.fraction { request.among.len() - 1 } else { 0 }]
     }
 }
 
 fn main() -> Result<(), Error> {
     let policies = Policies::new("coin", include_str!("coin.rs"))
-        .levels("Coin", |parameters| Coin { share: parameters.number("share", 0.25) });
+        .levels("Coin", |parameters| Coin { fraction: parameters.number("share", 0.25) });
     let scenario = match std::env::args().nth(1) {
         Some(text) => Scenario::from_text(&text)?,
         None => {

@@ -20,7 +20,7 @@ pub(crate) trait Encoded: Sized {
 
     fn encode(&self) -> Json;
 
-    fn decode(json: &Json) -> Result<Self, Mismatch>;
+    fn decode(json: &Json) -> Result<Self, SchemaMismatch>;
 
     fn schema() -> Json;
 
@@ -36,40 +36,40 @@ pub(crate) trait Encoded: Sized {
 
 /// A decoding error: a value in a file does not have the expected type.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Mismatch {
+pub(crate) struct SchemaMismatch {
     /// The field names and list indices that lead to the value, innermost first.
     path: Vec<String>,
-    wanted: &'static str,
+    expected: &'static str,
 }
 
-impl Mismatch {
-    pub fn of(expected: &'static str) -> Mismatch {
-        Mismatch { path: Vec::new(), wanted: expected }
+impl SchemaMismatch {
+    pub fn new(expected: &'static str) -> SchemaMismatch {
+        SchemaMismatch { path: Vec::new(), expected }
     }
 
-    fn within(mut self, name: &dyn fmt::Display) -> Mismatch {
+    fn with_parent(mut self, name: &dyn fmt::Display) -> SchemaMismatch {
         self.path.push(name.to_string());
         self
     }
 }
 
-impl fmt::Display for Mismatch {
+impl fmt::Display for SchemaMismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path: Vec<&str> = self.path.iter().rev().map(String::as_str).collect();
         match path[..] {
-            [] => write!(f, "it must be {}", self.wanted),
-            _ => write!(f, "`{}` must be {}", path.join(".").replace(char::is_control, " "), self.wanted),
+            [] => write!(f, "it must be {}", self.expected),
+            _ => write!(f, "`{}` must be {}", path.join(".").replace(char::is_control, " "), self.expected),
         }
     }
 }
 
 /// An exception to how a field is normally written and read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rule {
+pub(crate) enum FieldRule {
     /// The field is omitted when it is empty.
     Sparse,
     /// Earlier formats lack the field, so it is read as empty when it is missing.
-    Later,
+    Defaulted,
     /// The field is written with six significant digits. Six decimal places would round the rate of a rare harm to
     /// zero.
     Rounded,
@@ -93,15 +93,15 @@ macro_rules! record {
 
             impl Encoded for $name {
                 fn encode(&self) -> Json {
-                    let mut object = Object::default();
-                    $( object.put(stringify!($field), &[$($(Rule::$rule),+)?], &self.$field); )+
-                    $($( object.put(stringify!($derived), &[], &self.$derived()); )+)?
+                    let mut object = ObjectBuilder::default();
+                    $( object.add_field(stringify!($field), &[$($(FieldRule::$rule),+)?], &self.$field); )+
+                    $($( object.add_field(stringify!($derived), &[], &self.$derived()); )+)?
                     object.into()
                 }
 
-                fn decode(json: &Json) -> Result<$name, Mismatch> {
-                    json.as_object().ok_or(Mismatch::of("an object"))?;
-                    Ok($name { $( $field: field(json, stringify!($field), &[$($(Rule::$rule),+)?])?, )+ })
+                fn decode(json: &Json) -> Result<$name, SchemaMismatch> {
+                    json.as_object().ok_or(SchemaMismatch::new("an object"))?;
+                    Ok($name { $( $field: decode_field(json, stringify!($field), &[$($(FieldRule::$rule),+)?])?, )+ })
                 }
 
                 fn schema() -> Json {
@@ -109,7 +109,7 @@ macro_rules! record {
                         $( FieldSchema {
                             name: stringify!($field),
                             doc: concat!($($doc),*),
-                            rules: &[$($(Rule::$rule),+)?],
+                            rules: &[$($(FieldRule::$rule),+)?],
                             schema: <$type>::schema,
                         }, )+
                         $($( FieldSchema {
@@ -137,15 +137,15 @@ macro_rules! keyed {
                     $key(*self).into()
                 }
 
-                fn decode(json: &Json) -> Result<$type, Mismatch> {
+                fn decode(json: &Json) -> Result<$type, SchemaMismatch> {
                     $all.iter()
                         .copied()
                         .find(|variant| *json == $key(*variant))
-                        .ok_or(Mismatch::of("one of its known words"))
+                        .ok_or(SchemaMismatch::new("one of its known words"))
                 }
 
                 fn schema() -> Json {
-                    words_schema($all.iter().map(Encoded::encode).collect())
+                    enum_schema($all.iter().map(Encoded::encode).collect())
                 }
             }
         };
@@ -155,52 +155,52 @@ pub(crate) use keyed;
 
 /// A JSON object under construction.
 #[derive(Default)]
-pub(crate) struct Object(Map<String, Json>);
+pub(crate) struct ObjectBuilder(Map<String, Json>);
 
-impl Object {
-    pub fn put(&mut self, name: &str, rules: &[Rule], value: &impl Encoded) {
-        if !(rules.contains(&Rule::Sparse) && value.is_empty()) {
+impl ObjectBuilder {
+    pub fn add_field(&mut self, name: &str, rules: &[FieldRule], value: &impl Encoded) {
+        if !(rules.contains(&FieldRule::Sparse) && value.is_empty()) {
             self.insert(name, rules, value.encode());
         }
     }
 
-    fn insert(&mut self, name: &str, rules: &[Rule], json: Json) {
+    fn insert(&mut self, name: &str, rules: &[FieldRule], json: Json) {
         let json = match json.as_f64() {
-            Some(value) if rules.contains(&Rule::Rounded) => rounded(value).encode(),
+            Some(value) if rules.contains(&FieldRule::Rounded) => round_for_storage(value).encode(),
             _ => json,
         };
         self.0.insert(name.into(), json);
     }
 }
 
-impl From<Object> for Json {
-    fn from(object: Object) -> Json {
+impl From<ObjectBuilder> for Json {
+    fn from(object: ObjectBuilder) -> Json {
         Json::Object(object.0)
     }
 }
 
 /// Rounds an estimate to the precision of result files.
-pub(crate) fn rounded(value: f64) -> f64 {
+pub(crate) fn round_for_storage(value: f64) -> f64 {
     format!("{value:.5e}").parse().unwrap_or(value)
 }
 
-fn may_be_missing(rules: &[Rule]) -> bool {
-    rules.contains(&Rule::Sparse) || rules.contains(&Rule::Later)
+fn may_be_missing(rules: &[FieldRule]) -> bool {
+    rules.contains(&FieldRule::Sparse) || rules.contains(&FieldRule::Defaulted)
 }
 
-pub(crate) fn field<T: Encoded>(object: &Json, name: &str, rules: &[Rule]) -> Result<T, Mismatch> {
+pub(crate) fn decode_field<T: Encoded>(object: &Json, name: &str, rules: &[FieldRule]) -> Result<T, SchemaMismatch> {
     let value = match object.get(name) {
         Some(json) => T::decode(json),
-        None if may_be_missing(rules) => T::empty().ok_or(Mismatch::of("there")),
-        None => Err(Mismatch::of("there")),
+        None if may_be_missing(rules) => T::empty().ok_or(SchemaMismatch::new("there")),
+        None => Err(SchemaMismatch::new("there")),
     };
-    value.map_err(|mismatch| mismatch.within(&name))
+    value.map_err(|mismatch| mismatch.with_parent(&name))
 }
 
 pub(crate) struct FieldSchema {
     pub name: &'static str,
     pub doc: &'static str,
-    pub rules: &'static [Rule],
+    pub rules: &'static [FieldRule],
     pub schema: fn() -> Json,
 }
 
@@ -220,7 +220,7 @@ pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
     json!({ "type": "object", "properties": properties, "required": required })
 }
 
-pub(crate) fn words_schema(variants: Vec<Json>) -> Json {
+pub(crate) fn enum_schema(variants: Vec<Json>) -> Json {
     json!({ "enum": variants })
 }
 
@@ -231,8 +231,8 @@ macro_rules! whole_numbers {
                 (*self).into()
             }
 
-            fn decode(json: &Json) -> Result<$type, Mismatch> {
-                json.as_u64().and_then(|whole| whole.try_into().ok()).ok_or(Mismatch::of("a whole number"))
+            fn decode(json: &Json) -> Result<$type, SchemaMismatch> {
+                json.as_u64().and_then(|whole| whole.try_into().ok()).ok_or(SchemaMismatch::new("a whole number"))
             }
 
             fn schema() -> Json {
@@ -257,8 +257,8 @@ impl Encoded for f64 {
         Number::from_f64(*self).map_or(Json::Null, Json::Number)
     }
 
-    fn decode(json: &Json) -> Result<f64, Mismatch> {
-        json.as_f64().or(json.is_null().then_some(f64::INFINITY)).ok_or(Mismatch::of("a number"))
+    fn decode(json: &Json) -> Result<f64, SchemaMismatch> {
+        json.as_f64().or(json.is_null().then_some(f64::INFINITY)).ok_or(SchemaMismatch::new("a number"))
     }
 
     fn schema() -> Json {
@@ -271,8 +271,8 @@ impl Encoded for bool {
         (*self).into()
     }
 
-    fn decode(json: &Json) -> Result<bool, Mismatch> {
-        json.as_bool().ok_or(Mismatch::of("true or false"))
+    fn decode(json: &Json) -> Result<bool, SchemaMismatch> {
+        json.as_bool().ok_or(SchemaMismatch::new("true or false"))
     }
 
     fn schema() -> Json {
@@ -293,8 +293,8 @@ impl Encoded for String {
         self.as_str().into()
     }
 
-    fn decode(json: &Json) -> Result<String, Mismatch> {
-        json.as_str().map(String::from).ok_or(Mismatch::of("a text"))
+    fn decode(json: &Json) -> Result<String, SchemaMismatch> {
+        json.as_str().map(String::from).ok_or(SchemaMismatch::new("a text"))
     }
 
     fn schema() -> Json {
@@ -317,7 +317,7 @@ impl<T: Encoded> Encoded for Option<T> {
         self.as_ref().map_or(Json::Null, T::encode)
     }
 
-    fn decode(json: &Json) -> Result<Option<T>, Mismatch> {
+    fn decode(json: &Json) -> Result<Option<T>, SchemaMismatch> {
         if json.is_null() && !T::HAS_NULL { Ok(None) } else { T::decode(json).map(Some) }
     }
 
@@ -343,10 +343,10 @@ impl<T: Encoded> Encoded for Vec<T> {
         Json::Array(items)
     }
 
-    fn decode(json: &Json) -> Result<Vec<T>, Mismatch> {
+    fn decode(json: &Json) -> Result<Vec<T>, SchemaMismatch> {
         let mut items = Vec::new();
-        for item in json.as_array().ok_or(Mismatch::of("a list"))? {
-            items.push(T::decode(item).map_err(|mismatch| mismatch.within(&items.len()))?);
+        for item in json.as_array().ok_or(SchemaMismatch::new("a list"))? {
+            items.push(T::decode(item).map_err(|mismatch| mismatch.with_parent(&items.len()))?);
         }
         Ok(items)
     }
@@ -369,8 +369,8 @@ impl<T: Encoded> Encoded for (T, T) {
         json!([self.0.encode(), self.1.encode()])
     }
 
-    fn decode(json: &Json) -> Result<(T, T), Mismatch> {
-        <[T; 2]>::try_from(Vec::decode(json)?).map(Into::into).map_err(|_| Mismatch::of("a list of two"))
+    fn decode(json: &Json) -> Result<(T, T), SchemaMismatch> {
+        <[T; 2]>::try_from(Vec::decode(json)?).map(Into::into).map_err(|_| SchemaMismatch::new("a list of two"))
     }
 
     fn schema() -> Json {
@@ -408,17 +408,17 @@ impl<T> FromIterator<(String, T)> for Named<T> {
 
 impl<T: Encoded> Encoded for Named<T> {
     fn encode(&self) -> Json {
-        let mut object = Object::default();
+        let mut object = ObjectBuilder::default();
         for (name, value) in &self.0 {
             object.insert(name, &[], value.encode());
         }
         object.into()
     }
 
-    fn decode(json: &Json) -> Result<Named<T>, Mismatch> {
+    fn decode(json: &Json) -> Result<Named<T>, SchemaMismatch> {
         let mut values = Vec::new();
-        for (name, value) in json.as_object().ok_or(Mismatch::of("an object"))? {
-            values.push((name.clone(), T::decode(value).map_err(|mismatch| mismatch.within(name))?));
+        for (name, value) in json.as_object().ok_or(SchemaMismatch::new("an object"))? {
+            values.push((name.clone(), T::decode(value).map_err(|mismatch| mismatch.with_parent(name))?));
         }
         Ok(Named(values))
     }
@@ -441,7 +441,7 @@ impl Encoded for BTreeMap<String, String> {
         json!(self)
     }
 
-    fn decode(json: &Json) -> Result<Self, Mismatch> {
+    fn decode(json: &Json) -> Result<Self, SchemaMismatch> {
         Ok(Named::decode(json)?.0.into_iter().collect())
     }
 
@@ -469,7 +469,7 @@ mod tests {
             name: String,
             share: f64 [Rounded],
             notes: Vec<String> [Sparse],
-            since: Option<u32> [Later],
+            since: Option<u32> [Defaulted],
             data: Option<Option<u32>> [Sparse],
         }
         and {
@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn one_declaration_writes_reads_and_describes_a_value() {
+    fn record_generates_encoder_decoder_and_schema() {
         let part = Part { name: "disk".into(), share: 2e-9 / 3.0, notes: Vec::new(), since: None, data: Some(None) };
         let text = r#"{"name":"disk","share":6.66667e-10,"since":null,"data":null,"length":4}"#;
         assert_eq!(part.encode().to_string(), text);
@@ -498,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_does_not_fit_is_named_by_its_path() {
+    fn decode_error_includes_path() {
         let error_message = |json: Json| Named::<Vec<Part>>::decode(&json).expect_err("it does not fit").to_string();
         assert_eq!(error_message(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be there");
         assert_eq!(

@@ -18,27 +18,32 @@ const LOAD: &str = r#"{
   "expect": [ { "metric": "get.success", "at_least": 0.9 } ]
 }"#;
 
-fn load() -> Scenario {
+fn load_scenario() -> Scenario {
     Scenario::from_text(LOAD).unwrap()
 }
 
-fn quorums() -> Scenario {
-    load().axis("r", "cluster.replication.r", [1, 3]).unwrap().axis("w", "cluster.replication.w", [1]).unwrap().seeds(3)
+fn quorum_scenario() -> Scenario {
+    load_scenario()
+        .axis("r", "cluster.replication.r", [1, 3])
+        .unwrap()
+        .axis("w", "cluster.replication.w", [1])
+        .unwrap()
+        .seeds(3)
 }
 
-fn files(results: &Results) -> Vec<(String, Vec<u8>)> {
+fn result_files(results: &Results) -> Vec<(String, Vec<u8>)> {
     let names = results.file_names().chain(["manifest.json"]);
     names.map(|name| (name.to_string(), results.file(name).unwrap())).collect()
 }
 
 #[test]
-fn the_settings_of_a_sweep_expose_their_values_and_metrics() {
-    let sweep = quorums().sweep().unwrap();
+fn sweep_settings_expose_values_and_metrics() {
+    let sweep = quorum_scenario().sweep().unwrap();
     let [r1, r3] = sweep.settings() else { panic!("{:?}", sweep.settings()) };
     assert_eq!((r1.to_string().as_str(), r3.value("r"), r3.number()), ("r = 1, w = 1", Some("3"), 1));
     assert!(r1.metric("get.latency.p50").unwrap() < r3.metric("get.latency.p50_ms").unwrap());
     let counts = (1..=3).map(|seed| {
-        let run = load().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap().seed(seed).run().unwrap();
+        let run = load_scenario().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap().seed(seed).run().unwrap();
         run.metric("get.count").unwrap() as u64
     });
     let mut counts: Vec<u64> = counts.collect();
@@ -52,16 +57,16 @@ fn the_settings_of_a_sweep_expose_their_values_and_metrics() {
 }
 
 #[test]
-fn results_in_memory_are_the_files_of_the_command_line() {
+fn in_memory_results_match_cli_output_files() {
     let dir = folder(&[]);
     dir.write("load.json", LOAD);
     let scenario = Scenario::load(dir.join("load.json")).unwrap().set("cluster.nodes", 4).unwrap();
-    dir.ok("run load.json --set cluster.nodes=4 --history -q -o run");
-    dir.ok("sweep load.json --set cluster.nodes=4 --seeds 2..4 -q -o sweep");
+    dir.run_ok("run load.json --set cluster.nodes=4 --history -q -o run");
+    dir.run_ok("sweep load.json --set cluster.nodes=4 --seeds 2..4 -q -o sweep");
     let (run, sweep) = (scenario.clone().history(true).run().unwrap(), scenario.seeds(2..5).sweep().unwrap());
     for (results, name) in [(&*run, "run"), (&*sweep, "sweep")] {
         let opened = Results::open(dir.join(name)).unwrap();
-        assert_eq!(files(results), files(&opened), "{name}");
+        assert_eq!(result_files(results), result_files(&opened), "{name}");
         assert_eq!(results.report().unwrap(), opened.report().unwrap());
         results.save(dir.join("saved").join(name)).unwrap();
         assert_eq!(dir.files(&format!("saved/{name}")), dir.files(name));
@@ -72,7 +77,7 @@ fn results_in_memory_are_the_files_of_the_command_line() {
 }
 
 #[test]
-fn a_sweep_in_memory_equals_the_saved_one_if_an_expected_metric_is_also_in_show() {
+fn in_memory_sweep_matches_saved_when_expected_metric_is_shown() {
     let dir = folder(&[]);
     let text = r#"{"version": 1, "duration": "1s", "cluster": {"nodes": 3},
         "clients": [{"name": "app", "arrival": {"open": {"rate": "50/s"}}}],
@@ -80,36 +85,36 @@ fn a_sweep_in_memory_equals_the_saved_one_if_an_expected_metric_is_also_in_show(
         "sweep": {"axes": [{"name": "repair", "points": [
             {"label": "off", "set": {"cluster.read_repair": "off"}}, {"label": "on", "set": {}}]}]}}"#;
     dir.write("repair.json", text);
-    dir.ok("sweep repair.json --seeds 1 -q -o sweep");
+    dir.run_ok("sweep repair.json --seeds 1 -q -o sweep");
     let sweep = Scenario::load(dir.join("repair.json")).unwrap().seeds(1..=1).sweep().unwrap();
-    assert_eq!(files(&sweep), files(&Results::open(dir.join("sweep")).unwrap()));
+    assert_eq!(result_files(&sweep), result_files(&Results::open(dir.join("sweep")).unwrap()));
 }
 
 #[test]
-fn results_of_every_release_open_and_are_saved_as_they_are() {
+fn old_release_results_open_and_save_unchanged() {
     let dir = folder(&[]);
     for name in ["be0eea6/run", "be0eea6/sweep", "1b82a3f/run", "1b82a3f/sweep"] {
-        let old = Results::open(crate::common::released(name)).unwrap();
+        let old = Results::open(crate::common::released_path(name)).unwrap();
         assert!(old.settings().iter().all(|setting| setting.metric("get.count").unwrap() > 0.0), "{name}");
         old.save(dir.join(name)).unwrap();
         let copy = Results::open(dir.join(name)).unwrap();
         copy.save(dir.join(name)).unwrap();
-        assert_eq!(files(&copy), files(&old), "{name}");
+        assert_eq!(result_files(&copy), result_files(&old), "{name}");
     }
 }
 
 #[test]
 fn threads_shards_and_workers_give_the_same_files() {
     let dir = folder(&[]);
-    let plan = quorums().host(Arc::new(Threads(1))).validate().unwrap();
-    let expected = files(&plan.sweep().unwrap());
-    assert_eq!(files(&quorums().host(Arc::new(Threads(4))).sweep().unwrap()), expected);
+    let plan = quorum_scenario().host(Arc::new(Threads(1))).validate().unwrap();
+    let expected = result_files(&plan.sweep().unwrap());
+    assert_eq!(result_files(&quorum_scenario().host(Arc::new(Threads(4))).sweep().unwrap()), expected);
 
     let shards = ["1", "2"].map(|name| dir.join(name));
     for (number, path) in (1..).zip(&shards) {
         assert_eq!(plan.shard_into(Shard::new(number, 2).unwrap(), path).unwrap().runs, 3);
     }
-    assert_eq!(files(&plan.merge(&shards, Coverage::Complete, dir.join("merged")).unwrap()), expected);
+    assert_eq!(result_files(&plan.merge(&shards, Coverage::Complete, dir.join("merged")).unwrap()), expected);
 
     let mut writer = plan.begin_sweep(dir.join("distributed")).unwrap();
     for job in writer.pending().into_iter().rev() {
@@ -117,15 +122,15 @@ fn threads_shards_and_workers_give_the_same_files() {
         writer.add(&line).unwrap();
         assert!(matches!(writer.add(&line), Err(Error::Stored { .. })));
     }
-    assert_eq!(files(&writer.finish().unwrap()), expected);
+    assert_eq!(result_files(&writer.finish().unwrap()), expected);
     assert!(plan.begin_sweep(dir.join("unfinished")).unwrap().finish().is_err());
 }
 
 /// A host that stops a sweep after two runs, or a check after two seeds.
 #[derive(Default)]
-struct Impatient(AtomicUsize);
+struct StopAfterTwoRuns(AtomicUsize);
 
-impl Host for Impatient {
+impl Host for StopAfterTwoRuns {
     fn threads(&self) -> usize {
         1
     }
@@ -144,53 +149,59 @@ impl Host for Impatient {
 }
 
 #[test]
-fn the_caller_can_stop_a_sweep_and_resume_it_later() {
+fn host_can_stop_and_resume_sweep() {
     let dir = folder(&[]);
-    let plan = quorums().validate().unwrap();
-    let stopped = plan.clone().host(Arc::new(Impatient::default())).sweep_into(dir.path());
+    let plan = quorum_scenario().validate().unwrap();
+    let stopped = plan.clone().host(Arc::new(StopAfterTwoRuns::default())).sweep_into(dir.path());
     assert!(matches!(&stopped, Err(Error::Interrupted(text)) if text.contains("2 of 6")), "{stopped:?}");
     let resumed = plan.sweep_into(Destination::new(dir.path()).existing(Existing::Resume)).unwrap();
-    assert_eq!(files(&resumed), files(&plan.sweep().unwrap()));
-    let check = load().seeds(3).host(Arc::new(Impatient::default())).check();
+    assert_eq!(result_files(&resumed), result_files(&plan.sweep().unwrap()));
+    let check = load_scenario().seeds(3).host(Arc::new(StopAfterTwoRuns::default())).check();
     assert!(matches!(check, Err(Error::Interrupted(_))));
 }
 
 #[test]
-fn the_caller_can_stop_a_run_midway() {
-    struct Halfway(AtomicUsize);
-    impl Host for Halfway {
+fn host_can_stop_run_midway() {
+    struct StopOnThirdPoll(AtomicUsize);
+    impl Host for StopOnThirdPoll {
         fn is_stopped(&self) -> bool {
             self.0.fetch_add(1, SeqCst) > 1
         }
     }
-    let host = Arc::new(Halfway(0.into()));
-    assert!(matches!(load().host(host.clone()).run(), Err(Error::Interrupted(_))));
+    let host = Arc::new(StopOnThirdPoll(0.into()));
+    assert!(matches!(load_scenario().host(host.clone()).run(), Err(Error::Interrupted(_))));
     assert!(host.0.load(SeqCst) < 5, "the run went on");
 }
 
 #[test]
-fn errors_are_told_apart_by_their_variant() {
-    let misspelled = load().set("cluster.nodez", 3).unwrap_err();
+fn error_kinds_have_distinct_variants() {
+    let misspelled = load_scenario().set("cluster.nodez", 3).unwrap_err();
     assert!(matches!(misspelled, Error::Scenario(_)) && misspelled.to_string().contains("nodes"), "{misspelled}");
     let problems = Scenario::from_text(&LOAD.replace("\"1s\"", "\"1x\"")).unwrap().run().unwrap_err().problems();
     assert_eq!((problems[0].path.as_str(), problems[0].position.map(|(line, _)| line)), ("duration", Some(2)));
-    assert!(matches!(load().max_memory(1).run(), Err(Error::Memory { bytes: 2.., .. })));
-    assert!(matches!(quorums().replay(), Err(Error::SeveralSettings { count: 2, .. })));
+    assert!(matches!(load_scenario().max_memory(1).run(), Err(Error::Memory { bytes: 2.., .. })));
+    assert!(matches!(quorum_scenario().replay(), Err(Error::SeveralSettings { count: 2, .. })));
     assert!(matches!(Results::open("no-such-directory"), Err(Error::Stored { .. })));
-    for wrong in [quorums(), load().seeds(5..5), load().seeds(0), load().setting(0), load().chaos(true).seeds(2)] {
+    for wrong in [
+        quorum_scenario(),
+        load_scenario().seeds(5..5),
+        load_scenario().seeds(0),
+        load_scenario().setting(0),
+        load_scenario().chaos(true).seeds(2),
+    ] {
         assert!(matches!(wrong.run(), Err(Error::Input { .. })), "{wrong:?}");
     }
-    let (dir, plan) = (folder(&[]), load().validate().unwrap());
+    let (dir, plan) = (folder(&[]), load_scenario().validate().unwrap());
     let long = Destination::new(dir.path()).long_table(true);
     assert!(plan.run_into(long.clone()).is_err() && plan.shard_into(Shard::new(1, 1).unwrap(), long).is_err());
-    let violated = load().set("expect", r#"[{"metric": "get.count", "equals": 0}]"#).unwrap().run().unwrap();
+    let violated = load_scenario().set("expect", r#"[{"metric": "get.count", "equals": 0}]"#).unwrap().run().unwrap();
     assert_eq!((violated.status(), violated.status().exit_code()), (Status::Violated, 1));
 }
 
 #[test]
-fn a_run_of_a_sweep_is_replayed_and_traced() {
-    let digests = quorums().sweep().unwrap().digests();
-    let chosen = quorums().setting_with("r", 3).seed(2);
+fn single_sweep_run_can_be_replayed_and_traced() {
+    let digests = quorum_scenario().sweep().unwrap().digests();
+    let chosen = quorum_scenario().setting_with("r", 3).seed(2);
     assert_eq!(format!("{:032x}", chosen.replay().unwrap().digest()), digests[4]);
     let trace = chosen.trace().unwrap().between(None, Some(Duration::from_millis(20))).unwrap();
     let all_lines = trace.lines().unwrap();
@@ -201,8 +212,8 @@ fn a_run_of_a_sweep_is_replayed_and_traced() {
 }
 
 #[test]
-fn a_failing_seed_is_found_shrunk_and_still_fails() {
-    let scenario = load().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap();
+fn failing_seed_is_found_shrunk_and_still_fails() {
+    let scenario = load_scenario().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap();
     let scenario = scenario.set("expect", r#"[{"metric": "stale.reads", "equals": 0}]"#).unwrap();
     let mut options = CheckOptions::default();
     (options.as_is, options.fail_fast) = (true, Some(1));
@@ -215,10 +226,10 @@ fn a_failing_seed_is_found_shrunk_and_still_fails() {
 }
 
 #[test]
-fn a_prediction_gives_both_predicted_and_simulated_values() {
+fn prediction_has_predicted_and_simulated_values() {
     let mut options = PredictOptions::default();
     options.trials = 20_000;
-    let prediction = load().predict_with(&options).unwrap();
+    let prediction = load_scenario().predict_with(&options).unwrap();
     let (setting, table) = (prediction.settings().next().unwrap(), String::from_utf8(prediction.csv()).unwrap());
     let name = "get.latency.p50";
     for (source, value) in [("predicted", setting.predicted(name)), ("simulated", setting.simulated(name))] {
@@ -227,11 +238,14 @@ fn a_prediction_gives_both_predicted_and_simulated_values() {
         assert!((value.unwrap() - printed).abs() < 1e-5, "{value:?} and {row}");
     }
     options.comparison = Comparison::Nothing;
-    assert_eq!(load().predict_with(&options).unwrap().settings().next().unwrap().simulated("get.latency.p50"), None);
+    assert_eq!(
+        load_scenario().predict_with(&options).unwrap().settings().next().unwrap().simulated("get.latency.p50"),
+        None
+    );
 }
 
 #[test]
-fn the_history_of_a_run_is_checked() {
+fn run_history_can_be_checked() {
     let history =
         Scenario::example("ce-3-sloppy-stale-after-ack").unwrap().history(true).run().unwrap().history().unwrap();
     let again = History::from_bytes("again", history.jsonl().into(), None).unwrap();
@@ -239,7 +253,7 @@ fn the_history_of_a_run_is_checked() {
 }
 
 #[test]
-fn the_result_of_a_check_is_usable_after_its_scenario_files_are_deleted() {
+fn check_result_outlives_its_scenario_files() {
     let dir = folder(&[]);
     let path = dir.join("replay.json");
     Scenario::save_example("trace-replay", &path, false).unwrap();
@@ -249,13 +263,13 @@ fn the_result_of_a_check_is_usable_after_its_scenario_files_are_deleted() {
 }
 
 #[test]
-fn results_whose_directory_has_changed_are_refused() {
+fn results_reject_access_after_directory_changes() {
     let dir = folder(&[]);
-    let first = load().validate().unwrap().run_into(dir.join("run")).unwrap();
+    let first = load_scenario().validate().unwrap().run_into(dir.join("run")).unwrap();
     dir.write("run/latency.hlog", "edited");
     assert!(first.file("summary.json").is_ok() && first.file("latency.hlog").is_err());
     let other = Destination::new(dir.join("run")).existing(Existing::Overwrite);
-    load().seed(2).validate().unwrap().run_into(other).unwrap();
+    load_scenario().seed(2).validate().unwrap().run_into(other).unwrap();
     for error in [first.save(dir.join("copy")).err(), first.file("summary.json").err(), first.figures().err()] {
         assert!(error.unwrap().to_string().contains("other results"));
     }

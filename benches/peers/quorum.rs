@@ -62,7 +62,7 @@ impl EventHandler for Replica {
 struct Session {
     context: SimulationContext,
     operation: u64,
-    answers: u32,
+    responses: u32,
     newest: u64,
     timeout: EventId,
     completed: Rc<Cell<u64>>,
@@ -71,7 +71,7 @@ struct Session {
 impl Session {
     fn begin_operation(&mut self) {
         self.operation += 1;
-        self.answers = 0;
+        self.responses = 0;
         self.newest = 0;
 
         let key = self.context.gen_range(0..KEYS);
@@ -82,10 +82,10 @@ impl Session {
         self.timeout = self.context.emit_self(Timeout {}, TIMEOUT_S);
     }
 
-    fn count_answer(&mut self, version: u64) {
-        self.answers += 1;
+    fn count_response(&mut self, version: u64) {
+        self.responses += 1;
         self.newest = self.newest.max(version);
-        if self.answers == QUORUM {
+        if self.responses == QUORUM {
             self.context.cancel_event(self.timeout);
             self.completed.set(self.completed.get() + 1);
             self.begin_operation();
@@ -98,7 +98,7 @@ impl EventHandler for Session {
         cast!(match event.data {
             Response { operation, version } => {
                 if operation == self.operation {
-                    self.count_answer(version);
+                    self.count_response(version);
                 }
             }
             Timeout {} => {
@@ -122,7 +122,7 @@ fn main() {
         let name = format!("session {number}");
         let context = simulation.create_context(&name);
         let mut session =
-            Session { context, operation: 0, answers: 0, newest: 0, timeout: 0, completed: Rc::clone(&completed) };
+            Session { context, operation: 0, responses: 0, newest: 0, timeout: 0, completed: Rc::clone(&completed) };
         session.begin_operation();
         simulation.add_handler(name, Rc::new(RefCell::new(session)));
     }

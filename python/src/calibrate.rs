@@ -4,16 +4,16 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Finding, FitOptions, Import, ImportOptions, InputFile, Measurements, parse};
 
-use crate::error::detached;
+use crate::error::without_gil;
 use crate::figures::Drawing;
 use crate::stop::Stop;
-use crate::what::What;
+use crate::what::ScenarioArgs;
 
 /// An input file: a path, or a name and the file's contents.
 #[derive(FromPyObject)]
-pub struct File(String, Option<String>);
+pub struct FileArg(String, Option<String>);
 
-impl File {
+impl FileArg {
     fn read(&self) -> Result<InputFile, Error> {
         self.1.as_ref().map_or_else(|| InputFile::load(&self.0), |text| Ok(InputFile::from_text(&self.0, text)))
     }
@@ -22,7 +22,7 @@ impl File {
 /// The keyword arguments of `import_files`.
 #[derive(FromPyObject)]
 #[pyo3(from_item_all)]
-pub struct Options {
+pub struct ImportArgs {
     store: Option<String>,
     keyspace: Option<String>,
     table: Option<String>,
@@ -46,10 +46,10 @@ type Findings = Vec<(String, String, String)>;
 #[pyfunction]
 pub fn import_files(
     py: Python<'_>,
-    files: Vec<File>,
-    given: Options,
+    files: Vec<FileArg>,
+    given: ImportArgs,
 ) -> PyResult<(String, [Findings; 4], Vec<&'static str>)> {
-    detached(py, || {
+    without_gil(py, || {
         let mut options = ImportOptions::default();
         options.store = given.store;
         options.keyspace = given.keyspace;
@@ -64,7 +64,7 @@ pub fn import_files(
         options.value_size = given.value_size;
         options.round_trip = given.round_trip.as_deref().map(parse::duration).transpose()?;
         options.remote_round_trip = given.remote_round_trip.as_deref().map(parse::duration).transpose()?;
-        let files: Vec<InputFile> = files.iter().map(File::read).collect::<Result<_, _>>()?;
+        let files: Vec<InputFile> = files.iter().map(FileArg::read).collect::<Result<_, _>>()?;
         let import = Import::new(&files, &options)?;
         let to_tuple = |finding: &Finding| (finding.subject.clone(), finding.text.clone(), finding.source.clone());
         let findings = [import.taken(), import.assumed(), import.not_simulated(), import.warnings()]
@@ -78,19 +78,19 @@ pub fn import_files(
 #[pyfunction]
 pub fn fit(
     py: Python<'_>,
-    what: What,
-    measured: Vec<(String, File)>,
+    what: ScenarioArgs,
+    measured: Vec<(String, FileArg)>,
     search: (Vec<String>, Option<u32>, Option<u32>),
     jobs: usize,
     stop: &Stop,
 ) -> PyResult<Option<([String; 4], Drawing)>> {
-    stop.work(py, jobs, |host| {
+    stop.run_cancellable(py, jobs, |host| {
         let mut options = FitOptions::default();
         options.free = search.0;
         options.samples = search.1.unwrap_or(options.samples);
         options.budget = search.2.unwrap_or(options.budget);
         let add_file =
-            |measurements: Measurements, (label, file): &(String, File)| measurements.with(label, &file.read()?);
+            |measurements: Measurements, (label, file): &(String, FileArg)| measurements.with(label, &file.read()?);
         let fit = what
             .scenario()?
             .host(host)

@@ -5,21 +5,21 @@ use pyo3::types::PyIterator;
 
 use dynamo_sim::{Check, CheckOptions, ExhaustiveOptions};
 
-use crate::error::detached;
+use crate::error::without_gil;
 use crate::stop::Stop;
-use crate::what::What;
+use crate::what::ScenarioArgs;
 
 /// The output of `dynamo-sim check` as JSON and as text.
-type Shown = (String, String);
+type CheckOutput = (String, String);
 
 /// Each seed with its serialized result.
-type Records = Vec<(u64, Vec<u8>)>;
+type SeedRecords = Vec<(u64, Vec<u8>)>;
 
-fn shown(check: Check) -> Shown {
+fn render_check(check: Check) -> CheckOutput {
     (check.json(), check.text())
 }
 
-fn options(as_is: bool) -> CheckOptions {
+fn check_options(as_is: bool) -> CheckOptions {
     let mut options = CheckOptions::default();
     options.as_is = as_is;
     options
@@ -27,22 +27,30 @@ fn options(as_is: bool) -> CheckOptions {
 
 /// Checks all seeds on `jobs` threads.
 #[pyfunction]
-pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
-    stop.work(py, jobs, |host| what.scenario()?.host(host).check_with(&options(as_is)).map(shown))
+pub fn check(
+    py: Python<'_>,
+    what: ScenarioArgs,
+    as_is: bool,
+    jobs: usize,
+    stop: &Stop,
+) -> PyResult<Option<CheckOutput>> {
+    stop.run_cancellable(py, jobs, |host| {
+        what.scenario()?.host(host).check_with(&check_options(as_is)).map(render_check)
+    })
 }
 
 /// Checks all small executions on `jobs` threads. `limits` is the maximum number of faults and of executions.
 #[pyfunction]
 pub fn check_exhaustively(
     py: Python<'_>,
-    what: What,
+    what: ScenarioArgs,
     limits: (u32, u64),
     jobs: usize,
     stop: &Stop,
-) -> PyResult<Option<Shown>> {
+) -> PyResult<Option<CheckOutput>> {
     let mut options = ExhaustiveOptions::default();
     (options.faults, options.budget) = limits;
-    stop.work(py, jobs, |host| {
+    stop.run_cancellable(py, jobs, |host| {
         what.scenario()?.host(host).check_exhaustively_with(&options).map(|check| (check.json(), check.text()))
     })
 }
@@ -54,8 +62,8 @@ pub struct CheckPlan(dynamo_sim::CheckPlan);
 #[pymethods]
 impl CheckPlan {
     #[new]
-    fn new(py: Python<'_>, what: What, as_is: bool) -> PyResult<CheckPlan> {
-        detached(py, || what.scenario()?.plan_check(&options(as_is)).map(CheckPlan))
+    fn new(py: Python<'_>, what: ScenarioArgs, as_is: bool) -> PyResult<CheckPlan> {
+        without_gil(py, || what.scenario()?.plan_check(&check_options(as_is)).map(CheckPlan))
     }
 
     #[getter]
@@ -70,13 +78,23 @@ impl CheckPlan {
     }
 
     /// Checks the given seeds and returns their records for `finish`.
-    fn judge(&self, py: Python<'_>, seeds: Vec<u64>, stop: &Stop) -> PyResult<Option<Records>> {
-        stop.work(py, 1, |host| Ok(seeds.iter().copied().zip(self.0.clone().host(host).judge(&seeds)?).collect()))
+    fn judge(&self, py: Python<'_>, seeds: Vec<u64>, stop: &Stop) -> PyResult<Option<SeedRecords>> {
+        stop.run_cancellable(py, 1, |host| {
+            Ok(seeds.iter().copied().zip(self.0.clone().host(host).judge(&seeds)?).collect())
+        })
     }
 
     /// Aggregates the records as they arrive. If the iterator raises an exception, the remaining ones count as missing.
-    fn finish(&self, py: Python<'_>, records: Py<PyIterator>, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
+    fn finish(
+        &self,
+        py: Python<'_>,
+        records: Py<PyIterator>,
+        jobs: usize,
+        stop: &Stop,
+    ) -> PyResult<Option<CheckOutput>> {
         let next = || Python::attach(|py| records.bind(py).clone().next()?.ok()?.extract::<Vec<u8>>().ok());
-        stop.work(py, jobs, |host| self.0.clone().host(host).finish(std::iter::from_fn(next)).map(shown))
+        stop.run_cancellable(py, jobs, |host| {
+            self.0.clone().host(host).finish(std::iter::from_fn(next)).map(render_check)
+        })
     }
 }

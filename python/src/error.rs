@@ -9,11 +9,11 @@ use dynamo_sim::{Error, Problem};
 
 /// Converts an error to `PolicyError` if a policy failed, to `OutputError` if it concerns results or is an internal
 /// bug, and otherwise to `ScenarioError` with the line, column, path and message of each problem.
-pub fn raise(py: Python<'_>, error: &Error) -> PyErr {
+pub fn to_py_err(py: Python<'_>, error: &Error) -> PyErr {
     let text = match error {
-        _ if error.is_of_a_policy() => return exception(py, "PolicyError", (error.reason(),)),
+        _ if error.is_of_a_policy() => return new_exception(py, "PolicyError", (error.reason(),)),
         Error::Output(_) | Error::Stored { .. } | Error::Bug(_) => {
-            return exception(py, "OutputError", (error.reason(),));
+            return new_exception(py, "OutputError", (error.reason(),));
         }
         Error::SeveralSettings { count, .. } => format!("{count} settings: choose one with `setting`"),
         _ => error.reason(),
@@ -22,23 +22,23 @@ pub fn raise(py: Python<'_>, error: &Error) -> PyErr {
         let (line, column) = problem.position.unzip();
         (line, column, problem.path, problem.message)
     };
-    exception(py, "ScenarioError", (text, error.problems().into_iter().map(to_tuple).collect::<Vec<_>>()))
+    new_exception(py, "ScenarioError", (text, error.problems().into_iter().map(to_tuple).collect::<Vec<_>>()))
 }
 
 /// Instantiates the exception `class` of `dynamo_sim._errors`.
-pub fn exception<'py>(py: Python<'py>, class: &str, arguments: impl PyCallArgs<'py>) -> PyErr {
+pub fn new_exception<'py>(py: Python<'py>, class: &str, arguments: impl PyCallArgs<'py>) -> PyErr {
     let instance = py.import("dynamo_sim._errors").and_then(|module| module.getattr(class)?.call1(arguments));
     instance.map_or_else(|error| error, PyErr::from_value)
 }
 
 /// Calls `work` with the GIL released, and converts its error to an exception.
-pub fn detached<T: Send>(py: Python<'_>, work: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
-    py.detach(work).map_err(|error| raise(py, &error))
+pub fn without_gil<T: Send>(py: Python<'_>, work: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
+    py.detach(work).map_err(|error| to_py_err(py, &error))
 }
 
 /// Converts a policy's panic into an error prefixed with `context`. Tracing and shrinking need this because they let
 /// such panics unwind.
-pub fn caught<T>(context: &str, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub fn catch_policy_panic<T>(context: &str, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
         let error = payload.downcast_ref::<String>().map(|message| Error::Bug(format!("{context}: {message}")));
         Err(error.filter(Error::is_of_a_policy).unwrap_or_else(|| resume_unwind(payload)))

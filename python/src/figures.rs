@@ -6,7 +6,7 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Figure, FigureChoice, FigureEdits, FigureScope, InputFile, Layout, Results, write_file};
 
-use crate::error::detached;
+use crate::error::without_gil;
 
 #[pyclass(frozen)]
 pub struct Drawing(pub Figure);
@@ -14,7 +14,7 @@ pub struct Drawing(pub Figure);
 /// The options of `plot` that change a figure after it is built.
 #[derive(FromPyObject)]
 #[pyo3(from_item_all)]
-struct Options {
+struct RenderOptions {
     width: Option<String>,
     height: Option<String>,
     font_size: Option<String>,
@@ -28,7 +28,7 @@ struct Options {
     references: Vec<PathBuf>,
 }
 
-impl Options {
+impl RenderOptions {
     fn layout(&self) -> Result<Layout, Error> {
         let length = |text: &Option<String>| text.as_deref().map(Layout::length).transpose();
         let mut layout = Layout::default();
@@ -40,7 +40,7 @@ impl Options {
         Ok(layout)
     }
 
-    fn edits(self) -> Result<FigureEdits, Error> {
+    fn into_edits(self) -> Result<FigureEdits, Error> {
         let mut edits = FigureEdits::default();
         edits.title = self.title;
         edits.rename = self.rename;
@@ -61,15 +61,15 @@ impl Drawing {
     /// Returns the figure's title, SVG, caption and CSV.
     fn parts(&self, py: Python<'_>) -> PyResult<(&str, String, String, Vec<u8>)> {
         let figure = &self.0;
-        detached(py, || Ok((figure.title(), figure.svg(&Layout::default())?, figure.caption(), figure.csv())))
+        without_gil(py, || Ok((figure.title(), figure.svg(&Layout::default())?, figure.caption(), figure.csv())))
     }
 
     /// Writes the figure as `pdf`, `png`, `csv`, `md`, `tex` or otherwise SVG. Returns notices about the options.
-    fn save(&self, py: Python<'_>, path: PathBuf, format: &str, options: Options) -> PyResult<Vec<String>> {
-        detached(py, || {
+    fn save(&self, py: Python<'_>, path: PathBuf, format: &str, options: RenderOptions) -> PyResult<Vec<String>> {
+        without_gil(py, || {
             let mut figure = self.0.clone();
             let layout = options.layout()?;
-            let notices = options.edits()?.apply([&mut figure])?;
+            let notices = options.into_edits()?.apply([&mut figure])?;
             let bytes = match format {
                 "pdf" => figure.pdf(&layout)?,
                 "png" => figure.png(&layout)?,
@@ -86,7 +86,7 @@ impl Drawing {
 
 /// The name of a figure, or the options `y`, `x`, `by`, `tail`, `kind` and `baseline` of a custom one.
 #[derive(FromPyObject)]
-pub enum Choice {
+pub enum FigureSelector {
     Named(String),
     Metric(Vec<String>, Option<String>, Option<String>, bool, Option<String>, Vec<(String, String)>),
 }
@@ -96,7 +96,7 @@ pub enum Choice {
 pub fn drawings(
     py: Python<'_>,
     directory: &str,
-    choice: Option<Choice>,
+    choice: Option<FigureSelector>,
     only: Vec<(String, String)>,
     percentile: Option<String>,
     window: Option<String>,
@@ -105,8 +105,8 @@ pub fn drawings(
     let mut scope = FigureScope::default();
     let choice = match choice {
         None => FigureChoice::All,
-        Some(Choice::Named(name)) => FigureChoice::Named(vec![name]),
-        Some(Choice::Metric(y, x, by, tail, kind, baseline)) => {
+        Some(FigureSelector::Named(name)) => FigureChoice::Named(vec![name]),
+        Some(FigureSelector::Metric(y, x, by, tail, kind, baseline)) => {
             scope.tail = tail;
             scope.kind = kind;
             scope.baseline = baseline;
@@ -117,5 +117,5 @@ pub fn drawings(
     scope.percentile = percentile;
     scope.window = window;
     scope.medians = medians;
-    detached(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
+    without_gil(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
 }

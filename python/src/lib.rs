@@ -23,14 +23,14 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Host, Results, Threads};
 
-use error::detached;
+use error::without_gil;
 
 #[pymodule]
 mod _native {
     use super::*;
 
     #[pymodule_export]
-    use super::ask::{drills, prediction, shrunk, traced};
+    use super::ask::{drills, predict, shrink, trace};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]
@@ -38,7 +38,7 @@ mod _native {
     #[pymodule_export]
     use super::figures::{Drawing, drawings};
     #[pymodule_export]
-    use super::nines::estimate;
+    use super::nines::estimate_nines;
     #[pymodule_export]
     use super::plan::{Ongoing, Plan, SpotCheck};
     #[pymodule_export]
@@ -46,7 +46,7 @@ mod _native {
     #[pymodule_export]
     use super::program::{examples, main};
     #[pymodule_export]
-    use super::replay::replayed;
+    use super::replay::replay;
     #[pymodule_export]
     use super::stop::Stop;
     #[pymodule_export]
@@ -79,6 +79,6 @@ mod _native {
     /// Returns the HTML report for the results in a directory.
     #[pyfunction]
     fn html(py: Python<'_>, directory: &str) -> PyResult<String> {
-        detached(py, || Results::open(directory)?.report())
+        without_gil(py, || Results::open(directory)?.report())
     }
 }

@@ -8,24 +8,24 @@ use dynamo_sim::{Existing, parse};
 
 use crate::figures::Drawing;
 use crate::stop::Stop;
-use crate::stored::WIDTH;
-use crate::what::What;
+use crate::stored::TEXT_WIDTH;
+use crate::what::ScenarioArgs;
 
 /// The JSON, the CSV, the figures, the likeliest loss of each setting, and the text output.
-type Estimates = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>, String);
+type NinesOutput = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>, String);
 
 /// Estimates durability and availability, like `dynamo-sim nines`. `goal` is the precision and the budget. `out` is
 /// the output directory and whether to overwrite it. Returns `None` if stopped.
 #[pyfunction(name = "nines")]
-pub fn estimate(
+pub fn estimate_nines(
     py: Python<'_>,
-    what: What,
+    what: ScenarioArgs,
     goal: (Option<String>, Option<u64>),
     out: Option<(PathBuf, bool)>,
     jobs: usize,
     stop: &Stop,
-) -> PyResult<Option<Estimates>> {
-    stop.work(py, jobs, |host| {
+) -> PyResult<Option<NinesOutput>> {
+    stop.run_cancellable(py, jobs, |host| {
         let precision = goal.0.as_deref().map(parse::share).transpose()?;
         let mut scenario = what.scenario()?.host(host);
         if let Some(precision) = precision {
@@ -41,6 +41,6 @@ pub fn estimate(
         };
         let figures = nines.figures().into_iter().map(Drawing).collect();
         let losses = nines.settings().map(|setting| setting.likeliest_loss_with_files_in(what.directory())).collect();
-        Ok((nines.json(), nines.csv(), figures, losses, nines.text(WIDTH)))
+        Ok((nines.json(), nines.csv(), figures, losses, nines.text(TEXT_WIDTH)))
     })
 }

@@ -9,16 +9,16 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Destination, Error, Existing, Job, SweepWriter, Worker, parse};
 
-use crate::error::{detached, exception};
+use crate::error::{new_exception, without_gil};
 use crate::stop::Stop;
-use crate::what::What;
+use crate::what::ScenarioArgs;
 
 /// The name and contents of each file.
 type Files = Vec<(String, Vec<u8>)>;
 
 /// Whether to choose a setting, the bounds, the metric to rank by, the precision, and the budget.
 #[derive(FromPyObject, Default)]
-pub struct Goal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>);
+pub struct SweepGoal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>);
 
 /// A sweep that is being written to a directory. Holds `None` once it is finished.
 #[pyclass(frozen, module = "dynamo_sim._native")]
@@ -27,13 +27,13 @@ pub struct Ongoing(Mutex<Option<SweepWriter>>);
 impl Ongoing {
     /// Calls `work` with the GIL released. `work` returns `None` if the sweep is already finished, which raises
     /// `OutputError`.
-    fn with<T: Send>(
+    fn with_writer<T: Send>(
         &self,
         py: Python<'_>,
         work: impl FnOnce(&mut Option<SweepWriter>) -> Option<Result<T, Error>> + Send,
     ) -> PyResult<T> {
-        let result = detached(py, || self.0.lock().ok().and_then(|mut writer| work(&mut writer)).transpose())?;
-        result.ok_or_else(|| exception(py, "OutputError", ("the sweep is finished or damaged",)))
+        let result = without_gil(py, || self.0.lock().ok().and_then(|mut writer| work(&mut writer)).transpose())?;
+        result.ok_or_else(|| new_exception(py, "OutputError", ("the sweep is finished or damaged",)))
     }
 }
 
@@ -41,7 +41,7 @@ impl Ongoing {
 impl Ongoing {
     /// Records a simulated run.
     fn add(&self, py: Python<'_>, run: &str) -> PyResult<()> {
-        self.with(py, |writer| Some(writer.as_mut()?.add(run)))
+        self.with_writer(py, |writer| Some(writer.as_mut()?.add(run)))
     }
 }
 
@@ -56,7 +56,7 @@ impl SpotCheck {
     }
 
     fn verify(&self, py: Python<'_>, run: &str) -> PyResult<()> {
-        detached(py, || self.0.verify(run))
+        without_gil(py, || self.0.verify(run))
     }
 }
 
@@ -71,9 +71,9 @@ pub struct Plan {
 impl Plan {
     #[new]
     #[pyo3(signature = (what, goal = None))]
-    fn new(py: Python<'_>, what: What, goal: Option<Goal>) -> PyResult<Plan> {
-        let Goal(chooses, bounds, by, precision, budget) = goal.unwrap_or_default();
-        detached(py, || {
+    fn new(py: Python<'_>, what: ScenarioArgs, goal: Option<SweepGoal>) -> PyResult<Plan> {
+        let SweepGoal(chooses, bounds, by, precision, budget) = goal.unwrap_or_default();
+        without_gil(py, || {
             let scenario = bounds.iter().try_fold(what.scenario()?, |scenario, bound| scenario.require(bound))?;
             let mut scenario = by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?;
             if let Some(precision) = &precision {
@@ -91,7 +91,7 @@ impl Plan {
     #[pyo3(signature = (ongoing = None))]
     fn jobs(&self, py: Python<'_>, ongoing: Option<&Ongoing>) -> PyResult<Vec<(usize, u64)>> {
         let jobs = match ongoing {
-            Some(ongoing) => ongoing.with(py, |writer| Some(Ok(writer.as_ref()?.pending())))?,
+            Some(ongoing) => ongoing.with_writer(py, |writer| Some(Ok(writer.as_ref()?.pending())))?,
             None => self.plan.jobs(),
         };
         Ok(jobs.into_iter().map(|job| (job.setting, job.seed)).collect())
@@ -132,7 +132,7 @@ impl Plan {
     /// Simulates one run of a sweep, and returns the record to pass to [`Ongoing::add`]. `place` is the setting's
     /// index.
     fn play(&self, py: Python<'_>, place: usize, seed: u64, stop: &Stop) -> PyResult<Option<String>> {
-        stop.work(py, 1, |host| self.worker.simulate(Job { setting: place, seed }, &*host))
+        stop.run_cancellable(py, 1, |host| self.worker.simulate(Job { setting: place, seed }, &*host))
     }
 
     /// Samples the stored runs that use policies and that a sweep into this directory would keep.
@@ -143,13 +143,13 @@ impl Plan {
     /// Starts the sweep in a directory, or resumes it if it was interrupted there.
     fn begin(&self, py: Python<'_>, directory: &str, force: bool) -> PyResult<Ongoing> {
         let existing = if force { Existing::Overwrite } else { Existing::ResumeIfInterrupted };
-        let writer = detached(py, || self.plan.begin_sweep(Destination::new(directory).existing(existing)))?;
+        let writer = without_gil(py, || self.plan.begin_sweep(Destination::new(directory).existing(existing)))?;
         Ok(Ongoing(Mutex::new(Some(writer))))
     }
 
     /// Evaluates the sweep, writes its files and returns the status.
     fn finish(&self, py: Python<'_>, ongoing: &Ongoing) -> PyResult<&'static str> {
-        ongoing.with(py, |writer| Some(writer.take()?.finish().map(|sweep| sweep.status().key())))
+        ongoing.with_writer(py, |writer| Some(writer.take()?.finish().map(|sweep| sweep.status().key())))
     }
 
     /// Simulates the plan's only run. Returns the status, the digests, and the result files including the manifest.
@@ -159,7 +159,7 @@ impl Plan {
         stop: &Stop,
         history: bool,
     ) -> PyResult<Option<(&'static str, Vec<String>, Files)>> {
-        stop.work(py, 1, |host| {
+        stop.run_cancellable(py, 1, |host| {
             let run = self.plan.clone().history(history).host(host).run()?;
             let files = run.file_names().chain(["manifest.json"]).map(|name| Ok((name.to_string(), run.file(name)?)));
             Ok((run.status().key(), run.digests(), files.collect::<Result<_, Error>>()?))

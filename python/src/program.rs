@@ -7,13 +7,17 @@ use pyo3::prelude::*;
 
 use dynamo_sim::Scenario;
 
-use crate::policy::Code;
+use crate::policy::PolicyCode;
 
 /// Runs the command line in this process and returns its exit status. See [`dynamo_sim::cli::main_with`].
 #[pyfunction]
 pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<OsString>)) -> u8 {
     py.detach(|| {
-        dynamo_sim::cli::main_with_interpreter(arguments, Some(launcher), Some(|file| Ok(Code::read(file)?.policies())))
+        dynamo_sim::cli::main_with_interpreter(
+            arguments,
+            Some(launcher),
+            Some(|file| Ok(PolicyCode::read(file)?.policies())),
+        )
     })
 }
 

@@ -6,28 +6,28 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Policies, Results};
 
-use crate::policy::Code;
+use crate::policy::PolicyCode;
 use crate::stop::Stop;
 
 /// The seed, the setting's index, and its axis values.
-type Choice = (Option<u64>, Option<u32>, Vec<(String, String)>);
+type StoredRunSelector = (Option<u64>, Option<u32>, Vec<(String, String)>);
 
 /// The new digest, the stored digest, the caveats, and the text output.
-type Replayed = (String, Option<String>, Vec<String>, String);
+type ReplayOutput = (String, Option<String>, Vec<String>, String);
 
 /// Repeats a stored run, like `dynamo-sim replay DIR`. Returns `None` if stopped.
-#[pyfunction(name = "replay")]
-pub fn replayed(
+#[pyfunction]
+pub fn replay(
     py: Python<'_>,
     directory: PathBuf,
-    choice: Choice,
-    code: Option<Code>,
+    choice: StoredRunSelector,
+    code: Option<PolicyCode>,
     max_memory: u64,
     stop: &Stop,
-) -> PyResult<Option<Replayed>> {
+) -> PyResult<Option<ReplayOutput>> {
     let (seed, setting, values) = choice;
-    stop.work(py, 1, |host| {
-        let policies = code.as_ref().map_or_else(Policies::default, Code::policies);
+    stop.run_cancellable(py, 1, |host| {
+        let policies = code.as_ref().map_or_else(Policies::default, PolicyCode::policies);
         let mut scenario = Results::open(directory)?.scenario(&policies)?.host(host).max_memory(max_memory);
         if let Some(seed) = seed {
             scenario = scenario.seed(seed);

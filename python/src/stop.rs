@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Host, Threads};
 
-use crate::error::raise;
+use crate::error::to_py_err;
 
 /// A cancellation flag for the runs that it is passed to.
 #[pyclass(frozen, module = "dynamo_sim._native")]
@@ -27,12 +27,12 @@ impl Stop {
     }
 }
 
-struct Interpreter {
+struct PythonHost {
     stop: Arc<AtomicBool>,
     threads: Threads,
 }
 
-impl Host for Interpreter {
+impl Host for PythonHost {
     fn threads(&self) -> usize {
         self.threads.threads()
     }
@@ -44,16 +44,16 @@ impl Host for Interpreter {
 
 impl Stop {
     /// Calls `work` with the GIL released, passing a host with `jobs` threads. Returns `None` if stopped.
-    pub fn work<T: Send>(
+    pub fn run_cancellable<T: Send>(
         &self,
         py: Python<'_>,
         jobs: usize,
         work: impl FnOnce(Arc<dyn Host>) -> Result<T, Error> + Send,
     ) -> PyResult<Option<T>> {
-        let host = Arc::new(Interpreter { stop: Arc::clone(&self.0), threads: Threads(jobs) });
+        let host = Arc::new(PythonHost { stop: Arc::clone(&self.0), threads: Threads(jobs) });
         match py.detach(|| work(host)) {
             Err(Error::Interrupted(_)) => Ok(None),
-            result => result.map(Some).map_err(|error| raise(py, &error)),
+            result => result.map(Some).map_err(|error| to_py_err(py, &error)),
         }
     }
 }

@@ -6,28 +6,34 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Scenario, parse};
 
-use crate::policy::Code;
+use crate::policy::PolicyCode;
 
 /// The scenario's name, content and data directory; overrides; seeds; the memory limit per run in bytes; and policies.
 #[derive(FromPyObject)]
-pub struct What((String, Content, String), Vec<(String, String)>, Option<String>, u64, Option<Code>);
+pub struct ScenarioArgs(
+    (String, ScenarioContent, String),
+    Vec<(String, String)>,
+    Option<String>,
+    u64,
+    Option<PolicyCode>,
+);
 
 /// A scenario's text, or the bytes of its file in any encoding.
 #[derive(FromPyObject)]
-enum Content {
+enum ScenarioContent {
     Text(String),
     Bytes(Vec<u8>),
 }
 
 /// Whether to use the random faults and settings that `check` generates, and the setting's index.
-pub type Which = (bool, Option<u32>);
+pub type RunSelector = (bool, Option<u32>);
 
-impl What {
+impl ScenarioArgs {
     pub fn scenario(&self) -> Result<Scenario, Error> {
-        let What((name, text, directory), overrides, seeds, max_memory, code) = self;
+        let ScenarioArgs((name, text, directory), overrides, seeds, max_memory, code) = self;
         let bytes = match text {
-            Content::Text(text) => text.as_bytes(),
-            Content::Bytes(bytes) => bytes,
+            ScenarioContent::Text(text) => text.as_bytes(),
+            ScenarioContent::Bytes(bytes) => bytes,
         };
         let scenario = match name.as_str() {
             Scenario::PROFILE => Scenario::profile(),
@@ -45,7 +51,7 @@ impl What {
     }
 
     /// Returns the scenario restricted to one run: the selected setting, with or without random faults.
-    pub fn one(&self, (chaos, setting): Which) -> Result<Scenario, Error> {
+    pub fn single_run(&self, (chaos, setting): RunSelector) -> Result<Scenario, Error> {
         let mut scenario = self.scenario()?.chaos(chaos);
         if let Some(setting) = setting {
             scenario = scenario.setting(setting);

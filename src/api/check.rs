@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::check_plan::{Distribute, SeedWork};
+use super::check_plan::{Distributor, SeedWork};
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status, check_causes};
 use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
 use crate::campaign::runs::result::Checks;
-use crate::campaign::verdicts::sampled::is_sample;
+use crate::campaign::verdicts::sampled::is_sampled;
 use crate::check::Expectation;
 use crate::cluster::config::RunConfig;
 use crate::results::command;
@@ -65,10 +65,10 @@ pub struct Check {
     harms: Vec<CheckHarm>,
     explanation: Option<Explanation>,
     experiment_runs: u64,
-    pub(super) own_expectations: usize,
-    untried: Vec<UntriedFault>,
+    pub(super) own_expectation_count: usize,
+    untried_faults: Vec<UntriedFault>,
     /// The random faults and configuration of each failing seed, as paths and values.
-    drawn: BTreeMap<u64, Vec<(String, Node)>>,
+    random_overrides: BTreeMap<u64, Vec<(String, Node)>>,
 }
 
 /// A run that violated a property or an expectation.
@@ -106,57 +106,64 @@ impl Scenario {
     ///
     /// See [`check`](Scenario::check).
     pub fn check_with(&self, options: &CheckOptions) -> Result<Check, Error> {
-        self.check_by(options, &mut |work| self.host.for_each(work.seeds, work.judge, work.take))
+        self.run_check(options, &mut |work| self.host.for_each(work.seeds, work.evaluate, work.on_result))
     }
 
-    pub(super) fn check_by(&self, options: &CheckOptions, distribute: &mut Distribute<'_>) -> Result<Check, Error> {
-        self.refuse_a_choice()?;
+    pub(super) fn run_check(&self, options: &CheckOptions, distribute: &mut Distributor<'_>) -> Result<Check, Error> {
+        self.reject_setting_selection()?;
         let additions = if options.as_is { Additions::Expectation } else { Additions::Chaos };
         let swarm = Swarm::read(self.sharing_source(), &self.set, additions)?;
         let (first, last) = self.seed_bounds(swarm.own_seed())?.unwrap_or(SEEDS);
-        let loaded = self.affordable(swarm.loaded(first)?)?;
+        let loaded = self.check_memory_limit(swarm.loaded(first)?)?;
         // The built-in profile generates a different cluster for each seed, so summed harms would describe no real
         // cluster.
         let is_built_in = swarm.is_built_in();
         let has_added_faults = swarm.has_added_chaos();
-        let mut check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
-        check.campaign.options.left_out.clone_from(&self.left_out);
+        let mut check =
+            check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.input_error(reason))?;
+        check.campaign.options.left_out.clone_from(&self.omissions);
         let host = &*self.host;
         if !options.defers_notices {
             for notice in &check.notices {
-                host.say(&format!("{}: note: {notice}", self.argument()));
+                host.notify(&format!("{}: note: {notice}", self.cli_argument()));
             }
         }
 
         let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
-            host.simulate(config, setting, checks, !is_built_in, None).map_err(why)
+            host.simulate(config, setting, checks, !is_built_in, None).map_err(abort_message)
         };
         let max_failing = options.fail_fast.unwrap_or(u64::MAX).max(1);
-        let seeds = self.judge_seeds(&check, &simulate, additions, max_failing, distribute)?;
+        let seeds = self.evaluate_seeds(&check, &simulate, additions, max_failing, distribute)?;
 
-        let command =
-            |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
+        let command = |seed| {
+            self.source.policies().rewrite_command(&command::check_command(
+                self.cli_argument(),
+                additions,
+                &self.set,
+                seed,
+            ))
+        };
         let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        check_causes::of_stale_reads(host, &check, &mut harms);
-        let explanation = if is_built_in { None } else { check_causes::first_violation(host, &check, &seeds) };
+        check_causes::explain_stale_reads(host, &check, &mut harms);
+        let explanation = if is_built_in { None } else { check_causes::explain_first_violation(host, &check, &seeds) };
         let experiment_runs = check.explain(&seeds, &mut harms, &|trials, done, budget| {
             host.progress(Progress::Experiments { done, budget });
-            host.map(trials, |trial| host.guarded(|| check.run_trial(trial, &simulate)).ok().flatten())
+            host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, &simulate)).ok().flatten())
         });
         if host.is_stopped() {
-            return Err(self.interrupted(&seeds, last, additions));
+            return Err(self.report_interrupted_check(&seeds, last, additions));
         }
         Ok(Check {
             is_built_in,
             has_added_faults,
-            has_sample: check.campaign.loaded.settings.iter().any(|setting| is_sample(&setting.spec)),
+            has_sample: check.campaign.loaded.settings.iter().any(|setting| is_sampled(&setting.spec)),
             harms,
             explanation,
             experiment_runs,
-            own_expectations: check.own_expectation_count(),
-            untried: check.untried(&seeds),
+            own_expectation_count: check.user_expectation_count(),
+            untried_faults: check.untried_faults(&seeds),
             outcome: check.finish(&seeds),
-            drawn: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
+            random_overrides: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
             scenario: self.clone(),
             additions,
             name: check.campaign.loaded.name,
@@ -167,13 +174,13 @@ impl Scenario {
     }
 
     /// Evaluates the seeds in order, until `max_failing` of them have failed.
-    fn judge_seeds(
+    fn evaluate_seeds(
         &self,
         check: &check::Check<'_>,
         simulate: &Simulator<'_>,
         additions: Additions,
         max_failing: u64,
-        distribute: &mut Distribute<'_>,
+        distribute: &mut Distributor<'_>,
     ) -> Result<check::Seeds, Error> {
         let host = &*self.host;
         let (first, last) = check.campaign.seeds;
@@ -181,9 +188,9 @@ impl Scenario {
         let total = last - first + 1;
         host.progress(Progress::Seeds { done: 0, total, failing: 0, lines: None });
         // A panic before or after the simulation also counts as a failure of that seed.
-        let evaluate = |seed: &u64| match host.guarded(|| Ok(check.seen(*seed, simulate)?)) {
+        let evaluate = |seed: &u64| match host.catch_unless_stopped(|| Ok(check.check_seed(*seed, simulate)?)) {
             Ok(runs) => runs,
-            Err(abort) => Ok(vec![SeedResult::failed(*seed, 0, String::new(), why(abort))]),
+            Err(abort) => Ok(vec![SeedResult::failed(*seed, 0, String::new(), abort_message(abort))]),
         };
 
         let mut seeds = check::Seeds::default();
@@ -193,10 +200,11 @@ impl Scenario {
             out_of_order.insert(index as u64, runs);
             while let Some(runs) = out_of_order.remove(&seeds.count()) {
                 if host.is_stopped() {
-                    return Err(Some(self.interrupted(&seeds, last, additions)));
+                    return Err(Some(self.report_interrupted_check(&seeds, last, additions)));
                 }
-                let has_failed = seeds.add(runs.map_err(|reason| self.error(reason))?);
-                let lines = has_failed.then(|| report::lines_of_last(&seeds, &self.repeat(additions, seeds.last_seed)));
+                let has_failed = seeds.add(runs.map_err(|reason| self.input_error(reason))?);
+                let lines =
+                    has_failed.then(|| report::lines_of_last(&seeds, &self.repeat_command(additions, seeds.last_seed)));
                 let done = seeds.count();
                 let failing = seeds.failing();
                 host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
@@ -207,26 +215,26 @@ impl Scenario {
             Ok(())
         };
 
-        match distribute(SeedWork { campaign: &check.campaign, seeds: &all_seeds, judge: &evaluate, take: on_result }) {
+        match distribute(SeedWork { campaign: &check.campaign, seeds: &all_seeds, evaluate: &evaluate, on_result }) {
             Err(Some(error)) => Err(error),
             Ok(()) | Err(None) => Ok(seeds),
         }
     }
 
     /// Sends the findings so far to the host, and returns the error for a cancelled check.
-    fn interrupted(&self, seeds: &check::Seeds, last: u64, additions: Additions) -> Error {
+    fn report_interrupted_check(&self, seeds: &check::Seeds, last: u64, additions: Additions) -> Error {
         if seeds.count() > 0 {
-            self.host.say(&report::so_far(seeds, last, &|seed| self.repeat(additions, seed)));
+            self.host.notify(&report::interrupted_summary(seeds, last, &|seed| self.repeat_command(additions, seed)));
         }
         Error::interrupted()
     }
 
-    fn repeat(&self, additions: Additions, seed: u64) -> String {
-        self.source.policies().command(&command::of_seed(self.argument(), additions, &self.set, seed))
+    fn repeat_command(&self, additions: Additions, seed: u64) -> String {
+        self.source.policies().rewrite_command(&command::of_seed(self.cli_argument(), additions, &self.set, seed))
     }
 }
 
-fn why(abort: Abort) -> String {
+fn abort_message(abort: Abort) -> String {
     if let Abort::Panic(message) = abort { message } else { "stopped".into() }
 }
 
@@ -250,9 +258,9 @@ impl Check {
     pub fn failing(&self) -> Vec<FailingRun> {
         let failing = self.seeds.failures.iter().map(|failure| FailingRun {
             seed: failure.seed,
-            violated: failure.broken[0].what.clone(),
-            example: failure.broken[0].example.clone(),
-            command: self.scenario.repeat(self.additions, failure.seed),
+            violated: failure.violations[0].what.clone(),
+            example: failure.violations[0].example.clone(),
+            command: self.scenario.repeat_command(self.additions, failure.seed),
         });
         failing.collect()
     }
@@ -283,38 +291,39 @@ impl Check {
 
     /// Returns the summary that the command line prints: the verdict, the harms, and the faults that were tried.
     pub fn text(&self) -> String {
-        self.shown(|report| report.text())
+        self.with_report(|report| report.text())
     }
 
     /// Returns the summary of the check with the table of properties, as `--details` prints it.
     pub fn details(&self) -> String {
-        self.shown(|report| report.details())
+        self.with_report(|report| report.details())
     }
 
     /// Returns the whole result as JSON, including the random faults and configuration of each failing seed.
     pub fn json(&self) -> String {
-        let describe_seed = |seed| (self.scenario.repeat(self.additions, seed), self.drawn[&seed].clone());
+        let describe_seed =
+            |seed| (self.scenario.repeat_command(self.additions, seed), self.random_overrides[&seed].clone());
         let mut json = report::json(&self.seeds, &self.name, &self.outcome, &self.notices, describe_seed);
-        self.shown(|report| report.add_survey(&mut json));
+        self.with_report(|report| report.add_survey(&mut json));
         pretty(&json)
     }
 
     /// Returns a JUnit XML report for CI systems, with a test case for each property and expectation.
     pub fn junit(&self) -> String {
-        self.shown(ci::check::suite).xml()
+        self.with_report(ci::check::suite).to_xml()
     }
 
     /// Returns a Markdown report for a pull request, with the verdict first.
     pub fn markdown(&self) -> String {
-        self.shown(ci::check::markdown)
+        self.with_report(ci::check::markdown)
     }
 
     /// Returns a JUnit XML report for a check that could not be run, since a CI system would ignore an empty report.
     pub fn junit_of_error(scenario: &str, reason: &str) -> String {
-        ci::junit_of_error(scenario, "check", reason)
+        ci::junit_error_report(scenario, "check", reason)
     }
 
-    pub(crate) fn shown<T>(&self, render: impl FnOnce(&Report<'_>) -> T) -> T {
+    pub(crate) fn with_report<T>(&self, render: impl FnOnce(&Report<'_>) -> T) -> T {
         render(&Report {
             name: &self.name,
             is_built_in: self.is_built_in,
@@ -326,11 +335,11 @@ impl Check {
             harms: &self.harms,
             explanation: self.explanation.as_ref(),
             experiment_runs: self.experiment_runs,
-            untried: &self.untried,
-            own_expectations: self.own_expectations,
+            untried_faults: &self.untried_faults,
+            user_expectation_count: self.own_expectation_count,
             shrink: &|failure, violation| self.shrink_command(failure, violation),
             test: &|failure, violation| self.test_command(failure, violation),
-            replay: &|seed| self.scenario.repeat(self.additions, seed),
+            replay: &|seed| self.scenario.repeat_command(self.additions, seed),
         })
     }
 }

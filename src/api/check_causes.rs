@@ -12,7 +12,7 @@ use crate::measure::humanize::precise_percent;
 use crate::trace::explain::{Explanation, WriteTracker};
 
 /// Explains the first run with the most frequent violation.
-pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds) -> Option<Explanation> {
+pub(super) fn explain_first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds) -> Option<Explanation> {
     let violations = seeds.violations();
     let (description, runs) = violations.first()?;
     let mut matching = check
@@ -24,7 +24,7 @@ pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds)
         if let Subject::Metric { query, .. } = &expectation.subject { ruled_out_by(&query.metric) } else { None }
     });
     let property =
-        Property::from_name(description).or(metric_property).filter(|property| WriteTracker::explains(*property))?;
+        Property::from_name(description).or(metric_property).filter(|property| WriteTracker::can_explain(*property))?;
     let config = check.config(runs[0].0.seed, &runs[0].0.setting)?;
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
     let site = host.simulate(&config, 0, &checks, false, None).ok()?.end.violations.remove(property.name())?;
@@ -34,7 +34,7 @@ pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds)
 }
 
 /// Records the most common cause of reads that miss a write. Uses the first affected run of the worst setting.
-pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
+pub(super) fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
     let mut tracked = None;
     for same_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
         let Some(harm) = same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };
@@ -63,7 +63,7 @@ pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [Ch
         } else {
             String::new()
         };
-        harm.cause = prefix + cause.words();
+        harm.cause = prefix + cause.description();
         harm.has_recorded_cause = true;
     }
 }

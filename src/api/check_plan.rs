@@ -12,22 +12,22 @@ use crate::campaign::check::wire::{Reader, Wire};
 use crate::results::provenance::{DataHashes, Provenance};
 
 /// The runs of a seed, one for each setting, or the reason why the seed gives no valid run.
-type JudgedSeed = Result<Vec<SeedResult>, String>;
+type SeedOutcome = Result<Vec<SeedResult>, String>;
 
 /// `Err(None)` ends the work early without an error.
-type Continue = Result<(), Option<Error>>;
+type DistributeResult = Result<(), Option<Error>>;
 
 /// The seeds of a check that is ready to start, with the callbacks that evaluate and collect them.
 pub(super) struct SeedWork<'a> {
     pub campaign: &'a Campaign,
     pub seeds: &'a [u64],
-    pub judge: &'a (dyn Fn(&u64) -> JudgedSeed + Sync),
+    pub evaluate: &'a (dyn Fn(&u64) -> SeedOutcome + Sync),
     /// Receives each evaluated seed with its index in `seeds`, in any order.
-    pub take: &'a mut dyn FnMut(usize, JudgedSeed) -> Continue,
+    pub on_result: &'a mut dyn FnMut(usize, SeedOutcome) -> DistributeResult,
 }
 
 /// Decides where the seeds of a check are evaluated.
-pub(super) type Distribute<'a> = dyn FnMut(SeedWork<'_>) -> Continue + 'a;
+pub(super) type Distributor<'a> = dyn FnMut(SeedWork<'_>) -> DistributeResult + 'a;
 
 /// A check whose seeds the caller distributes.
 ///
@@ -53,7 +53,7 @@ pub struct CheckPlan {
     scenario: Scenario,
     options: CheckOptions,
     seeds: Arc<[u64]>,
-    data: DataHashes,
+    data_hashes: DataHashes,
 }
 
 impl Scenario {
@@ -68,7 +68,7 @@ impl Scenario {
             scenario: self.clone(),
             options: *options,
             seeds: work.seeds.into(),
-            data: Provenance::of(work.campaign, None).data.unwrap_or_default(),
+            data_hashes: Provenance::from_campaign(work.campaign, None).data.unwrap_or_default(),
         })
     }
 
@@ -76,7 +76,7 @@ impl Scenario {
     /// local check.
     fn with_seed_work<T>(&self, options: &CheckOptions, action: impl Fn(SeedWork<'_>) -> T) -> Result<T, Error> {
         let mut result = None;
-        let abandoned = self.check_by(options, &mut |work| {
+        let abandoned = self.run_check(options, &mut |work| {
             // Discard the result after a cancellation, since a cancelled run looks like a failed one.
             let outcome = action(work);
             if !self.host.is_stopped() {
@@ -96,7 +96,7 @@ impl CheckPlan {
 
     /// Returns the hash of each data file, by name.
     pub fn data_files(&self) -> DataHashes {
-        self.data.clone()
+        self.data_hashes.clone()
     }
 
     /// Replaces the plan's [`Host`], which controls threads, cancellation and progress reports.
@@ -112,8 +112,8 @@ impl CheckPlan {
     /// Returns [`Error::Interrupted`] if the host cancels the work. The scenario is loaded again, so the errors of
     /// [`Scenario::plan_check`] can also occur.
     pub fn judge(&self, seeds: &[u64]) -> Result<Vec<Vec<u8>>, Error> {
-        self.scenario.with_seed_work(&self.options, |SeedWork { campaign, judge: evaluate, .. }| {
-            let fingerprint = self.origin(campaign);
+        self.scenario.with_seed_work(&self.options, |SeedWork { campaign, evaluate, .. }| {
+            let fingerprint = self.fingerprint(campaign);
             self.scenario.host.map(seeds, |seed| {
                 let mut record = Vec::new();
                 (*seed, evaluate(seed)).write_to(&mut record);
@@ -132,20 +132,20 @@ impl CheckPlan {
     /// - Any error of [`Scenario::check`].
     pub fn finish(&self, records: impl IntoIterator<Item = Vec<u8>>) -> Result<Check, Error> {
         let mut records = records.into_iter();
-        self.scenario.check_by(&self.options, &mut |work| self.take_all(&mut records, work))
+        self.scenario.run_check(&self.options, &mut |work| self.collect_records(&mut records, work))
     }
 
-    fn take_all(&self, records: &mut dyn Iterator<Item = Vec<u8>>, work: SeedWork<'_>) -> Continue {
+    fn collect_records(&self, records: &mut dyn Iterator<Item = Vec<u8>>, work: SeedWork<'_>) -> DistributeResult {
         let mut missing: BTreeMap<u64, usize> = work.seeds.iter().copied().zip(0..).collect();
-        let fingerprint = self.origin(work.campaign);
+        let fingerprint = self.fingerprint(work.campaign);
         let mut leaked = BTreeSet::new();
         let invalid_record =
             || Error::stored("the record of a seed is damaged, from another check, or a duplicate".into());
         for record in records {
             let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, fingerprint) == **sum);
             let mut reader = Reader { bytes: intact.ok_or_else(invalid_record)?.0, leaked: &mut leaked };
-            let (seed, runs) = <(u64, JudgedSeed)>::read_from(&mut reader).ok_or_else(invalid_record)?;
-            (work.take)(missing.remove(&seed).ok_or_else(invalid_record)?, runs)?;
+            let (seed, runs) = <(u64, SeedOutcome)>::read_from(&mut reader).ok_or_else(invalid_record)?;
+            (work.on_result)(missing.remove(&seed).ok_or_else(invalid_record)?, runs)?;
         }
         match missing.into_keys().next() {
             Some(seed) => Err(Some(Error::stored(format!("the record of seed {seed} is missing")))),
@@ -154,8 +154,8 @@ impl CheckPlan {
     }
 
     /// Returns a hash of everything that determines how seeds are evaluated.
-    fn origin(&self, campaign: &Campaign) -> u64 {
-        xxh3_64(format!("{} {:?}", Provenance::of(campaign, None).identity(), self.options).as_bytes())
+    fn fingerprint(&self, campaign: &Campaign) -> u64 {
+        xxh3_64(format!("{} {:?}", Provenance::from_campaign(campaign, None).identity(), self.options).as_bytes())
     }
 }
 

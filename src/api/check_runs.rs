@@ -1,6 +1,6 @@
 //! Converts one seed of `check` into a standalone scenario that gives the same run.
 
-use super::derived_source::Derived;
+use super::derived_source::DerivedSource;
 use super::{Error, Scenario, Status};
 use crate::campaign::shrink::faults::without_chaos;
 use crate::scenario::build::run_config;
@@ -12,7 +12,7 @@ impl Scenario {
     /// Returns whether `check` runs this scenario with random faults.
     #[doc(hidden)]
     pub fn check_draws_faults(&self) -> bool {
-        let loaded = self.clone().chaos(true).seed(1).loaded();
+        let loaded = self.clone().chaos(true).seed(1).load_validated();
         loaded.is_ok_and(|(loaded, _)| loaded.settings.iter().any(|setting| setting.spec.chaos.is_some()))
     }
 
@@ -25,7 +25,7 @@ impl Scenario {
     #[doc(hidden)]
     pub fn run_of_check(&self) -> Result<String, Error> {
         let selection = self.clone().chaos(true).select(usize::MAX)?;
-        let to_text = |spec: &Spec| layout::text(&spec.encode());
+        let to_text = |spec: &Spec| layout::format_pretty(&spec.encode());
         let mut first = None;
         for setting in &selection.campaign.loaded.settings {
             let spec = setting.spec.single(selection.seed);
@@ -46,7 +46,7 @@ impl Scenario {
     }
 
     fn fails_with_text(&self, text: &str) -> Result<bool, Error> {
-        let source = Derived { name: self.source.name().into(), text: text.into(), of: self.source.clone() };
+        let source = DerivedSource { name: self.source.name().into(), text: text.into(), parent: self.source.clone() };
         Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
     }
 }

@@ -2,9 +2,9 @@
 
 use super::stored_source::StoredSource;
 use super::{Changes, Error, Results};
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::encoding::Encoded;
-use crate::results::compare::Side;
+use crate::results::compare::ComparisonSide;
 use crate::results::files::pretty;
 use crate::results::journal::FINISHED;
 use crate::view::ci;
@@ -71,12 +71,12 @@ impl Results {
             let partial = results.manifest.partial.as_ref()?;
             let description =
                 format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
-            Some(Omission::new(&description, "the results are partial", Excuse::User))
+            Some(Omission::new(&description, "the results are partial", OmissionKind::ExcludedByUser))
         });
         let missing = Vec::from_iter(missing);
-        let old = Side::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
-        let new = Side::new(new.tables()?, journals[1].as_deref(), &sources[1])?;
-        let mut changes = Changes::of([&old, &new], options.tolerance).map_err(Error::input)?;
+        let old = ComparisonSide::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
+        let new = ComparisonSide::new(new.tables()?, journals[1].as_deref(), &sources[1])?;
+        let mut changes = Changes::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
         changes.left_out.extend(missing);
         Ok(changes)
     }
@@ -86,13 +86,13 @@ impl Changes {
     /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        crate::view::terminal::changes(self, crate::view::terminal::Verbosity::Answer, width)
+        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Summary, width)
     }
 
     /// Returns the comparison with all rows and replay commands, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
-        crate::view::terminal::changes(self, crate::view::terminal::Verbosity::Details, width)
+        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Details, width)
     }
 
     /// Returns all fields, the status and the statement as JSON.
@@ -107,6 +107,6 @@ impl Changes {
 
     /// Returns a JUnit XML report for CI systems, with a test case for each row.
     pub fn junit(&self) -> String {
-        ci::changes::suite(self).xml()
+        ci::changes::suite(self).to_xml()
     }
 }

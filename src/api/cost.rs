@@ -9,14 +9,14 @@ use crate::scenario::build::run_config;
 use crate::scenario::spec::{Map, Spec};
 
 /// How long a run is timed after its setup, in seconds.
-const REHEARSAL: f64 = 0.2;
+const TIMING_SECONDS: f64 = 0.2;
 
 /// A run that ends within this number of seconds is timed again, because the first attempt finds the caches cold.
-const BRIEF: f64 = 0.02;
+const RETIME_BELOW_SECONDS: f64 = 0.02;
 
 /// The maximum number of settings that are timed. Every other setting takes its cost per unit of work from the nearest
 /// timed setting.
-const SETTINGS: usize = 8;
+const MAX_TIMED_SETTINGS: usize = 8;
 
 /// The expected cost of a sweep.
 pub(super) struct Cost {
@@ -24,22 +24,22 @@ pub(super) struct Cost {
     pub operations: Option<f64>,
     pub cpu_s: f64,
     /// The number of settings that were timed, which took `elapsed_s` seconds.
-    pub rehearsed: usize,
-    pub took_s: f64,
+    pub timed_settings: usize,
+    pub elapsed_s: f64,
 }
 
 /// The cost of one run, in seconds.
 #[derive(Clone, Copy)]
 struct RunCost {
-    set_up: f64,
+    setup_s: f64,
     /// The seconds that `work` units take, excluding the setup.
-    rest: f64,
+    run_s: f64,
     work: f64,
 }
 
 /// Returns the quantity that a run's cost grows with: the operations before `until`, or the virtual milliseconds if the
 /// operations are few or their number is unknown.
-fn work(config: &RunConfig, until: SimTime) -> f64 {
+fn work_units(config: &RunConfig, until: SimTime) -> f64 {
     let end = config.duration.map_or(until, |duration| until.min(duration));
     match config.operations_before(end) {
         Some(operations) if config.operations_before(SimTime::MAX) >= Some(1e3) => operations,
@@ -57,37 +57,37 @@ impl Cost {
             runs[job.setting] += 1.0;
         }
         let settings: Vec<usize> = (0..runs.len()).filter(|&setting| runs[setting] > 0.0).collect();
-        let timed_settings = settings.len().min(SETTINGS);
-        let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, rehearsed: timed_settings, took_s: 0.0 };
+        let timed_settings = settings.len().min(MAX_TIMED_SETTINGS);
+        let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, timed_settings, elapsed_s: 0.0 };
         for part in 0..timed_settings {
             let part = &settings[part * settings.len() / timed_settings..(part + 1) * settings.len() / timed_settings];
             let sample = run_cost(plan, part[part.len() / 2], clock)?;
             for &setting in part {
                 let (config, _) =
-                    campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
+                    campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.input_error(reason))?;
                 let operations = config.operations_before(config.duration.unwrap_or(SimTime::MAX));
                 cost.operations =
                     cost.operations.zip(operations).map(|(total, per_run)| total + runs[setting] * per_run);
-                let scale = if sample.work > 0.0 { work(&config, SimTime::MAX) / sample.work } else { 1.0 };
-                cost.cpu_s += runs[setting] * (sample.set_up + sample.rest * scale);
+                let scale = if sample.work > 0.0 { work_units(&config, SimTime::MAX) / sample.work } else { 1.0 };
+                cost.cpu_s += runs[setting] * (sample.setup_s + sample.run_s * scale);
             }
         }
-        Ok(Cost { took_s: clock() - start, ..cost })
+        Ok(Cost { elapsed_s: clock() - start, ..cost })
     }
 }
 
 /// Times the start of a run. Returns the seconds of setup, the seconds after the setup, and the virtual time reached
 /// (`None` if the run finished).
-fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
+fn time_run(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
     let start = clock();
     let mut setup_end = None;
     let mut last = (0.0, SimTime::ZERO);
     let result = simulate_while(config, 0, &plan.campaign.checks, true, Vec::new(), &mut |now| {
         last = (clock(), now);
-        last.0 - *setup_end.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
+        last.0 - *setup_end.get_or_insert(last.0) < TIMING_SECONDS || now == SimTime::ZERO
     });
     let setup_end = setup_end.unwrap_or(start);
-    let is_finished = result.map(|result| Record::of(config, &result)).is_some();
+    let is_finished = result.map(|result| Record::from_run(config, &result)).is_some();
     if is_finished {
         (setup_end - start, clock() - setup_end, None)
     } else {
@@ -99,24 +99,26 @@ fn run_cost(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<RunC
     let campaign = &plan.campaign;
     let measure = || {
         let start = clock();
-        let (config, _) = campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
+        let (config, _) =
+            campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.input_error(reason))?;
         let build_s = clock() - start;
-        let (setup_s, run_s, reached) = rehearse(plan, &config, clock);
+        let (setup_s, run_s, reached) = time_run(plan, &config, clock);
         Ok::<_, Error>((config, build_s + setup_s, run_s, reached))
     };
     let first = measure()?;
-    let (config, setup_s, mut run_s, reached) = if first.1 + first.2 < BRIEF { measure()? } else { first };
-    let total_work = work(&config, SimTime::MAX);
+    let (config, setup_s, mut run_s, reached) =
+        if first.1 + first.2 < RETIME_BELOW_SECONDS { measure()? } else { first };
+    let total_work = work_units(&config, SimTime::MAX);
     if let Some((reached, duration)) = reached.zip(config.duration) {
-        run_s *= total_work / work(&config, reached).max(total_work * 1e-9);
+        run_s *= total_work / work_units(&config, reached).max(total_work * 1e-9);
         let idle_time = (duration + config.settle).since(reached.max(duration));
-        run_s += quiet_seconds(plan, &campaign.loaded.settings[setting].spec, idle_time, clock)?;
+        run_s += idle_seconds(plan, &campaign.loaded.settings[setting].spec, idle_time, clock)?;
     }
-    Ok(RunCost { set_up: setup_s, rest: run_s, work: total_work })
+    Ok(RunCost { setup_s, run_s, work: total_work })
 }
 
 /// Estimates the seconds needed to simulate the cluster for the virtual `time`, without clients and faults.
-fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
+fn idle_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
     if time == Span::ZERO {
         return Ok(0.0);
     }
@@ -126,7 +128,7 @@ fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) 
     let idle = Spec { clients, script, windows, chaos: None, failures: None, settle: time, ..spec.clone() };
     let idle = Spec { duration: Some(Span(1)), warmup: Span::ZERO, ..idle };
     let built = run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files)
-        .map_err(|errors| plan.scenario.error(errors.join("\n")))?;
-    let (_, seconds, reached) = rehearse(plan, &built.config, clock);
+        .map_err(|errors| plan.scenario.input_error(errors.join("\n")))?;
+    let (_, seconds, reached) = time_run(plan, &built.config, clock);
     Ok(seconds * reached.map_or(1.0, |reached| time.as_ms() / reached.as_ms()))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::Scenario;
-use super::stored_source::hash_of;
+use super::stored_source::data_file_hash;
 use crate::results::data_copies;
 use crate::results::files::NewFile;
 use crate::scenario::rewrite::with_files_renamed;
@@ -14,18 +14,18 @@ impl Scenario {
     /// scenario refers to this scenario's data files. Data files of stored results are not at their original paths, so
     /// they are copied beside it.
     pub(super) fn derived_files(&self, path: &Path, json: &str) -> Vec<NewFile> {
-        let source_dir =
-            folder_of(Path::new(self.source.name())).filter(|source_dir| Some(source_dir) != folder_of(path).as_ref());
+        let source_dir = absolute_parent(Path::new(self.source.name()))
+            .filter(|source_dir| Some(source_dir) != absolute_parent(path).as_ref());
         let mut copies = BTreeMap::new();
         let json = with_files_renamed(json, |file| {
-            if self.stored.is_none() {
+            if self.stored_runs.is_none() {
                 return source_dir
                     .as_ref()
                     .map_or(file.into(), |source_dir| source_dir.join(file).to_string_lossy().into());
             }
             // The parameter of a policy may also be called `file`.
             let Ok(bytes) = self.source.file(file) else { return file.into() };
-            let name = data_copies::name(file, &hash_of(&bytes).unwrap_or_default());
+            let name = data_copies::copy_name(file, &data_file_hash(&bytes).unwrap_or_default());
             copies.insert(path.with_file_name(&name), bytes);
             name
         });
@@ -33,6 +33,6 @@ impl Scenario {
     }
 }
 
-fn folder_of(file: &Path) -> Option<PathBuf> {
+fn absolute_parent(file: &Path) -> Option<PathBuf> {
     Some(std::path::absolute(file).ok()?.parent()?.into())
 }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use super::{Policies, Source};
 
 /// A generated scenario text that shares the data files and policies of the scenario it was derived from.
-pub(super) struct Derived {
+pub(super) struct DerivedSource {
     pub name: String,
     pub text: String,
-    pub of: Arc<dyn Source + Send>,
+    pub parent: Arc<dyn Source + Send>,
 }
 
-impl Source for Derived {
+impl Source for DerivedSource {
     fn name(&self) -> &str {
         &self.name
     }
@@ -19,12 +19,12 @@ impl Source for Derived {
         &self.text
     }
     fn policies(&self) -> Policies {
-        self.of.policies()
+        self.parent.policies()
     }
     fn parsed_files(&self) -> Option<&crate::scenario::source::ParseCache> {
-        self.of.parsed_files()
+        self.parent.parsed_files()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        self.of.file(name)
+        self.parent.file(name)
     }
 }

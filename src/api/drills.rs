@@ -1,7 +1,7 @@
 //! Generates a scenario of drills: standard outages and maintenance operations for a cluster.
 
-use super::derived_source::Derived;
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use super::derived_source::DerivedSource;
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::campaign::verdicts::expect::expectations;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use crate::kernel::ids::GroupId;
 use crate::measure::humanize::round_significant;
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Metric, Scope};
-use crate::scenario::drills::{self, REPLACED, Subject};
-use crate::scenario::rewrite::rewritten;
+use crate::scenario::drills::{self, DrillContext, REPLACED_FIELDS};
+use crate::scenario::rewrite::rewrite_with_overrides;
 use crate::scenario::spec::{Arrival, Expectation, Must};
 use crate::scenario::{Draft, Loaded, metrics};
 use crate::workload::config::Arrival::Closed;
@@ -67,38 +67,44 @@ impl Scenario {
     ///   or panics.
     pub fn drills(&self, names: &[&str]) -> Result<Drills, Error> {
         let requested = drills::parse(names.iter().copied()).map_err(|error| Error::input(error.to_string()))?;
-        let is_replaced = |path: &str| REPLACED.iter().any(|field| path.split('.').next() == Some(field));
+        let is_replaced = |path: &str| REPLACED_FIELDS.iter().any(|field| path.split('.').next() == Some(field));
         if let Some((path, _)) = self.set.iter().find(|(path, _)| is_replaced(path)) {
-            return Err(self.error(format!("{path}: drills replace this field; NAME=10min sets the length of one")));
+            return Err(
+                self.input_error(format!("{path}: drills replace this field; NAME=10min sets the length of one"))
+            );
         }
         // Bounds that were given for the drills are not checked against the script of the file.
         let (required, other_overrides): (Vec<_>, Vec<_>) =
             self.set.iter().cloned().partition(|(path, _)| path == "expect");
         let scenario = Scenario { set: other_overrides, ..self.clone() };
-        let (loaded, _) = scenario.loaded()?;
-        scenario.refuse_unsteady_load(&loaded)?;
+        let (loaded, _) = scenario.load_validated()?;
+        scenario.require_steady_load(&loaded)?;
         let file = Draft::read(scenario.sharing_source(), &scenario.set)?.to_json();
-        let fault_free = scenario.fault_free(file.clone())?;
-        let (config, _) = fault_free.config(0, fault_free.seeds.0).map_err(|reason| self.error(reason))?;
-        let subject =
-            Subject::new(&loaded.base, &fault_free.loaded.files, &config, scenario.rates(&fault_free, &config)?);
+        let fault_free = scenario.fault_free_campaign(file.clone())?;
+        let (config, _) = fault_free.config(0, fault_free.seeds.0).map_err(|reason| self.input_error(reason))?;
+        let subject = DrillContext::new(
+            &loaded.base,
+            &fault_free.loaded.files,
+            &config,
+            scenario.client_rates(&fault_free, &config)?,
+        );
         let is_kept: Vec<bool> =
             if required.is_empty() { loaded.base.expect.iter().map(is_bound).collect() } else { Vec::new() };
-        let generated =
-            drills::write(&subject, file, &is_kept, &requested).map_err(|error| self.error(error.to_string()))?;
+        let generated = drills::build_sweep(&subject, file, &is_kept, &requested)
+            .map_err(|error| self.input_error(error.to_string()))?;
         let left_out = if required.is_empty() {
-            left_out(&loaded).map_err(|reason| self.error(reason))?
+            omitted_expectations(&loaded).map_err(|reason| self.input_error(reason))?
         } else {
-            self.left_out.clone()
+            self.omissions.clone()
         };
         let scenario = self.with_text(format!("{}-drills.json", loaded.name), generated.text).overrides(required);
-        let scenario = Scenario { left_out, ..scenario };
+        let scenario = Scenario { omissions: left_out, ..scenario };
         Ok(Drills { scenario, operations: generated.operations, rate: generated.rate })
     }
 
-    fn refuse_unsteady_load(&self, loaded: &Loaded) -> Result<(), Error> {
+    fn require_steady_load(&self, loaded: &Loaded) -> Result<(), Error> {
         if loaded.base.clients.is_empty() {
-            return Err(self.error("clients: drills measure what clients get, and there are none".into()));
+            return Err(self.input_error("clients: drills measure what clients get, and there are none".into()));
         }
         match loaded
             .base
@@ -107,7 +113,7 @@ impl Scenario {
             .find(|group| matches!(&group.arrival, Arrival::Trace(trace) if trace.period.is_none()))
         {
             Some(group) => {
-                Err(self.error(format!("clients.{}.arrival.trace: needs `loop` to outlast a drill", group.name)))
+                Err(self.input_error(format!("clients.{}.arrival.trace: needs `loop` to outlast a drill", group.name)))
             }
             None => Ok(()),
         }
@@ -115,22 +121,22 @@ impl Scenario {
 
     /// Returns a scenario with a new text and no overrides, which keeps the data files, policies, seeds and limits.
     fn with_text(&self, name: String, text: String) -> Scenario {
-        let source = Arc::new(Derived { name, text, of: Arc::clone(&self.source) });
+        let source = Arc::new(DerivedSource { name, text, parent: Arc::clone(&self.source) });
         Scenario { set: Vec::new(), ..self.clone() }.with_source(source)
     }
 
     /// Plans a fault-free run of the cluster that lasts a few seconds.
-    fn fault_free(&self, mut file: Json) -> Result<Campaign, Error> {
+    fn fault_free_campaign(&self, mut file: Json) -> Result<Campaign, Error> {
         drills::remove_faults(&mut file, &[]);
         file["warmup"] = "1s".into();
         file["duration"] = "4s".into();
         file["settle"] = "0s".into();
-        self.with_text(self.source.name().into(), file.to_string()).campaign()
+        self.with_text(self.source.name().into(), file.to_string()).build_campaign()
     }
 
     /// Returns the operations per second of each client group. The rate of closed-loop clients depends on latency, so
     /// it is measured.
-    fn rates(&self, fault_free: &Campaign, config: &RunConfig) -> Result<Vec<f64>, Error> {
+    fn client_rates(&self, fault_free: &Campaign, config: &RunConfig) -> Result<Vec<f64>, Error> {
         let configured = fault_free.loaded.base.clients.iter().map(|group| match &group.arrival {
             Arrival::Open(open) => Some(open.rate.per_second()),
             Arrival::Closed(_) | Arrival::Trace(_) => None,
@@ -158,11 +164,12 @@ impl Scenario {
 }
 
 /// Lists the expectations and steps of a scenario that its drills omit.
-fn left_out(loaded: &Loaded) -> Result<Vec<Omission>, String> {
+fn omitted_expectations(loaded: &Loaded) -> Result<Vec<Omission>, String> {
     const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
     let dropped = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(spec, _)| !is_bound(spec));
-    let omitted = dropped.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, Excuse::Design));
-    Ok(omitted.chain(Omission::of_steps(&loaded.base, BECAUSE)).collect())
+    let omitted =
+        dropped.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, OmissionKind::Unsupported));
+    Ok(omitted.chain(Omission::for_steps(&loaded.base, BECAUSE)).collect())
 }
 
 /// Returns whether an expectation is a requirement that applies under any script. Other expectations describe the
@@ -203,7 +210,7 @@ impl Drills {
     /// Returns sentences that describe the expectations that the drills omit.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
-        crate::view::omissions::sentences(&self.scenario.left_out)
+        crate::view::omissions::describe_omissions(&self.scenario.omissions)
     }
 
     /// Returns the drills as the text of a scenario file. If the file will be saved in another directory, `files_in`
@@ -213,7 +220,7 @@ impl Drills {
     ///
     /// Returns [`Error::Scenario`] if the generated scenario cannot be read with its overrides.
     pub fn json(&self, files_in: Option<&Path>) -> Result<String, Error> {
-        Ok(rewritten(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
     }
 
     /// Estimates the CPU seconds for one seed by timing the start of the first drill. `clock` returns the seconds since
@@ -224,12 +231,13 @@ impl Drills {
     /// Returns [`Error::Scenario`], [`Error::Memory`] or [`Error::Input`] if the generated scenario does not
     /// [`validate`](Scenario::validate).
     pub fn cpu_seconds(&self, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
-        const REHEARSAL: f64 = 0.3;
-        let campaign = self.scenario.campaign()?;
-        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.error(reason))?;
+        const TIMING_SECONDS: f64 = 0.3;
+        let campaign = self.scenario.build_campaign()?;
+        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.input_error(reason))?;
         let start = clock();
-        let simulated =
-            crate::campaign::runs::simulate::rehearse(&config, &campaign.checks, |_| clock() - start > REHEARSAL);
+        let simulated = crate::campaign::runs::simulate::simulate_prefix(&config, &campaign.checks, |_| {
+            clock() - start > TIMING_SECONDS
+        });
         let simulated = simulated.min(config.duration.unwrap_or(simulated)).as_ms() / 1e3;
         Ok((clock() - start) * self.operations / (self.rate * simulated).max(1.0))
     }

@@ -9,11 +9,11 @@ use super::cost::Cost;
 use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::rounds::Rounds;
+use crate::campaign::plan::rounds::RoundPlanner;
 use crate::measure::humanize::{self, pluralize};
 use crate::protocol::config::Quorum;
 use crate::results::files::pretty;
-use crate::results::reuse::EarlierRuns;
+use crate::results::reuse::ReusableRuns;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::sweep::describe;
 use crate::view::terminal;
@@ -24,9 +24,9 @@ pub struct DryRun<'a> {
     shard: Option<Shard>,
     /// The number of runs to simulate if the whole budget is used. `min_runs` counts only the first round.
     runs: usize,
-    least: usize,
+    min_runs: usize,
     /// The number of runs that can be reused from finished results.
-    stored: usize,
+    reused_runs: usize,
     threads: usize,
     cost: Cost,
     may_end_early: bool,
@@ -41,8 +41,8 @@ impl Plan {
     /// Returns [`Error::Input`] if a run cannot be configured, or if a shard is given for a sweep that adds seeds
     /// adaptively.
     pub fn dry_run(&self, shard: Option<Shard>, clock: &dyn Fn() -> f64) -> Result<DryRun<'_>, Error> {
-        shard.map(|_| self.refuse_shards()).transpose()?;
-        self.estimate(shard, None, clock)
+        shard.map(|_| self.check_shardable()).transpose()?;
+        self.estimate_dry_run(shard, None, clock)
     }
 
     /// Estimates the cost of the whole sweep, without the runs that it would reuse from finished results in
@@ -56,20 +56,20 @@ impl Plan {
         destination: impl Into<Destination>,
         clock: &dyn Fn() -> f64,
     ) -> Result<DryRun<'_>, Error> {
-        self.estimate(None, self.earlier_runs(&destination.into()), clock)
+        self.estimate_dry_run(None, self.earlier_runs(&destination.into()), clock)
     }
 
-    fn estimate(
+    fn estimate_dry_run(
         &self,
         shard: Option<Shard>,
-        earlier: Option<EarlierRuns>,
+        earlier: Option<ReusableRuns>,
         clock: &dyn Fn() -> f64,
     ) -> Result<DryRun<'_>, Error> {
         let is_stored = |job: &Job| earlier.as_ref().is_some_and(|earlier| earlier.has(job.setting as u32, job.seed));
         let (stored, jobs): (Vec<Job>, Vec<Job>) =
-            self.jobs_of(shard, &Aggregate::default()).into_iter().partition(is_stored);
+            self.pending_jobs(shard, &Aggregate::default()).into_iter().partition(is_stored);
         let min_runs = self
-            .round(shard, &Aggregate::default(), &mut Rounds::default())?
+            .next_round(shard, &Aggregate::default(), &mut RoundPlanner::default())?
             .iter()
             .filter(|job| !is_stored(job))
             .count();
@@ -79,8 +79,8 @@ impl Plan {
             plan: self,
             shard,
             runs: jobs.len(),
-            least: min_runs,
-            stored: stored.len(),
+            min_runs,
+            reused_runs: stored.len(),
             threads,
             cost,
             may_end_early: false,
@@ -98,13 +98,13 @@ impl DryRun<'_> {
 
     /// Replaces the estimate with one based on the cost of the drills for one seed. Drills end with their recovery,
     /// long before their `duration`.
-    pub(crate) fn of_drills(self, cpu_seconds: f64) -> Self {
+    pub(crate) fn with_drill_cost(self, cpu_seconds: f64) -> Self {
         let cpu_s = cpu_seconds * self.runs as f64 / self.plan.setting_count() as f64;
-        DryRun { cost: Cost { cpu_s, rehearsed: 1, ..self.cost }, may_end_early: true, ..self }
+        DryRun { cost: Cost { cpu_s, timed_settings: 1, ..self.cost }, may_end_early: true, ..self }
     }
 
-    fn least_seconds(&self) -> f64 {
-        self.seconds() * self.least as f64 / self.runs.max(1) as f64
+    fn min_seconds(&self) -> f64 {
+        self.seconds() * self.min_runs as f64 / self.runs.max(1) as f64
     }
 
     /// Returns the plan as JSON, for results that would go to the directory `out`.
@@ -125,7 +125,7 @@ impl DryRun<'_> {
             "seeds": [first, last], "shard": self.shard.map(Shard::pair), "runs": self.runs,
             "operations": self.cost.operations.map(f64::round), "cpu_s_estimate": self.cost.cpu_s, "jobs": self.threads,
             "wall_s_estimate": self.seconds(), "out": out.display().to_string(),
-            "runs_least": self.least, "runs_stored": self.stored, "wall_s_least_estimate": self.least_seconds(),
+            "runs_least": self.min_runs, "runs_stored": self.reused_runs, "wall_s_least_estimate": self.min_seconds(),
         }))
     }
 
@@ -133,7 +133,7 @@ impl DryRun<'_> {
     pub fn text(&self, out: &Path) -> String {
         let DryRun { plan, runs, threads, cost, .. } = self;
         let (first, last) = plan.campaign.seeds;
-        let mut text = format!("{}: the plan; no results are written\n\n{}", plan.name(), table(plan));
+        let mut text = format!("{}: the plan; no results are written\n\n{}", plan.name(), settings_table(plan));
         for skipped in &plan.campaign.loaded.skipped {
             let _ = writeln!(text, "  skipped {}: {}", describe(&skipped.values), skipped.because);
         }
@@ -142,12 +142,12 @@ impl DryRun<'_> {
             self.shard.map(Shard::pair).map_or(String::new(), |(number, count)| format!(", shard {number} of {count}"));
         let (runs, qualifier, rule) = match plan.campaign.sampling {
             Sampling::Fixed => (runs.to_string(), "about", ""),
-            Sampling::Choice => (format!("{} to {runs}", self.least), "up to", " while a verdict is open"),
+            Sampling::Choice => (format!("{} to {runs}", self.min_runs), "up to", " while a verdict is open"),
             Sampling::Precision { .. } => {
-                (format!("{} to {runs}", self.least), "up to", " until the precision is reached")
+                (format!("{} to {runs}", self.min_runs), "up to", " until the precision is reached")
             }
         };
-        let stored = if self.stored > 0 { format!("; {} more are done", self.stored) } else { String::new() };
+        let stored = if self.reused_runs > 0 { format!("; {} more are done", self.reused_runs) } else { String::new() };
         let settings = pluralize(plan.setting_count(), "setting");
         let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{shard}){stored}");
         let operations = match cost.operations {
@@ -157,20 +157,20 @@ impl DryRun<'_> {
         };
         let _ = writeln!(text, "  operations  {operations}");
         let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(humanize::duration_ms);
-        let timed = pluralize(cost.rehearsed, "setting");
-        let elapsed = cost.took_s;
+        let timed = pluralize(cost.timed_settings, "setting");
+        let elapsed = cost.elapsed_s;
         let _ = writeln!(
             text,
             "  CPU time    {qualifier} {cpu}: an estimate, from the beginning of {timed} ({elapsed:.1} s)"
         );
-        let min_wall = humanize::duration_ms(self.least_seconds() * 1e3);
-        let wall = if self.least < self.runs { format!("{min_wall} to {wall}") } else { wall };
+        let min_wall = humanize::duration_ms(self.min_seconds() * 1e3);
+        let wall = if self.min_runs < self.runs { format!("{min_wall} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
     }
 }
 
 /// Formats the settings of a sweep as a table, with one row each.
-fn table(plan: &Plan) -> String {
+fn settings_table(plan: &Plan) -> String {
     let settings = plan.campaign.loaded.settings.iter();
     let rows: Vec<Vec<String>> = settings
         .zip(&plan.replication)
@@ -189,5 +189,5 @@ fn table(plan: &Plan) -> String {
     let mut header = vec!["#".to_string()];
     header.extend(axes(&plan.campaign.loaded));
     header.extend(["N", "R", "W", "quorum", "nodes"].map(String::from));
-    terminal::plan(&header, &rows)
+    terminal::plan_table(&header, &rows)
 }

@@ -9,11 +9,11 @@ use crate::plot::has_glyph;
 use crate::scenario::errors::nearest;
 use crate::scenario::files::curves::{self, Reference};
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::options::{AxisChange, StyleChange};
-use crate::view::figures::finish::{rename, restyle, split_rule};
+use crate::scenario::show::options::{AxisOverride, StyleOverride};
+use crate::view::figures::finish::{parse_rename_rule, rename, restyle};
 
 /// The maximum number of markers for one setting. A series with more points is treated as a curve.
-const MARKS_MAX: usize = 100;
+const MAX_MARKERS: usize = 100;
 
 /// Edits to figures, in the syntax of the options of `plot`.
 #[derive(Clone, Debug, Default)]
@@ -46,18 +46,18 @@ impl FigureEdits {
         let mut notices = Vec::new();
         self.apply_to_axes(&mut figures)?;
 
-        let styles = self.style.iter().map(|rule| StyleChange::parse(rule).map_err(|error| error.field("--style")));
-        let mut styles: Vec<StyleChange> = styles.collect::<Result<_, _>>()?;
+        let styles = self.style.iter().map(|rule| StyleOverride::parse(rule).map_err(|error| error.field("--style")));
+        let mut styles: Vec<StyleOverride> = styles.collect::<Result<_, _>>()?;
         restyle_all(&mut figures, &mut styles);
         for file in &self.references {
             notices.extend(add_reference(&mut figures, file)?.iter().map(|notice| format!("{}: {notice}", file.name)));
         }
-        self.apply_names(&mut figures)?;
+        self.apply_renames(&mut figures)?;
         self.apply_title(&mut figures)?;
         // A rule may also refer to a line by its new name.
         restyle_all(&mut figures, &mut styles);
         if let Some(unused) = styles.first() {
-            return Err(Error::input(format!("--style: {}", no_line(&unused.label, &mut figures))));
+            return Err(Error::input(format!("--style: {}", unknown_line_message(&unused.label, &mut figures))));
         }
 
         let labels = labels(&mut figures).concat();
@@ -73,14 +73,14 @@ impl FigureEdits {
         if self.x_axis.is_none() && self.y_axis.is_none() {
             return Ok(());
         }
-        let outside_before: Vec<_> = figures.iter().map(|figure| marks_outside(figure)).collect();
+        let outside_before: Vec<_> = figures.iter().map(|figure| count_clipped_markers(figure)).collect();
         for (direction, option, text) in [(0, "--x-axis", &self.x_axis), (1, "--y-axis", &self.y_axis)] {
             if let Some(text) = text {
                 change_axes(figures, direction, text).map_err(|error| error.field(option))?;
             }
         }
         for (figure, before) in figures.iter_mut().zip(outside_before) {
-            let count = marks_outside(figure);
+            let count = count_clipped_markers(figure);
             if count > before {
                 let note = format!("Not drawn: {} beyond the limits of the axes.", pluralize(count, "point"));
                 figure.drawing.notes_mut().push(note);
@@ -105,15 +105,16 @@ impl FigureEdits {
         }
     }
 
-    fn apply_names(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
+    fn apply_renames(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
         if self.rename.is_empty() {
             return Ok(());
         }
         let labels = labels(figures);
         let mut rules = Vec::new();
         for rule in &self.rename {
-            let parsed = split_rule(rule, &labels).or_else(|| split_rule(&with_step_label(rule, figures)?, &labels));
-            rules.push(parsed.ok_or_else(|| no_label(rule, &labels))?);
+            let parsed = parse_rename_rule(rule, &labels)
+                .or_else(|| parse_rename_rule(&with_step_label(rule, figures)?, &labels));
+            rules.push(parsed.ok_or_else(|| unknown_label_error(rule, &labels))?);
         }
         for figure in figures {
             rename(&mut figure.drawing, &rules);
@@ -130,7 +131,7 @@ fn with_step_label(rule: &str, figures: &[&mut Figure]) -> Option<String> {
 }
 
 /// Applies the changes, and leaves only those that matched no line in `changes`.
-pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleChange>) {
+pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleOverride>) {
     changes.retain(|change| {
         let mut has_matched = false;
         for figure in figures.iter_mut() {
@@ -141,12 +142,12 @@ pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleCh
 }
 
 /// Counts the markers that lie beyond the limits of the axes.
-fn marks_outside(figure: &Figure) -> usize {
+fn count_clipped_markers(figure: &Figure) -> usize {
     let data: Vec<DataRecord> = figure.drawing.data();
     let mut count = 0;
     for line in data.chunk_by(|datum, next| datum.panel == next.panel && datum.series == next.series) {
         // The vertices of a curve are not markers, and a reader can see that the curve is clipped.
-        let is_curve = line.len() > MARKS_MAX && line.iter().all(|datum| datum.setting == line[0].setting);
+        let is_curve = line.len() > MAX_MARKERS && line.iter().all(|datum| datum.setting == line[0].setting);
         if !is_curve {
             count += line.iter().filter(|datum| datum.x.is_out_of_range || datum.y.is_out_of_range).count();
         }
@@ -155,7 +156,7 @@ fn marks_outside(figure: &Figure) -> usize {
 }
 
 /// Returns a message that no line has `label`, with a list of the existing labels.
-pub(super) fn no_line(label: &str, figures: &mut [&mut Figure]) -> String {
+pub(super) fn unknown_line_message(label: &str, figures: &mut [&mut Figure]) -> String {
     let names = figures.iter_mut().flat_map(|figure| figure.drawing.styles_mut()).filter(|(name, _)| !name.is_empty());
     match Vec::from_iter(BTreeSet::from_iter(names.map(|(name, _)| format!("{name:?}")))) {
         names if names.is_empty() => format!("no line is called {label:?}; these figures name none"),
@@ -169,7 +170,7 @@ fn labels(figures: &mut [&mut Figure]) -> Vec<String> {
     figures.iter_mut().flat_map(|figure| figure.drawing.labels_mut()).map(|label| label.clone()).collect()
 }
 
-fn no_label(rule: &str, labels: &[String]) -> Error {
+fn unknown_label_error(rule: &str, labels: &[String]) -> Error {
     let Some((old, _)) = rule.rsplit_once('=') else {
         return Error::input(format!("--rename: {rule:?} needs the form OLD=NEW"));
     };
@@ -191,7 +192,7 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
 
 /// Applies a scale or limits to the figures' axes. `direction` is 0 for horizontal axes, and 1 for vertical ones.
 fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Result<(), InputError> {
-    let change = AxisChange::parse(text)?;
+    let change = AxisOverride::parse(text)?;
     let axes = figures.iter_mut().flat_map(|figure| std::mem::take(&mut figure.drawing.axes_mut()[direction]));
     let mut axes = axes.peekable();
     axes.peek().ok_or_else(|| InputError::new("no chosen figure has such an axis of numbers"))?;
@@ -222,5 +223,5 @@ fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<St
             "a prediction needs the figure `visibility` of a sweep with the same settings"
         }
     };
-    Err(Error::about(&file.name)(reason))
+    Err(Error::for_file(&file.name)(reason))
 }

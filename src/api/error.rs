@@ -106,8 +106,8 @@ impl Error {
     pub fn problems(&self) -> Vec<Problem> {
         let Error::Scenario(errors) = self else { return Vec::new() };
         let problems = errors.problems().iter().map(|problem| Problem {
-            file: errors.written(&problem.origin).0.into(),
-            position: match *errors.written(&problem.origin).2 {
+            file: errors.locate(&problem.origin).0.into(),
+            position: match *errors.locate(&problem.origin).2 {
                 Origin::File { line, column, .. } => Some((line, column)),
                 _ => None,
             },
@@ -162,7 +162,7 @@ impl Error {
     }
 
     /// Returns a closure that wraps a message in an [`Error::Input`] for `file`.
-    pub(super) fn about<R: Into<String>>(file: &str) -> impl Fn(R) -> Error {
+    pub(super) fn for_file<R: Into<String>>(file: &str) -> impl Fn(R) -> Error {
         move |reason| Error::Input { file: Some(file.into()), reason: reason.into() }
     }
 

@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use super::plan::may_write;
+use super::plan::check_writable;
 use super::{Error, Policies, Scenario, Source};
-use crate::results::files::{NewFile, sorted_entries, write_together};
+use crate::results::files::{NewFile, sorted_entries, write_batch};
 use crate::scenario::Draft;
 use crate::scenario::errors::{nearest, suggestion};
-use crate::scenario::examples::{find, names, purposes, stems};
+use crate::scenario::examples::{categories, find, names, stems};
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::BUILT_IN;
 
@@ -34,7 +34,7 @@ impl Scenario {
 
     /// Returns the names of the examples, grouped by purpose. The first group is for beginners.
     pub fn examples_by_purpose() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
-        purposes()
+        categories()
     }
 
     /// Returns the built-in example with this name, such as `quickstart`.
@@ -43,7 +43,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Input`] if there is no such example.
     pub fn example(name: &str) -> Result<Scenario, Error> {
-        example(name).map(Scenario::from_source)
+        find_example(name).map(Scenario::from_source)
     }
 
     /// Returns whether an example names a data file.
@@ -70,7 +70,7 @@ impl Scenario {
     /// Lists the built-in examples, each with its `about`.
     pub fn list_examples() -> Vec<Listing> {
         // The examples are known to be valid, and checking all their settings would take seconds.
-        let about = |name| Some(Draft::read(&find(name)?, &[]).ok()?.base()?.about);
+        let about = |name| Some(Draft::read(&find(name)?, &[]).ok()?.decode_base()?.about);
         names().map(|name| Listing { name: name.into(), about: about(name).unwrap_or_default() }).collect()
     }
 
@@ -92,7 +92,7 @@ impl Scenario {
     pub fn list_with(directory: impl AsRef<Path>, policies: &Policies) -> Result<Vec<Listing>, Error> {
         let directory = directory.as_ref();
         let files = sorted_entries(directory);
-        let files = files.map_err(|error| Error::about(&directory.to_string_lossy())(error.to_string()))?;
+        let files = files.map_err(|error| Error::for_file(&directory.to_string_lossy())(error.to_string()))?;
         let load = |file| Scenario::load(directory.join(file)).map(|scenario| scenario.policies(policies));
         Ok(files.iter().filter_map(|file| Some(listing(stem(file)?, load(file)))).collect())
     }
@@ -104,14 +104,14 @@ impl Scenario {
     /// - [`Error::Input`] if there is no such example, or if `path` is `-` or the path of one of its data files.
     /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     pub fn save_example(name: &str, path: &Path, overwrite: bool) -> Result<Vec<PathBuf>, Error> {
-        let example = example(name)?;
+        let example = find_example(name)?;
         let mut files = vec![(path.to_path_buf(), example.text().as_bytes())];
         files.extend(example.files.iter().map(|(file, bytes)| (path.with_file_name(file), bytes.as_slice())));
         if path.as_os_str() == "-" || files[1..].iter().any(|(other, _)| other == path) {
             return Err(Error::input(format!("--out: {} cannot be the name of the scenario", path.display())));
         }
-        files.iter().try_for_each(|(path, _)| may_write(path, overwrite))?;
-        write_together(
+        files.iter().try_for_each(|(path, _)| check_writable(path, overwrite))?;
+        write_batch(
             &files
                 .iter()
                 .map(|(path, bytes)| NewFile { path: path.clone(), bytes: bytes.to_vec() })
@@ -121,7 +121,7 @@ impl Scenario {
     }
 }
 
-fn example(name: &str) -> Result<Memory, Error> {
+fn find_example(name: &str) -> Result<Memory, Error> {
     find(name).ok_or_else(|| Error::input(format!("no example {name:?}{}", suggestion(name, names()))))
 }
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use super::{Error, Results};
 use crate::plot::table::Table;
 use crate::plot::{Caption, Drawing, RenderOptions};
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::SettingSummary;
 use crate::scenario::show::layout;
 pub use crate::scenario::show::layout::Layout;
 use crate::view::figures::{self};
-use crate::view::page::page_of;
+use crate::view::page::render_report;
 use crate::view::table_files;
 
 /// The font sizes that are tried, in order, if a figure does not fit on a slide at the default size.
@@ -37,13 +37,13 @@ const SMALLER_SLIDE_FONTS_PT: [f64; 2] = [11.0, 10.0];
 pub struct Figure {
     pub(super) drawing: Drawing,
     /// The settings of the sweep that the figure shows; empty for other figures.
-    pub(super) settings: Arc<[SettingOfSweep]>,
+    pub(super) settings: Arc<[SettingSummary]>,
     /// The layout from the scenario's `show`. A layout that is passed when rendering takes precedence.
     pub(super) layout: Layout,
     /// The file format from the scenario's `show`.
     pub(super) format: Option<String>,
     /// The drawings in this figure's group, each with its layout from `show`. If one needs a legend, all get one.
-    pub(super) set: Arc<[(Drawing, Layout)]>,
+    pub(super) group: Arc<[(Drawing, Layout)]>,
     /// The labels of unnamed faults. Before 0.14 they were labelled like `step-0`, which rename rules may still use.
     pub(super) step_labels: BTreeMap<String, String>,
 }
@@ -111,7 +111,7 @@ impl Layout {
     /// Returns [`Error::Input`] if the text is not a number with `mm`, `cm`, `in`, `pt` or `px`, or if the length is
     /// not between 1 and 10,000 pixels.
     pub fn length(text: &str) -> Result<f64, Error> {
-        layout::length(text).map_err(Error::input)
+        layout::parse_length(text).map_err(Error::input)
     }
 }
 
@@ -123,7 +123,7 @@ impl Figure {
             settings: Arc::default(),
             layout: Layout::default(),
             format: None,
-            set: Arc::default(),
+            group: Arc::default(),
             step_labels: BTreeMap::new(),
         }
     }
@@ -156,7 +156,7 @@ impl Figure {
     ///
     /// Returns [`Error::Input`] if the layout's size is out of range, or if its height is too small for the figure.
     pub fn svg(&self, layout: &Layout) -> Result<String, Error> {
-        Ok(String::from_utf8_lossy(&self.drawing.svg(self.sheet(layout)?)).into_owned())
+        Ok(String::from_utf8_lossy(&self.drawing.svg(self.render_options(layout)?)).into_owned())
     }
 
     /// Renders the figure as PNG, at twice the resolution.
@@ -166,7 +166,7 @@ impl Figure {
     /// See [`svg`](Figure::svg).
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(self.drawing.png(self.sheet(layout)?))
+        Ok(self.drawing.png(self.render_options(layout)?))
     }
 
     /// Renders the figure as PDF, with its font embedded.
@@ -176,13 +176,14 @@ impl Figure {
     /// See [`svg`](Figure::svg).
     #[cfg(not(target_family = "wasm"))]
     pub fn pdf(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(self.drawing.pdf(self.sheet(layout)?))
+        Ok(self.drawing.pdf(self.render_options(layout)?))
     }
 
     /// Returns the figure's data as CSV, with a row for each plotted point. A table keeps its own rows.
     pub fn csv(&self) -> Vec<u8> {
-        let rows = self.table().map_or_else(|_| figures::table::rows(&self.drawing, &self.settings), table_files::rows);
-        crate::results::tables::csv(rows)
+        let rows =
+            self.table().map_or_else(|_| figures::table::rows(&self.drawing, &self.settings), table_files::csv_records);
+        crate::results::tables::to_csv(rows)
     }
 
     /// Renders a table as Markdown.
@@ -216,8 +217,8 @@ impl Figure {
     }
 
     /// Resolves the page geometry of this figure. Fails if the figure needs more height than the layout allows.
-    pub(super) fn sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
-        let error = match self.exact_sheet(layout) {
+    pub(super) fn render_options(&self, layout: &Layout) -> Result<RenderOptions, Error> {
+        let error = match self.exact_render_options(layout) {
             Ok(options) => return Ok(options),
             Err(error) => error,
         };
@@ -226,16 +227,16 @@ impl Figure {
             return Err(error);
         }
         let layouts = SMALLER_SLIDE_FONTS_PT.map(|points| Layout { font_size: Some(points * 96.0 / 72.0), ..*layout });
-        layouts.iter().find_map(|smaller| self.exact_sheet(smaller).ok()).ok_or(error)
+        layouts.iter().find_map(|smaller| self.exact_render_options(smaller).ok()).ok_or(error)
     }
 
     /// Like [`Figure::render_options`], but never reduces the font size.
-    fn exact_sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
+    fn exact_render_options(&self, layout: &Layout) -> Result<RenderOptions, Error> {
         let needs_legend = |(drawing, shown_layout): &(Drawing, Layout)| {
             layout.or(shown_layout).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
         };
         let sheet = layout.or(&self.layout).figure_sheet().map_err(Error::input)?;
-        let options = RenderOptions { sheet, force_legend: self.set.iter().any(needs_legend) };
+        let options = RenderOptions { sheet, force_legend: self.group.iter().any(needs_legend) };
         match sheet.height.map(|height| (height, self.drawing.height(options))) {
             Some((height, min_height)) if min_height > height + 0.5 => {
                 let field = if layout.height.is_some() { "--height" } else { "`height` in `show`" };
@@ -247,23 +248,23 @@ impl Figure {
 }
 
 /// Groups `figures` with `others`, so that all label their lines in the same way.
-pub(super) fn unite(figures: &mut [Figure], others: &[Figure]) {
+pub(super) fn group_figures(figures: &mut [Figure], others: &[Figure]) {
     let drawings = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
     let group: Arc<[(Drawing, Layout)]> = drawings.collect();
     for figure in figures.iter_mut() {
-        figure.set = Arc::clone(&group);
+        figure.group = Arc::clone(&group);
     }
 }
 
 /// Rebuilds the figures' group, so that it reflects edits to their labels and axes.
 #[cfg(not(target_family = "wasm"))]
-pub(super) fn reunite(figures: &mut [Figure]) {
-    let Some(group) = figures.first().map(|first| Arc::clone(&first.set)) else { return };
-    let count = figures.iter().take_while(|figure| Arc::ptr_eq(&figure.set, &group) && !group.is_empty()).count();
+pub(super) fn regroup_figures(figures: &mut [Figure]) {
+    let Some(group) = figures.first().map(|first| Arc::clone(&first.group)) else { return };
+    let count = figures.iter().take_while(|figure| Arc::ptr_eq(&figure.group, &group) && !group.is_empty()).count();
     let unselected = group.iter().skip(count);
     let unselected =
         unselected.map(|(drawing, layout)| Figure { layout: *layout, ..Figure::from_drawing(drawing.clone()) });
-    unite(&mut figures[..count], &Vec::from_iter(unselected));
+    group_figures(&mut figures[..count], &Vec::from_iter(unselected));
 }
 
 impl Results {
@@ -285,7 +286,7 @@ impl Results {
     ///   options that do not go together.
     /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn figures_with(&self, choice: &FigureChoice, scope: &FigureScope) -> Result<Vec<Figure>, Error> {
-        Ok(self.chosen_figures(choice, scope, matches!(choice, FigureChoice::Named(_)))?.figures)
+        Ok(self.select_figures(choice, scope, matches!(choice, FigureChoice::Named(_)))?.figures)
     }
 
     /// Returns a self-contained HTML page with the figures, the tables and the scenario.
@@ -303,10 +304,10 @@ impl Results {
     ///
     /// See [`report`](Results::report).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
-        let selected = self.chosen_figures(&FigureChoice::All, &FigureScope::default(), false)?;
+        let selected = self.select_figures(&FigureChoice::All, &FigureScope::default(), false)?;
         let mut leading: Vec<_> = selected.figures.into_iter().map(|figure| figure.drawing).collect();
-        let mut others = leading.split_off(selected.leading);
-        others.retain(|drawing| !figures::HALVES.contains(&drawing.caption().name));
-        Ok(page_of(self.tables()?, &leading, &others, &selected.left_out, playback)?)
+        let mut others = leading.split_off(selected.configured_count);
+        others.retain(|drawing| !figures::SINGLE_SIDE_CURVES.contains(&drawing.caption().name));
+        Ok(render_report(self.tables()?, &leading, &others, &selected.omitted, playback)?)
     }
 }

@@ -7,21 +7,21 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Progress, Scenario};
 #[cfg(not(target_family = "wasm"))]
-use super::{Layout, plan::may_write};
-use crate::campaign::advice::axes::{BEST_FIT, FITS, is_of_fits};
+use super::{Layout, plan::check_writable};
+use crate::campaign::advice::axes::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
 use crate::campaign::fit::{
-    Batch, Delay, Driver, Effort, Ending, FitError, Fitted, Latencies, Problem, SERIES_MAX, known_pauses,
+    Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason, background_stalls,
 };
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::exp_m1;
 use crate::measure::humanize::pluralize;
 #[cfg(not(target_family = "wasm"))]
-use crate::results::files::{NewFile, mark_provisional, write_together};
+use crate::results::files::{NewFile, mark_provisional, write_batch};
 use crate::scenario::decode::Decode;
 use crate::scenario::files::latencies::{self, Label, LatencySeries, MeasurementSetup};
 use crate::scenario::input_error::InputError;
 use crate::scenario::levels::QuorumOverride;
-use crate::scenario::rewrite::rewritten;
+use crate::scenario::rewrite::rewrite_with_overrides;
 use crate::scenario::scalars::parse_rate;
 use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
 use crate::view;
@@ -125,7 +125,7 @@ pub struct Calibration {
     scenario: Scenario,
     /// The axis of equally good fits, followed by the scenario's own axes; `None` without a range of fits.
     axes: Option<Json>,
-    fitted: Fitted,
+    fitted: FitResult,
 }
 
 /// The files that [`Scenario::fit_into`] wrote.
@@ -164,7 +164,7 @@ impl Scenario {
     /// Returns any error of [`fit`](Scenario::fit), or [`Error::Input`] if `samples` is outside [`FitOptions::SAMPLES`]
     /// or `budget` is zero.
     pub fn fit_with(&self, measured: &Measurements, options: &FitOptions) -> Result<Calibration, Error> {
-        self.calibrate(measured, options, Interruption::Fails)
+        self.calibrate(measured, options, OnInterrupt::Fail)
     }
 
     /// Fits delays to measured latencies, and writes the fitted scenario and a figure.
@@ -204,11 +204,11 @@ impl Scenario {
             return Err(Error::input("--figure: the figure needs a name of its own that ends in .svg or .png"));
         }
         for output in path.iter().chain([&figure]) {
-            self.protect_from_rewrite(output)?;
-            super::inputs::protect_files(output, &measured.file_names)?;
-            may_write(output, overwrite)?;
+            self.check_derived_output(output)?;
+            super::inputs::check_overwrite(output, &measured.file_names)?;
+            check_writable(output, overwrite)?;
         }
-        let interruption = if path.is_some() { Interruption::KeepsBest } else { Interruption::Fails };
+        let interruption = if path.is_some() { OnInterrupt::KeepBest } else { OnInterrupt::Fail };
         let calibration = self.calibrate(measured, options, interruption)?;
         let drawing = calibration.figure();
         let layout = Layout::default();
@@ -217,7 +217,7 @@ impl Scenario {
         if let Some(path) = &path {
             files.extend(self.derived_files(path, &calibration.range_json(None)?));
         }
-        write_together(&files)?;
+        write_batch(&files)?;
         if let Some(path) = &path
             && self.host.is_stopped()
         {
@@ -234,76 +234,79 @@ impl Scenario {
         &self,
         measured: &Measurements,
         options: &FitOptions,
-        interruption: Interruption,
+        interruption: OnInterrupt,
     ) -> Result<Calibration, Error> {
-        let effort = effort(measured, options)?;
-        self.refuse_a_choice()?;
-        let (original, seeds) = self.loaded()?;
+        let effort = validate_effort(measured, options)?;
+        self.reject_setting_selection()?;
+        let (original, seeds) = self.load_validated()?;
         if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
-            return Err(self.error("a fit takes one seed and no random faults".into()));
+            return Err(self.input_error("a fit takes one seed and no random faults".into()));
         }
-        let steady = self.steady(&original.base, seeds.map(|(first, _)| first));
-        let (loaded, _) = steady.loaded()?;
+        let steady = self.steady_state(&original.base, seeds.map(|(first, _)| first));
+        let (loaded, _) = steady.load_validated()?;
         let spec = &loaded.settings[0].spec;
         let spec_for_series = |series: &LatencySeries| {
             steady
-                .set_up(spec, &series.setup, series.client.as_deref())
+                .apply_setup(spec, &series.setup, series.client.as_deref())
                 .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
         };
         let specs = measured.series.iter().map(spec_for_series).collect::<Result<_, _>>()?;
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
-        let problem = problem.map_err(|error| self.error(error.into()))?;
+        let problem = problem.map_err(|error| self.input_error(error.into()))?;
         // A level that the scenario cannot run at needs no forecast.
-        let spec_at_level =
-            |level: &'static str| Some((level, steady.set_up(spec, &MeasurementSetup::with_level(level), None).ok()?));
+        let spec_at_level = |level: &'static str| {
+            Some((level, steady.apply_setup(spec, &MeasurementSetup::with_level(level), None).ok()?))
+        };
         let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(spec_at_level).collect();
         let mut driver = HostDriver {
             host: &*self.host,
-            may_stop: true,
-            runs_max: problem.runs_max(),
+            is_cancellable: true,
+            max_runs: problem.max_batches(),
             progress: Cell::new((0, 0, None)),
         };
         let fitted = problem.solve(&levels, &driver).and_then(|solution| {
-            driver.may_stop = interruption == Interruption::Fails;
-            if driver.may_stop && solution.ending() == Ending::Interrupted {
+            driver.is_cancellable = interruption == OnInterrupt::Fail;
+            if driver.is_cancellable && solution.stop_reason() == StopReason::Interrupted {
                 return Err(FitError::Aborted(Abort::Stopped));
             }
             problem.compare(solution, &driver)
         });
         let mut fitted = fitted.map_err(|error| match error {
-            FitError::Input(error) => self.error(error.into()),
+            FitError::Input(error) => self.input_error(error.into()),
             FitError::Aborted(abort) => abort.into(),
         })?;
-        fitted.notes.extend(left_out(&original.base, spec).into_iter().chain(measured.notes.iter().cloned()));
-        Ok(self.with_fit(original.name, &original.base, fitted))
+        fitted
+            .notes
+            .extend(omitted_parts_notice(&original.base, spec).into_iter().chain(measured.notes.iter().cloned()));
+        Ok(self.build_calibration(original.name, &original.base, fitted))
     }
 
     /// Returns the scenario in normal operation, which is what measured latencies describe.
-    fn steady(&self, base: &Spec, seed: Option<u64>) -> Scenario {
+    fn steady_state(&self, base: &Spec, seed: Option<u64>) -> Scenario {
         let removed = ["chaos", "failures", "expect", "claims", "sweep", "show", "series"]
             .map(|path| (path.into(), "null".into()));
-        let pauses = ("script".into(), known_pauses(base).encode().to_string());
+        let pauses = ("script".into(), background_stalls(base).encode().to_string());
         self.clone()
             .overrides(removed)
             // With `origins`, a delay that is left at its default counts as assumed.
-            .overrides([pauses, base.origins.as_override()])
+            .overrides([pauses, base.origins.to_override()])
             .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
     }
 
     /// Returns `base` with the consistency levels and the total request rate of `setup`. If client groups have their
     /// own levels, only the level of the measured `client` changes.
-    fn set_up(&self, base: &Spec, setup: &MeasurementSetup, client: Option<&str>) -> Result<Spec, Error> {
+    fn apply_setup(&self, base: &Spec, setup: &MeasurementSetup, client: Option<&str>) -> Result<Spec, Error> {
         let mut overrides: Vec<(String, String)> = Vec::new();
         let has_own_levels =
-            base.clients.iter().map(QuorumOverride::of_group).any(|levels| [levels.r, levels.w] != [(None, None); 2]);
+            base.clients.iter().map(QuorumOverride::from_group).any(|levels| [levels.r, levels.w] != [(None, None); 2]);
         let measured_group =
             base.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
         for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
             let Some(level) = level else { continue };
             if base.clients.iter().any(|group| group.levels.is_some()) {
-                return Err(
-                    self.error(format!("a measurement has the level {level}, but a policy chooses the `levels` here"))
-                );
+                return Err(self.input_error(format!(
+                    "a measurement has the level {level}, but a policy chooses the `levels` here"
+                )));
             }
             if let Some(group) = measured_group {
                 overrides.push((format!("clients.{group}.{field}"), level.clone()));
@@ -330,31 +333,35 @@ impl Scenario {
         let spec = if overrides.is_empty() {
             base.clone()
         } else {
-            self.clone().overrides(overrides).loaded()?.0.settings.remove(0).spec
+            self.clone().overrides(overrides).load_validated()?.0.settings.remove(0).spec
         };
         // No request begins while a run settles. Equal origins let series of the same level and load share their runs.
         Ok(Spec { settle: Default::default(), origins: base.origins.clone(), ..spec })
     }
 
-    fn with_fit(&self, name: String, base: &Spec, fitted: Fitted) -> Calibration {
+    fn build_calibration(&self, name: String, base: &Spec, fitted: FitResult) -> Calibration {
         let mut scenario =
-            self.clone().overrides(delays_of_fit(&fitted, 0).map(|(path, value)| (path, value.to_string())));
+            self.clone().overrides(fitted_delays(&fitted, 0).map(|(path, value)| (path, value.to_string())));
         if !fitted.delays.is_empty() {
             let mut origins = base.origins.clone();
             for delay in &fitted.delays {
-                origins.set(&delay.path, if delay.matters { ValueOrigin::Fitted } else { ValueOrigin::Assumed });
+                origins.set(
+                    &delay.path,
+                    if delay.affects_measurements { ValueOrigin::Fitted } else { ValueOrigin::Assumed },
+                );
             }
-            scenario = scenario.overrides([origins.as_override()]);
-            if base.sweep.axes.iter().any(is_of_fits) {
-                scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
+            scenario = scenario.overrides([origins.to_override()]);
+            if base.sweep.axes.iter().any(is_fit_axis) {
+                scenario = scenario.overrides([(format!("sweep.axes.{FIT_AXIS}"), "null".into())]);
             }
         }
 
         let mut calibration = Calibration { name, scenario, axes: axes_with_fits(base, &fitted), fitted };
-        if calibration.axes.is_some() && calibration.range().loaded().is_err() {
+        if calibration.axes.is_some() && calibration.range().load_validated().is_err() {
             calibration.axes = None;
-            let note =
-                format!("the scenario has no axis of the other fits: it has too many settings, or an axis `{FITS}`");
+            let note = format!(
+                "the scenario has no axis of the other fits: it has too many settings, or an axis `{FIT_AXIS}`"
+            );
             calibration.fitted.notes.push(note);
         }
         calibration
@@ -363,13 +370,13 @@ impl Scenario {
 
 /// What happens to the best fit so far if the search is interrupted.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Interruption {
-    Fails,
+enum OnInterrupt {
+    Fail,
     #[cfg_attr(target_family = "wasm", expect(dead_code, reason = "only files keep a fit"))]
-    KeepsBest,
+    KeepBest,
 }
 
-fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error> {
+fn validate_effort(measured: &Measurements, options: &FitOptions) -> Result<FitLimits, Error> {
     if !FitOptions::SAMPLES.contains(&options.samples) {
         let (min, max) = FitOptions::SAMPLES.into_inner();
         return Err(Error::input(format!("samples: {} is not in {min} to {max}", options.samples)));
@@ -377,15 +384,15 @@ fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error
     if options.budget == 0 {
         return Err(Error::input("budget: at least one evaluation is needed"));
     }
-    if !(1..=SERIES_MAX).contains(&measured.series.len()) {
+    if !(1..=MAX_SERIES).contains(&measured.series.len()) {
         let error = InputError::new(format!("{} series are measured", measured.series.len()));
-        return Err(error.allowed(format!("1 to {SERIES_MAX}")).into());
+        return Err(error.allowed(format!("1 to {MAX_SERIES}")).into());
     }
-    Ok(Effort { samples: options.samples as usize, budget: options.budget as usize })
+    Ok(FitLimits { samples: options.samples as usize, budget: options.budget as usize })
 }
 
 /// Returns a notice about the parts of the scenario that the fit did not simulate.
-fn left_out(original: &Spec, steady: &Spec) -> Option<String> {
+fn omitted_parts_notice(original: &Spec, steady: &Spec) -> Option<String> {
     let kept = steady.script.len();
     let has_other_steps = steady.script.len() < original.script.len();
     let has_other_sections = original.chaos.is_some() || original.failures.is_some() || !original.sweep.axes.is_empty();
@@ -404,8 +411,8 @@ fn left_out(original: &Spec, steady: &Spec) -> Option<String> {
 struct HostDriver<'a> {
     host: &'a dyn Host,
     /// Whether the host may interrupt the runs. It is false for the final comparison of a fit that is to be kept.
-    may_stop: bool,
-    runs_max: u64,
+    is_cancellable: bool,
+    max_runs: u64,
     /// The rounds and runs so far, and the largest relative error of a quantile.
     progress: Cell<(u32, u64, Option<f64>)>,
 }
@@ -413,13 +420,11 @@ struct HostDriver<'a> {
 impl Driver for HostDriver<'_> {
     fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError> {
         let host = self.host;
-        let may_stop = self.may_stop;
+        let may_stop = self.is_cancellable;
         let is_stopped = || may_stop && host.is_stopped();
-        let results =
-            host.map(
-                batches,
-                |batch| if is_stopped() { Err(Abort::Stopped) } else { host.caught(|| batch.run(&is_stopped)) },
-            );
+        let results = host.map(batches, |batch| {
+            if is_stopped() { Err(Abort::Stopped) } else { host.catch_panic(|| batch.run(&is_stopped)) }
+        });
         let (rounds, runs, error) = self.progress.get();
         let runs = runs + batches.len() as u64;
         self.progress.set((rounds, runs, error));
@@ -427,11 +432,11 @@ impl Driver for HostDriver<'_> {
         if is_stopped() {
             return Err(FitError::Aborted(Abort::Stopped));
         }
-        host.progress(Progress::Fitting { rounds, runs, runs_max: self.runs_max, error });
+        host.progress(Progress::Fitting { rounds, runs, runs_max: self.max_runs, error });
         Ok(results.into_iter().collect::<Result<_, _>>()?)
     }
 
-    fn report(&self, error: f64) {
+    fn report_progress(&self, error: f64) {
         let (rounds, runs, _) = self.progress.get();
         self.progress.set((rounds + 1, runs, Some(exp_m1(error))));
     }
@@ -450,7 +455,7 @@ impl Calibration {
     ///
     /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn scenario_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
-        Ok(rewritten(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
     }
 
     /// Returns the scenario with a leading axis, `fit`, over the equally good fits, so that a sweep shows their spread.
@@ -473,7 +478,7 @@ impl Calibration {
     /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn range_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         let scenario = self.scenario.clone().overrides(self.axes_override());
-        Ok(rewritten(scenario.sharing_source(), &scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(scenario.sharing_source(), &scenario.set, files_in)?)
     }
 
     fn axes_override(&self) -> Option<(String, String)> {
@@ -534,23 +539,23 @@ impl Calibration {
 }
 
 /// Returns the path and value of each delay in the fit with this index. Fit 0 is the best.
-fn delays_of_fit(fitted: &Fitted, fit: usize) -> impl Iterator<Item = (String, Json)> {
+fn fitted_delays(fitted: &FitResult, fit: usize) -> impl Iterator<Item = (String, Json)> {
     fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()))
 }
 
 /// Returns an axis over the equally good fits, followed by the scenario's own axes, or `None` if there is only one fit.
-fn axes_with_fits(base: &Spec, fitted: &Fitted) -> Option<Json> {
+fn axes_with_fits(base: &Spec, fitted: &FitResult) -> Option<Json> {
     let count = fitted.delays.first()?.values.len();
     if count < 2 {
         return None;
     }
     let mut points = Vec::new();
     for fit in 0..count {
-        let label = if fit == 0 { BEST_FIT.into() } else { format!("alt{fit}") };
-        points.push(json!({ "label": label, "set": Map::from_iter(delays_of_fit(fitted, fit)) }));
+        let label = if fit == 0 { BEST_FIT_LABEL.into() } else { format!("alt{fit}") };
+        points.push(json!({ "label": label, "set": Map::from_iter(fitted_delays(fitted, fit)) }));
     }
     // Later axes take precedence, so the scenario's own axes may still vary a fitted delay.
-    let mut axes = vec![json!({ "name": FITS, "points": points })];
-    axes.extend(base.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode));
+    let mut axes = vec![json!({ "name": FIT_AXIS, "points": points })];
+    axes.extend(base.sweep.axes.iter().filter(|axis| !is_fit_axis(axis)).map(Decode::encode));
     Some(axes.into())
 }

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::input::unreadable;
+use super::input::read_error;
 use super::{Error, HistoryFormat, Status};
 use crate::check::linear::HistoryVerdict;
 use crate::history::export::{to_edn, to_jsonl};
@@ -69,7 +69,7 @@ impl History {
     pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let path = path.as_ref();
         let name = path.to_string_lossy();
-        History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(unreadable(&name))?, format)
+        History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(read_error(&name))?, format)
     }
 
     /// Reads a history from a stream. Error messages call the stream `name`.
@@ -82,7 +82,7 @@ impl History {
         reader: impl std::io::Read,
         format: Option<HistoryFormat>,
     ) -> Result<History, Error> {
-        History::from_bytes(name, read_stream(reader, history::MAX_BYTES).map_err(unreadable(name))?, format)
+        History::from_bytes(name, read_stream(reader, history::MAX_BYTES).map_err(read_error(name))?, format)
     }
 
     /// Reads a history from the content of a file. Error messages call the file `name`.
@@ -91,7 +91,7 @@ impl History {
     ///
     /// Returns [`Error::Input`] if the content is too large, is not text, or is not a valid history.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
-        let file = decode(bytes, history::MAX_BYTES).map_err(unreadable(name))?;
+        let file = decode(bytes, history::MAX_BYTES).map_err(read_error(name))?;
         let mut history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
         history.notices.extend(file.notice);
         Ok(History { name: name.into(), history })

@@ -57,14 +57,14 @@ pub trait Host: Send + Sync {
     /// Returns the panic message if `work` panics.
     fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
         // Runs share no state, so unwinding leaves nothing inconsistent.
-        catch_unwind(AssertUnwindSafe(work)).map_err(|payload| message(&*payload).into())
+        catch_unwind(AssertUnwindSafe(work)).map_err(|payload| panic_message(&*payload).into())
     }
 
     /// Receives a progress report. May be called from any thread.
     fn progress(&self, _progress: Progress<'_>) {}
 }
 
-fn message(payload: &(dyn Any + Send)) -> &str {
+fn panic_message(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
     text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }
@@ -179,19 +179,19 @@ pub enum Progress<'a> {
 
 /// How long the workers' results accumulate before the receiver collects them. Waking the receiver for each short run
 /// would cost two system calls.
-const GATHERING: Duration = Duration::from_millis(5);
+const BATCH_INTERVAL: Duration = Duration::from_millis(5);
 
 impl dyn Host + '_ {
     /// Calls `work` and catches any panic, unless the host has already cancelled.
-    pub(super) fn guarded<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
+    pub(super) fn catch_unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
         if self.is_stopped() {
             return Err(Abort::Stopped);
         }
-        self.caught(work)
+        self.catch_panic(work)
     }
 
     /// Calls `work` and catches any panic, even if the host has cancelled.
-    pub(super) fn caught<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
+    pub(super) fn catch_panic<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
         let mut work = Some(work);
         let mut result = None;
         match self.catch(&mut || result = work.take().map(|work| work())) {
@@ -211,7 +211,7 @@ impl dyn Host + '_ {
     ) -> Result<RunResult, Abort> {
         let mut reported = -1.0;
         let mut should_continue = |now: SimTime| {
-            let progress = shares_done(config, now);
+            let progress = run_progress(config, now);
             if progress >= reported + 0.002 {
                 reported = progress;
                 self.progress(if progress <= 1.0 {
@@ -223,8 +223,10 @@ impl dyn Host + '_ {
             !self.is_stopped()
         };
         let observers = observer.into_iter().collect();
-        self.guarded(|| simulate_while(config, setting, checks, keeps_all, observers, &mut should_continue))?
-            .ok_or(Abort::Stopped)
+        self.catch_unless_stopped(|| {
+            simulate_while(config, setting, checks, keeps_all, observers, &mut should_continue)
+        })?
+        .ok_or(Abort::Stopped)
     }
 
     /// Applies `work` to the items in parallel, and passes each result with its index to `consume` on this thread as it
@@ -256,7 +258,7 @@ impl dyn Host + '_ {
                 drop(sender);
                 while let Ok((index, result)) = receiver.try_recv().or_else(|_| {
                     if items.len().saturating_sub(counter.load(Ordering::Relaxed)) > 64 {
-                        thread::park_timeout(GATHERING);
+                        thread::park_timeout(BATCH_INTERVAL);
                     }
                     receiver.recv()
                 }) {
@@ -279,14 +281,14 @@ impl dyn Host + '_ {
         results.into_iter().map(|result| result.expect("every item was worked on")).collect()
     }
 
-    pub(super) fn say(&self, line: &str) {
+    pub(super) fn notify(&self, line: &str) {
         self.progress(Progress::Message(line));
     }
 }
 
 /// Returns a run's progress: 0 to 1 during the load, and 1 to 2 while it settles. The two phases are reported
 /// separately, because a second under load takes many times as long to simulate as an idle one.
-fn shares_done(config: &RunConfig, now: SimTime) -> f64 {
+fn run_progress(config: &RunConfig, now: SimTime) -> f64 {
     let fraction = |part: Span, whole: Span| if part < whole { part.as_ms() / whole.as_ms() } else { 1.0 };
     match config.duration {
         None => 0.0,

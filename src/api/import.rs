@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use super::plan::may_write;
+use super::plan::check_writable;
 use super::{Error, Finding, ImportOptions, InputFile, Scenario, write_file};
 use crate::import::read::{Contents, FORMATS};
-use crate::import::{Imported, import};
+use crate::import::{ImportResult, import};
 use crate::results::command::quoted;
 use crate::scenario::source::Memory;
 
@@ -27,7 +27,7 @@ use crate::scenario::source::Memory;
 /// # Ok::<(), dynamo_sim::Error>(())
 /// ```
 #[derive(Clone, Debug)]
-pub struct Import(Imported);
+pub struct Import(ImportResult);
 
 impl Import {
     /// Reads any subset of `cassandra.yaml`, CQL, Kubernetes manifests, YCSB workloads, and the output of
@@ -52,7 +52,7 @@ impl Import {
             return Err(Error::input(format!("no file is given; import reads {FORMATS}")));
         }
         let mut contents = Contents::default();
-        files.iter().try_for_each(|file| contents.add(&file.name, &file.text))?;
+        files.iter().try_for_each(|file| contents.add_file(&file.name, &file.text))?;
         Ok(Import(import(&contents, options)?))
     }
 
@@ -72,7 +72,7 @@ impl Import {
     ///
     /// Returns [`Error::Output`] if the file cannot be written, or exists and `overwrite` is `false`.
     pub fn save(&self, path: impl AsRef<Path>, overwrite: bool) -> Result<(), Error> {
-        may_write(path.as_ref(), overwrite)?;
+        check_writable(path.as_ref(), overwrite)?;
         write_file(path.as_ref(), &self.0.text)
     }
 
@@ -105,9 +105,8 @@ impl Import {
     /// Returns the shell command that fits the saved scenario to the `proxyhistograms` among the files, if there is
     /// one.
     pub fn fit_command(&self, saved: &Path) -> Option<String> {
-        let file = |name: &String| {
-            format!(" --measured {}", quoted(if name == InputFile::STANDARD_INPUT { "-" } else { name }))
-        };
+        let file =
+            |name: &String| format!(" --measured {}", quoted(if name == InputFile::STDIN_NAME { "-" } else { name }));
         let measured: String = self.0.measured_files.iter().map(file).collect();
         let free = if self.unknown_delays().is_empty() {
             String::new()

@@ -16,7 +16,7 @@ pub struct InputFile {
 }
 
 impl InputFile {
-    pub(super) const STANDARD_INPUT: &str = "<stdin>";
+    pub(super) const STDIN_NAME: &str = "<stdin>";
 
     /// Reads a file in any encoding that a data file may have. The file may be compressed with gzip.
     ///
@@ -34,7 +34,7 @@ impl InputFile {
     ///
     /// Returns [`Error::Input`] if reading fails, or if the content is not text or is too large.
     pub fn from_reader(reader: impl std::io::Read) -> Result<InputFile, Error> {
-        let name = InputFile::STANDARD_INPUT;
+        let name = InputFile::STDIN_NAME;
         InputFile::from_bytes(name, read_stream(reader, MAX_BYTES).map_err(|error| error.in_file(name))?)
     }
 
@@ -51,8 +51,8 @@ impl InputFile {
 
 /// Converts a read error into an error that names the file, for commands with one input. Where several files are read
 /// together, the name is part of the reason instead.
-pub(super) fn unreadable(name: &str) -> impl Fn(InputError) -> Error {
-    move |error| Error::about(name)(error)
+pub(super) fn read_error(name: &str) -> impl Fn(InputError) -> Error {
+    move |error| Error::for_file(name)(error)
 }
 
 /// Prints only the name, since the text may hold passwords.

@@ -2,42 +2,42 @@
 
 use std::path::{Path, PathBuf};
 
-use super::stored_source::hash_of;
+use super::stored_source::data_file_hash;
 use super::{Error, Scenario};
-use crate::results::folders::names::FILES_OF_RESULTS;
-use crate::results::folders::replacement::is_file_of_results;
+use crate::results::folders::names::RESULT_FILES;
+use crate::results::folders::replacement::is_result_file;
 use crate::results::provenance::DataHashes;
 use crate::results::untrusted;
 use crate::scenario::Loaded;
 
 /// Fails if writing `output` would destroy one of the `inputs`, or finished results.
-pub(crate) fn protect_files(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
-    if output.is_file() && is_file_of_results(output) {
-        return Err(refusal(output, "is a file of finished results"));
+pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+    if output.is_file() && is_result_file(output) {
+        return Err(overwrite_error(output, "is a file of finished results"));
     }
-    protect_inputs(output, inputs)
+    check_not_input(output, inputs)
 }
 
 /// Fails if `output` holds a scenario. Results do not record their scenario's path, so only the content can identify
 /// it.
 #[cfg(feature = "cli")]
-pub(crate) fn protect_scenarios(output: &Path) -> Result<(), Error> {
+pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
     if crate::scenario::file_kind::looks_like_scenario(output) {
-        return Err(refusal(output, "looks like a scenario"));
+        return Err(overwrite_error(output, "looks like a scenario"));
     }
     Ok(())
 }
 
-fn protect_inputs(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+fn check_not_input(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
     // A terminal or a pipe may be both input and output.
     if output.is_file() && inputs.iter().any(|input| is_same_path(input.as_ref(), output)) {
-        return Err(refusal(output, "is an input of this command"));
+        return Err(overwrite_error(output, "is an input of this command"));
     }
     Ok(())
 }
 
-fn refusal(output: &Path, reason: &str) -> Error {
-    Error::about(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
+fn overwrite_error(output: &Path, reason: &str) -> Error {
+    Error::for_file(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
 }
 
 pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
@@ -46,14 +46,14 @@ pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
 
 /// Fails if `output` has the name or the content of a data file. This is for scenarios whose folder is unknown, such as
 /// those of stored results.
-fn protect_data_files(output: &Path, data: &DataHashes) -> Result<(), Error> {
+fn check_not_data_file(output: &Path, data: &DataHashes) -> Result<(), Error> {
     if data.is_empty() || !output.is_file() {
         return Ok(());
     }
-    let output_hash = untrusted::read(output, Scenario::MAX_BYTES).ok().and_then(|bytes| hash_of(&bytes));
+    let output_hash = untrusted::read(output, Scenario::MAX_BYTES).ok().and_then(|bytes| data_file_hash(&bytes));
     for (name, hash) in data {
         if Path::new(name).file_name() == output.file_name() || Some(hash) == output_hash.as_ref() {
-            return Err(refusal(output, "looks like a data file of the scenario"));
+            return Err(overwrite_error(output, "looks like a data file of the scenario"));
         }
     }
     Ok(())
@@ -62,35 +62,35 @@ fn protect_data_files(output: &Path, data: &DataHashes) -> Result<(), Error> {
 #[cfg(feature = "cli")]
 impl super::Results {
     /// Fails if writing `output` could destroy a data file of the stored scenario.
-    pub(crate) fn protect_data_from(&self, output: &Path) -> Result<(), Error> {
-        protect_data_files(output, &self.manifest.data.clone().flatten().unwrap_or_default())
+    pub(crate) fn check_output(&self, output: &Path) -> Result<(), Error> {
+        check_not_data_file(output, &self.manifest.data.clone().flatten().unwrap_or_default())
     }
 }
 
 impl Scenario {
     /// Fails if writing `output` would destroy this scenario, a file that it needs, or finished results.
-    pub(crate) fn protect_from(&self, output: &Path) -> Result<(), Error> {
-        self.protect_from_rewrite(output)?;
-        protect_inputs(output, self.file.as_slice())
+    pub(crate) fn check_output(&self, output: &Path) -> Result<(), Error> {
+        self.check_derived_output(output)?;
+        check_not_input(output, self.file.as_slice())
     }
 
     /// Like [`Scenario::check_output`], but for a derived scenario, which may replace the scenario's own file.
-    pub(crate) fn protect_from_rewrite(&self, output: &Path) -> Result<(), Error> {
+    pub(crate) fn check_derived_output(&self, output: &Path) -> Result<(), Error> {
         if !output.is_file() {
             return Ok(());
         }
-        let (loaded, _) = self.loaded()?;
-        protect_files(output, &self.needed_files(&loaded))?;
+        let (loaded, _) = self.load_validated()?;
+        check_overwrite(output, &self.dependency_paths(&loaded))?;
         if self.file.is_none() {
             let hashes = loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
-            protect_data_files(output, &hashes.collect())?;
+            check_not_data_file(output, &hashes.collect())?;
         }
         Ok(())
     }
 
     /// Fails if results in `directory` could overwrite this scenario or a file that it needs.
-    pub(super) fn protect_from_results(&self, directory: &Path, loaded: &Loaded) -> Result<(), Error> {
-        let mut inputs = self.needed_files(loaded);
+    pub(super) fn check_output_directory(&self, directory: &Path, loaded: &Loaded) -> Result<(), Error> {
+        let mut inputs = self.dependency_paths(loaded);
         if let Some(file) = &self.file {
             // A stored scenario may be run into its own result directory, since it is written back unchanged.
             let is_written_back =
@@ -99,17 +99,17 @@ impl Scenario {
                 inputs.push(file.clone());
             }
         }
-        for name in FILES_OF_RESULTS {
-            protect_inputs(&directory.join(name), &inputs)?;
+        for name in RESULT_FILES {
+            check_not_input(&directory.join(name), &inputs)?;
         }
         Ok(())
     }
 
     /// Returns the paths of the base scenarios and the data files.
-    fn needed_files(&self, loaded: &Loaded) -> Vec<PathBuf> {
+    fn dependency_paths(&self, loaded: &Loaded) -> Vec<PathBuf> {
         let mut files = Vec::new();
         if let Some(Ok(bases)) = self.source.bases() {
-            files.extend(bases.names().skip(1).map(PathBuf::from));
+            files.extend(bases.file_names().skip(1).map(PathBuf::from));
         }
         if let Some(file) = &self.file {
             files.extend(loaded.files.hashes.keys().map(|name| file.with_file_name(name)));

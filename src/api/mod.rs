@@ -104,7 +104,7 @@ pub(crate) use crate::results::files::replace as replace_file;
 pub(crate) use crate::results::folders::{
     finder::has_results_nearby,
     names::numbered_names,
-    pairing::{Pairing, Partners},
+    pairing::{PairStatus, Pairing},
     place::{FolderKind, FolderRequest},
     renewed::SuiteFolder,
 };
@@ -117,7 +117,7 @@ pub use crate::scenario::source::Source;
 pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{
-    junit_of_error, markdown_of_error,
+    junit_error_report, markdown_error_report,
     scenarios::{ScenarioMessage, ScenarioReport, SuiteReport},
 };
 pub use check::{Check, CheckOptions, FailingRun};
@@ -136,7 +136,7 @@ pub use host::{Host, Progress, Threads};
 pub use import::Import;
 pub use input::InputFile;
 #[cfg(feature = "cli")]
-pub(crate) use inputs::{is_same_path, protect_files, protect_scenarios};
+pub(crate) use inputs::{check_not_scenario, check_overwrite, is_same_path};
 pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use numbers::RunValue;
 pub use plan::{Destination, Existing, Plan};
@@ -145,7 +145,7 @@ pub use playback::{Playback, PlaybackOptions};
 pub use plot::{ImageFormat, PlotOptions, Plots, plot_all};
 pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
 #[cfg(feature = "cli")]
-pub(crate) use program::field_meant;
+pub(crate) use program::suggest_field_path;
 pub use program::{
     BUILD, coverage_points, field_paths, figure_names, metric_paths, metrics_by_topic, program, results_schema, schema,
     write_file,

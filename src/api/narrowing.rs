@@ -5,46 +5,47 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::selection::spelled_as_in;
+use super::selection::normalize_filters;
 use super::{Error, Scenario};
 use crate::measure::humanize::pluralize;
 use crate::scenario::decode::Decode;
-use crate::scenario::quantity::label_meant;
-use crate::scenario::short_forms::{axis_name, long_path, with_omitted_prefix};
+use crate::scenario::quantity::find_label;
+use crate::scenario::short_forms::{axis_name, expand_path, with_omitted_prefix};
 use crate::scenario::spec::{Axis, Scalar};
-use crate::scenario::sweep::{points_of, written_name};
+use crate::scenario::sweep::{original_axis_name, points_of};
 use crate::scenario::{Draft, Setting};
 
 impl Scenario {
     /// Keeps the settings that match `only` on each of its axes, and the expectations about those settings. Also
     /// returns a note if other expectations were dropped.
-    pub(crate) fn narrowed(mut self, only: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
+    pub(crate) fn filter_settings(mut self, only: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
         if only.is_empty() {
             return Ok((self, None));
         }
         let draft = Draft::read(self.sharing_source(), &self.set)?;
         let loaded = draft.understand()?;
         let file = draft.to_json();
-        let only = spelled_as_in(&loaded, only);
+        let only = normalize_filters(&loaded, only);
         for (axis, value) in &only {
-            let found = self.clone().setting_with(axis, value).chosen_settings(&loaded);
-            found.map_err(|error| self.error(format!("--where: {error}")))?;
+            let found = self.clone().setting_with(axis, value).matching_settings(&loaded);
+            found.map_err(|error| self.input_error(format!("--where: {error}")))?;
         }
         let original = file["expect"].as_array().cloned().unwrap_or_default();
         let mut expectations = original.clone();
         let mut settings = Vec::from_iter(&loaded.settings);
         for (number, axis) in loaded.base.sweep.axes.iter().enumerate() {
-            let name = written_name(&axis.name.0);
+            let name = original_axis_name(&axis.name.0);
             let all_points = points_of(axis);
-            let is_chosen =
-                |point: &Scalar| only.iter().any(|(key, label)| written_name(key) == name && *label == point.label());
+            let is_chosen = |point: &Scalar| {
+                only.iter().any(|(key, label)| original_axis_name(key) == name && *label == point.label())
+            };
             let kept = (0..all_points.len()).filter(|index| is_chosen(&all_points[*index])).map(Some).collect();
-            let points = Points { axis: name, kept, all: all_points };
+            let points = PointMapping { axis: name, kept, original: all_points };
             if !points.kept.is_empty() {
                 settings.retain(|setting| is_chosen(&setting.values[number].value));
                 let field = if axis.values.is_some() { "values" } else { "points" };
                 let listed = file["sweep"]["axes"][number][field].as_array().into_iter().flatten();
-                let kept = points.kept_of(&listed.filter(|point| !point.is_null()).cloned().collect());
+                let kept = points.remap(&listed.filter(|point| !point.is_null()).cloned().collect());
                 self.set.push((format!("sweep.axes.{name}.{field}"), kept.to_string()));
                 for expectation in &mut expectations {
                     *expectation = points.narrow(expectation.take()).unwrap_or_default();
@@ -52,12 +53,13 @@ impl Scenario {
             }
         }
         // A condition may match no remaining setting, if all its remaining combinations are invalid.
-        let is_met =
-            |condition: &Json| settings.iter().any(|setting| meets(setting, condition, &loaded.base.sweep.axes));
+        let is_met = |condition: &Json| {
+            settings.iter().any(|setting| matches_condition(setting, condition, &loaded.base.sweep.axes))
+        };
         expectations.retain(|expectation| {
             !expectation.is_null() && is_met(&expectation["where"]) && is_met(&expectation["versus"]["where"])
         });
-        let note = self.left_out(&original, &expectations, "--where");
+        let note = self.dropped_expectations_note(&original, &expectations, "--where");
         if expectations != original {
             self.set.push(("expect".into(), Json::Array(expectations).to_string()));
         }
@@ -71,7 +73,7 @@ impl Scenario {
             return Ok((self, None));
         }
         let draft = Draft::read(self.sharing_source(), &self.set)?;
-        let file_axes = match draft.base() {
+        let file_axes = match draft.decode_base() {
             Some(base) => base.sweep.axes,
             None => draft.understand()?.base.sweep.axes,
         };
@@ -80,25 +82,25 @@ impl Scenario {
         let mut expectations = original.clone();
 
         for (number, (path, values)) in requested.iter().enumerate() {
-            let invalid = |reason: &str| self.error(format!("--axis {path}: {reason}"));
-            let values = axis_values(values).map_err(invalid)?;
-            let field = intended_path(path, &file_axes);
+            let invalid = |reason: &str| self.input_error(format!("--axis {path}: {reason}"));
+            let values = parse_axis_values(values).map_err(invalid)?;
+            let field = resolve_path(path, &file_axes);
             if requested[..number]
                 .iter()
-                .any(|(earlier, _)| draft.is_same_path(field, intended_path(earlier, &file_axes)))
+                .any(|(earlier, _)| draft.is_same_path(field, resolve_path(earlier, &file_axes)))
             {
                 return Err(invalid("is given twice"));
             }
-            let Some(index) = replaced_axis(&draft, &file_axes, path).map_err(|reason| invalid(&reason))? else {
+            let Some(index) = axis_to_replace(&draft, &file_axes, path).map_err(|reason| invalid(&reason))? else {
                 let paths = file_axes.iter().filter_map(|axis| axis.path.as_deref());
                 let name = axis_name(path, paths.chain(requested.iter().map(|(path, _)| path.as_str())));
-                axes.push(json!({ "name": name, "path": long_path(path), "values": values }));
+                axes.push(json!({ "name": name, "path": expand_path(path), "values": values }));
                 continue;
             };
             let all_points = points_of(&file_axes[index]);
             let kept =
                 values.iter().map(|value| all_points.iter().position(|point| matches_point(value, point, &all_points)));
-            let points = Points { axis: &file_axes[index].name, kept: kept.collect(), all: all_points };
+            let points = PointMapping { axis: &file_axes[index].name, kept: kept.collect(), original: all_points };
             for expectation in &mut expectations {
                 *expectation = points.narrow(expectation.take()).unwrap_or_default();
             }
@@ -113,15 +115,15 @@ impl Scenario {
                 self.set.push((format!("expect.{number}"), expectation.to_string()));
             }
         }
-        let note = self.left_out(&original, &expectations, "--axis");
+        let note = self.dropped_expectations_note(&original, &expectations, "--axis");
         Ok((self, note))
     }
 
     /// Returns a note if `option` has dropped any of the original expectations.
-    fn left_out(&self, original: &[Json], remaining: &[Json], option: &str) -> Option<String> {
+    fn dropped_expectations_note(&self, original: &[Json], remaining: &[Json], option: &str) -> Option<String> {
         let [original, remaining] = [original, remaining]
             .map(|expectations| expectations.iter().filter(|expectation| !expectation.is_null()).count());
-        let file = self.argument();
+        let file = self.cli_argument();
         let dropped = pluralize(original - remaining, "expectation");
         if remaining < original {
             Some(format!("{file}: note: {option} leaves out {dropped} about other settings"))
@@ -132,7 +134,7 @@ impl Scenario {
 }
 
 /// Parses `A,B,C`, with or without surrounding brackets. Each value is parsed as JSON, or else taken as a string.
-fn axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
+fn parse_axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     let text = text.trim();
     let list = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
     let values = split_outside_braces(list).into_iter();
@@ -140,14 +142,14 @@ fn axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     if values.clone().skip(1).any(is_thousands) {
         return Err("commas separate the values here, so write 1000 for 1,000");
     }
-    let values: Vec<Json> = values.map(str::trim).map(axis_value).collect::<Result<_, _>>()?;
+    let values: Vec<Json> = values.map(str::trim).map(parse_axis_value).collect::<Result<_, _>>()?;
     if BTreeSet::from_iter(values.iter().map(Json::to_string)).len() < values.len() {
         return Err("has a value twice");
     }
     Ok(values)
 }
 
-fn axis_value(text: &str) -> Result<Json, &'static str> {
+fn parse_axis_value(text: &str) -> Result<Json, &'static str> {
     if let Ok(object @ Json::Object(_)) = serde_json::from_str(text) {
         return Ok(object);
     }
@@ -161,21 +163,21 @@ fn axis_value(text: &str) -> Result<Json, &'static str> {
 }
 
 /// Returns the index of the axis whose name shadows a short path such as `nodes`. No name shadows `n`, `r` or `w`.
-fn axis_hiding(path: &str, axes: &[Axis]) -> Option<usize> {
+fn shadowing_axis(path: &str, axes: &[Axis]) -> Option<usize> {
     if matches!(path, "n" | "r" | "w" | "N" | "R" | "W") || with_omitted_prefix(path).is_none() {
         return None;
     }
     axes.iter().position(|axis| axis.path.is_some() && axis.name.0 == path)
 }
 
-fn intended_path<'a>(path: &'a str, axes: &'a [Axis]) -> &'a str {
-    axis_hiding(path, axes).and_then(|index| axes[index].path.as_deref()).unwrap_or(path)
+fn resolve_path<'a>(path: &'a str, axes: &'a [Axis]) -> &'a str {
+    shadowing_axis(path, axes).and_then(|index| axes[index].path.as_deref()).unwrap_or(path)
 }
 
 /// Returns the index of the file's axis with this path or name. Fails if the points of an axis set the field, since
 /// such an axis cannot be replaced.
-fn replaced_axis(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
-    if let Some(index) = axis_hiding(path, axes) {
+fn axis_to_replace(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
+    if let Some(index) = shadowing_axis(path, axes) {
         return Ok(Some(index));
     }
     let is_same_field = |other: &str| draft.is_same_path(path, other);
@@ -203,10 +205,10 @@ fn split_outside_braces(list: &str) -> Vec<&str> {
     parts.collect()
 }
 
-fn meets(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {
+fn matches_condition(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {
     setting.values.iter().zip(axes).all(|(point, axis)| {
         condition
-            .get(written_name(&point.axis))
+            .get(original_axis_name(&point.axis))
             .is_none_or(|wanted| matches_point(wanted, &point.value, &points_of(axis)))
     })
 }
@@ -218,25 +220,25 @@ fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
         Json::String(label) => label.clone(),
         other => other.to_string(),
     };
-    label_meant(&wanted, &points.iter().map(Scalar::label).collect::<Vec<_>>()) == Some(&point.label())
+    find_label(&wanted, &points.iter().map(Scalar::label).collect::<Vec<_>>()) == Some(&point.label())
 }
 
 /// Maps the new points of one axis to its original points.
-struct Points<'a> {
+struct PointMapping<'a> {
     axis: &'a str,
-    all: Vec<Scalar>,
+    original: Vec<Scalar>,
     /// For each point that the axis will have, its index in `all`; `None` for a new point.
     kept: Vec<Option<usize>>,
 }
 
-impl Points<'_> {
+impl PointMapping<'_> {
     /// Filters a list that has one member for each point down to the members of the kept points.
-    fn kept_of(&self, list: &Json) -> Json {
+    fn remap(&self, list: &Json) -> Json {
         self.kept.iter().map(|index| index.map_or(Json::Null, |index| list[index].clone())).collect()
     }
 
     fn keeps(&self, value: &Json) -> bool {
-        self.kept.iter().flatten().any(|index| matches_point(value, &self.all[*index], &self.all))
+        self.kept.iter().flatten().any(|index| matches_point(value, &self.original[*index], &self.original))
     }
 
     /// Narrows an expectation to the kept points. Returns `None` if it needs a point that is not kept.
@@ -254,7 +256,7 @@ impl Points<'_> {
                     if self.kept.iter().all(Option::is_none) {
                         return None;
                     }
-                    *list = self.kept_of(list);
+                    *list = self.remap(list);
                 }
             }
         }

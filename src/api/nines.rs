@@ -9,8 +9,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Error, Figure, Host, Progress, Scenario, Status};
-use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, KnownRepairs, Runner, SettingRisks};
 pub use crate::campaign::nines::{Bias, Cause, Risk};
+use crate::campaign::nines::{
+    Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks,
+};
 use crate::campaign::runs::abort::Abort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::Drawing;
@@ -19,11 +21,11 @@ use crate::scenario::Loaded;
 use crate::view;
 
 /// The default precision.
-const PRECISION: f64 = 0.2;
+const DEFAULT_PRECISION: f64 = 0.2;
 /// The finest precision. It takes millions of episodes.
-const PRECISION_MIN: f64 = 0.001;
+const MIN_PRECISION: f64 = 0.001;
 /// The default number of episodes for a setting.
-const BUDGET: u64 = 20_000;
+const DEFAULT_BUDGET: u64 = 20_000;
 
 /// The estimated durability and availability of each setting.
 ///
@@ -48,7 +50,7 @@ const BUDGET: u64 = 20_000;
 #[doc(alias = "Durability", alias = "Availability")]
 pub struct Nines {
     loaded: Loaded,
-    goal: Goal,
+    goal: EpisodeOptions,
     rows: Vec<SettingRisks>,
     /// The notices of each setting.
     notes: Vec<Vec<String>>,
@@ -77,37 +79,44 @@ impl Scenario {
     /// - [`Error::Bug`] if a simulated episode panics.
     pub fn nines(&self) -> Result<Nines, Error> {
         let (loaded, goal) = self.nines_goal()?;
-        self.estimate(loaded, goal, |_, _| Ok(()))
+        self.estimate_nines(loaded, goal, |_, _| Ok(()))
     }
 
-    fn nines_goal(&self) -> Result<(Loaded, Goal), Error> {
-        self.refuse_a_choice()?;
-        let precision = self.goal.precision.unwrap_or(PRECISION);
-        let budget = self.goal.budget.unwrap_or(BUDGET);
-        if !(PRECISION_MIN..=1.0).contains(&precision) {
-            return Err(self.error(format!("the precision of nines is from 0.1% to 100%, like 20% (got {precision})")));
+    fn nines_goal(&self) -> Result<(Loaded, EpisodeOptions), Error> {
+        self.reject_setting_selection()?;
+        let precision = self.goal.precision.unwrap_or(DEFAULT_PRECISION);
+        let budget = self.goal.budget.unwrap_or(DEFAULT_BUDGET);
+        if !(MIN_PRECISION..=1.0).contains(&precision) {
+            return Err(
+                self.input_error(format!("the precision of nines is from 0.1% to 100%, like 20% (got {precision})"))
+            );
         }
-        if !(2..=BUDGET_MAX).contains(&budget) {
-            return Err(self.error(format!("the budget of nines is from 2 to {BUDGET_MAX} episodes (got {budget})")));
+        if !(2..=MAX_EPISODES).contains(&budget) {
+            return Err(
+                self.input_error(format!("the budget of nines is from 2 to {MAX_EPISODES} episodes (got {budget})"))
+            );
         }
-        let (loaded, seeds) = self.loaded()?;
+        let (loaded, seeds) = self.load_validated()?;
         let has_check = self.goal.precision.is_some() || self.goal.budget.is_some();
         match seeds.unwrap_or((loaded.base.seed.0, loaded.base.seed.0)) {
-            (seed, last) if seed == last => Ok((loaded, Goal { has_check, precision, budget, seed })),
-            _ => Err(self.error("nines take one seed, which draws the ring and all episodes".into())),
+            (seed, last) if seed == last => {
+                Ok((loaded, EpisodeOptions { simulate_episodes: has_check, precision, budget, seed }))
+            }
+            _ => Err(self.input_error("nines take one seed, which draws the ring and all episodes".into())),
         }
     }
 
     /// Estimates the nines of all settings. `prepare` is called when all settings are known to be valid, before the
     /// first episode.
-    fn estimate(
+    fn estimate_nines(
         &self,
         loaded: Loaded,
-        goal: Goal,
-        prepare: impl FnOnce(&Loaded, &Goal) -> Result<(), Error>,
+        goal: EpisodeOptions,
+        prepare: impl FnOnce(&Loaded, &EpisodeOptions) -> Result<(), Error>,
     ) -> Result<Nines, Error> {
         let experiment = |setting| {
-            Experiment::new(setting, &loaded.files, goal.seed, RiskKind::ALL).map_err(|error| self.error(error.into()))
+            RiskAnalysis::new(setting, &loaded.files, goal.seed, RiskKind::ALL)
+                .map_err(|error| self.input_error(error.into()))
         };
         // Only the first setting's experiment is kept, because the cut sets of all settings might not fit into memory
         // together.
@@ -115,11 +124,12 @@ impl Scenario {
         loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
         let mut rows = Vec::new();
-        let mut known_repairs = KnownRepairs::default();
+        let mut known_repairs = RepairTimeCache::default();
         for setting in &loaded.settings {
             let host = &*self.host;
             let settings = loaded.settings.len();
-            let runner = Parallel { host, setting: rows.len(), settings, budget: goal.budget, done: AtomicU64::new(0) };
+            let runner =
+                HostRunner { host, setting: rows.len(), settings, budget: goal.budget, done: AtomicU64::new(0) };
             rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(
                 Some(&goal),
                 &mut known_repairs,
@@ -132,7 +142,7 @@ impl Scenario {
 }
 
 /// Runs the episodes of a setting on a host's threads.
-struct Parallel<'a> {
+struct HostRunner<'a> {
     host: &'a dyn Host,
     setting: usize,
     settings: usize,
@@ -140,11 +150,11 @@ struct Parallel<'a> {
     done: AtomicU64,
 }
 
-impl Runner for Parallel<'_> {
+impl EpisodeRunner for HostRunner<'_> {
     fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort> {
-        let Parallel { host, setting, settings, budget, .. } = *self;
+        let HostRunner { host, setting, settings, budget, .. } = *self;
         let episodes = host.map(&numbers.collect::<Vec<_>>(), |&number| {
-            let episode = host.guarded(|| episode(number))?;
+            let episode = host.catch_unless_stopped(|| episode(number))?;
             let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
             host.progress(Progress::Episodes { setting, settings, done, budget });
             Ok(episode)
@@ -176,7 +186,7 @@ impl Nines {
 
     /// Returns a figure for each axis that has several values.
     pub fn figures(&self) -> Vec<Figure> {
-        view::figures::nines::all(self.name(), &self.rows)
+        view::figures::nines::figures(self.name(), &self.rows)
             .into_iter()
             .map(Drawing::Chart)
             .map(Figure::from_drawing)
@@ -186,7 +196,7 @@ impl Nines {
     /// Returns all estimates as one JSON object.
     pub fn json(&self) -> String {
         let Nines { loaded, goal, rows, .. } = self;
-        pretty(&view::nines::json(&loaded.name, &hash(loaded), goal, rows, &loaded.notices))
+        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, &loaded.notices))
     }
 
     /// Returns the estimates as CSV, with one number in each row.
@@ -197,11 +207,15 @@ impl Nines {
     /// Returns the estimates as the command line prints them, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        view::terminal::nines(&super::replay::title(&self.loaded, &self.loaded.notices, width), &self.goal, &self.rows)
+        view::terminal::render_nines(
+            &super::replay::title(&self.loaded, &self.loaded.notices, width),
+            &self.goal,
+            &self.rows,
+        )
     }
 }
 
-fn hash(loaded: &Loaded) -> String {
+fn scenario_hash(loaded: &Loaded) -> String {
     format!("{:032x}", loaded.hash)
 }
 
@@ -257,7 +271,7 @@ impl NinesSetting<'_> {
     /// Returns the probability of any loss and the fraction of data lost, as estimated by the simulated episodes. Both
     /// count only failures of single disks.
     pub fn simulated_losses(&self) -> Option<(Risk, Risk)> {
-        self.0.check.as_ref().and_then(|check| check.risks[0].zip(check.risks[1]))
+        self.0.cross_check.as_ref().and_then(|check| check.simulated[0].zip(check.simulated[1]))
     }
 
     /// Returns the expected number of losses in a year.
@@ -277,12 +291,12 @@ impl NinesSetting<'_> {
 
     /// Returns the number of simulated failure episodes that cross-check the losses; 0 without a precision or a budget.
     pub fn episodes(&self) -> u64 {
-        self.0.check.as_ref().map_or(0, |check| check.episodes)
+        self.0.cross_check.as_ref().map_or(0, |check| check.episodes)
     }
 
     /// Returns the reasons why estimates are inconclusive. The list is empty if all are conclusive.
     pub fn doubts(&self) -> &[String] {
-        &self.0.doubts
+        &self.0.inconclusive_reasons
     }
 
     /// Returns notices about where the estimates depart from the scenario and from real clusters.
@@ -292,11 +306,11 @@ impl NinesSetting<'_> {
 
     /// Returns the likeliest way to lose data as the text of a scenario, or `None` if no disk is lost.
     pub fn likeliest_loss(&self) -> Option<String> {
-        self.0.story.as_ref().map(ToString::to_string)
+        self.0.loss_scenario.as_ref().map(ToString::to_string)
     }
 
     /// Like [`likeliest_loss`](Self::likeliest_loss), but the scenario looks for its data files in `directory`.
     pub fn likeliest_loss_with_files_in(&self, directory: &Path) -> Option<String> {
-        self.0.story.as_ref().map(|loss| loss.with_files_in(directory).to_string())
+        self.0.loss_scenario.as_ref().map(|loss| loss.with_files_in(directory).to_string())
     }
 }

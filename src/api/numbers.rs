@@ -2,15 +2,15 @@
 
 use std::fmt::Display;
 
-use super::scenario::cannot_show;
+use super::scenario::show_error;
 use super::{Error, Results, SeriesPoint};
 use crate::measure::MetricValue;
 use crate::results::numbers::write::TidyTable;
-use crate::results::numbers::{Numbers, Unanswered};
+use crate::results::numbers::{LookupError, MetricReader};
 use crate::results::reader;
 use crate::results::summary::Summary;
-use crate::scenario::metrics::query;
-use crate::scenario::show::name::ShownName;
+use crate::scenario::metrics::parse_query;
+use crate::scenario::show::name::ShowEntry;
 
 /// The value of a metric in one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -36,16 +36,18 @@ impl Results {
     /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn values(&self, name: impl Display) -> Result<Vec<RunValue>, Error> {
         let numbers = self.numbers()?;
-        let slice = numbers.slices(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?.remove(0);
+        let slice =
+            numbers.slices(&[parse_query(&name.to_string())?]).map_err(|error| self.query_error(error))?.remove(0);
         let mut values = Vec::new();
         for (setting, setting_slice) in slice.settings.iter().enumerate() {
             let runs = setting_slice.runs.iter().filter(|run| {
-                slice.is_in_some_runs && (!slice.is_missing_in_some_runs || run.value != MetricValue::NothingToMeasure)
+                slice.is_present_in_some_runs
+                    && (!slice.is_missing_in_some_runs || run.value != MetricValue::NothingToMeasure)
             });
             values.extend(runs.map(|run| RunValue { setting, seed: run.seed, value: run.value.number() }));
         }
         if values.is_empty() && slice.is_stored() {
-            Err(self.unanswered(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into()))
+            Err(self.query_error(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into()))
         } else {
             Ok(values)
         }
@@ -59,7 +61,8 @@ impl Results {
     ///   includes the command that records it.
     /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn series(&self, name: impl Display) -> Result<Vec<SeriesPoint>, Error> {
-        let found = self.numbers()?.series(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?;
+        let found =
+            self.numbers()?.series(&[parse_query(&name.to_string())?]).map_err(|error| self.query_error(error))?;
         Ok(found.into_values().flatten().collect())
     }
 
@@ -69,7 +72,7 @@ impl Results {
     ///
     /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn slices_csv(&self) -> Result<Vec<u8>, Error> {
-        Ok(self.numbers()?.table(TidyTable::Slices)?)
+        Ok(self.numbers()?.render_table(TidyTable::Slices)?)
     }
 
     /// Returns all series as CSV, with a row for each run, series and bucket.
@@ -78,7 +81,7 @@ impl Results {
     ///
     /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn series_csv(&self) -> Result<Vec<u8>, Error> {
-        Ok(self.numbers()?.table(TidyTable::Series)?)
+        Ok(self.numbers()?.render_table(TidyTable::Series)?)
     }
 
     /// Adds metrics to the text and the report of these results, as [`Scenario::show`](crate::Scenario::show) does
@@ -93,9 +96,9 @@ impl Results {
         let mut tail_windows = Vec::new();
         for name in names {
             let text = name.to_string();
-            match ShownName::parse(&text).map_err(cannot_show(&text))? {
-                ShownName::Tail { window } if tail_windows.contains(&window) => {}
-                ShownName::Tail { window } => tail_windows.push(window),
+            match ShowEntry::parse(&text).map_err(show_error(&text))? {
+                ShowEntry::Tail { window } if tail_windows.contains(&window) => {}
+                ShowEntry::Tail { window } => tail_windows.push(window),
                 other => parsed.push(other),
             }
         }
@@ -105,13 +108,13 @@ impl Results {
         if parsed.is_empty() {
             return Ok(self);
         }
-        let requested = self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))?;
+        let requested = self.numbers()?.requested_columns(&parsed).map_err(|error| self.query_error(error))?;
         let columns = match &mut self.summary {
             Summary::Run(run) => &mut run.columns,
             Summary::Sweep(sweep) => &mut sweep.columns,
         };
         for column in requested {
-            column.join(columns);
+            column.merge_into(columns);
         }
         match self.tables.get_mut().expect("the numbers were read from them") {
             reader::Results::Run(run) => run.values.columns.clone_from(columns),
@@ -126,15 +129,15 @@ impl Results {
     pub(crate) fn topic_text(&self, names: &[impl Display], width: usize) -> Result<Option<String>, Error> {
         let mut parsed = Vec::new();
         for name in names.iter().map(ToString::to_string) {
-            parsed.push(ShownName::parse(&name).map_err(cannot_show(&name))?);
+            parsed.push(ShowEntry::parse(&name).map_err(show_error(&name))?);
         }
-        if parsed.iter().all(|name| matches!(name, ShownName::Number(_))) {
+        if parsed.iter().all(|name| matches!(name, ShowEntry::Metric(_))) {
             return Ok(None);
         }
-        parsed.retain(|name| !matches!(name, ShownName::Tail { .. }));
+        parsed.retain(|name| !matches!(name, ShowEntry::Tail { .. }));
         let mut view = crate::view::terminal::TopicView { columns: Vec::new(), has_tail: parsed.len() < names.len() };
-        for column in self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))? {
-            column.join(&mut view.columns);
+        for column in self.numbers()?.requested_columns(&parsed).map_err(|error| self.query_error(error))? {
+            column.merge_into(&mut view.columns);
         }
         Ok(Some(match &self.summary {
             Summary::Run(run) => view.render_run(run, width),
@@ -142,16 +145,16 @@ impl Results {
         }))
     }
 
-    pub(super) fn numbers(&self) -> Result<Numbers<'_>, Error> {
-        Ok(Numbers::new(self.tables()?.into()))
+    pub(super) fn numbers(&self) -> Result<MetricReader<'_>, Error> {
+        Ok(MetricReader::new(self.tables()?.into()))
     }
 
-    pub(super) fn unanswered(&self, error: Unanswered) -> Error {
+    pub(super) fn query_error(&self, error: LookupError) -> Error {
         match error {
-            Unanswered::Input(error) => {
-                Error::about(&self.path().map_or(self.name().into(), |path| path.to_string_lossy()))(error)
+            LookupError::InvalidQuery(error) => {
+                Error::for_file(&self.path().map_or(self.name().into(), |path| path.to_string_lossy()))(error)
             }
-            Unanswered::Unreadable(error) => error.into(),
+            LookupError::Unreadable(error) => error.into(),
         }
     }
 }

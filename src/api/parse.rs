@@ -41,7 +41,7 @@ pub fn size(text: &str) -> Result<u64, Error> {
 ///
 /// Returns [`Error::Input`] if the text is not a number in that range.
 pub fn share(text: &str) -> Result<f64, Error> {
-    requirement::parse_share(text).map_err(Error::input)
+    requirement::parse_fraction(text).map_err(Error::input)
 }
 
 /// Parses a whole number such as `1000000`, `1e6` or `1_000_000`.

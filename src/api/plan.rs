@@ -11,11 +11,11 @@ use crate::cluster::notice::HasNotices;
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
 #[cfg(feature = "cli")]
-use crate::results::folders::place::{ChosenFolder, FolderRequest, NewRuns, has_journal_of};
+use crate::results::folders::place::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
 use crate::results::folders::replacement::{FORCE, Permission, replacement_note};
 use crate::results::provenance::{DataHashes, Provenance};
 #[cfg(feature = "cli")]
-use crate::results::reuse::EarlierRuns;
+use crate::results::reuse::ReusableRuns;
 use crate::results::run_dir::RunDir;
 use crate::scenario::sweep::describe;
 
@@ -58,7 +58,7 @@ impl Scenario {
     }
 
     pub(super) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {
-        let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.error(reason))?;
+        let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.input_error(reason))?;
         let mut notices = campaign.loaded.texts_for_part(notices);
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
             notices.push("a history is written only for a single run; --seed picks one".into());
@@ -73,7 +73,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Scenario`] if the text is not JSON, or if the path of an override cannot be followed.
     pub fn expanded(&self) -> Result<String, Error> {
-        Ok(crate::scenario::Draft::read(self.sharing_source(), &self.set)?.expanded())
+        Ok(crate::scenario::Draft::read(self.sharing_source(), &self.set)?.to_expanded_text())
     }
 }
 
@@ -110,9 +110,9 @@ impl Plan {
 
     /// Returns whether the plan's runs store numbers beyond the default ones.
     #[cfg(feature = "cli")]
-    pub(crate) fn stores_more(&self) -> bool {
-        let shown = &self.campaign.loaded.shown;
-        !shown.numbers.is_empty() || !shown.pooled.is_empty() || shown.records_tail
+    pub(crate) fn stores_extra_metrics(&self) -> bool {
+        let shown = &self.campaign.loaded.show_config;
+        !shown.extra_metrics.is_empty() || !shown.extra_histograms.is_empty() || shown.records_tail
     }
 
     /// Returns the hash of the scenario and its overrides.
@@ -128,7 +128,7 @@ impl Plan {
 
     /// Returns the hash of each data file, by name.
     pub fn data_files(&self) -> DataHashes {
-        Provenance::of(&self.campaign, None).data.unwrap_or_default()
+        Provenance::from_campaign(&self.campaign, None).data.unwrap_or_default()
     }
 
     /// Replaces the plan's [`Host`], which controls threads, cancellation and progress reports.
@@ -148,34 +148,34 @@ impl Plan {
     }
 
     /// Returns the error message for a run that panicked, or `None` for any other run.
-    pub(super) fn bug_of(&self, run: &RunSummary) -> Option<String> {
+    pub(super) fn panic_message(&self, run: &RunSummary) -> Option<String> {
         let message = run.failed.as_ref()?;
         let values = describe(&self.campaign.loaded.settings.get(run.setting as usize)?.values);
         let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
-        let file = self.scenario.argument();
+        let file = self.scenario.cli_argument();
         let replay = self.replay_command(run.setting, run.seed);
         let blame = if plugin::is_policy_failure(message) { "" } else { "a bug of the program: " };
         Some(format!("{file}{setting}, seed {}: {blame}{message}; {replay}", run.seed))
     }
 
-    pub(super) fn report_bug(&self, run: &RunSummary) {
-        self.bug_of(run).inspect(|message| self.scenario.host.say(message));
+    pub(super) fn report_panic(&self, run: &RunSummary) {
+        self.panic_message(run).inspect(|message| self.scenario.host.notify(message));
     }
 
     /// Chooses the directory to which a command writes these runs.
     #[cfg(feature = "cli")]
-    pub(crate) fn place(&self, request: &FolderRequest<'_>) -> ChosenFolder {
-        request.place(&NewRuns {
+    pub(crate) fn choose_folder(&self, request: &FolderRequest<'_>) -> ChosenFolder {
+        request.resolve(&NewRuns {
             scenario: self.name(),
-            provenance: &Provenance::of(&self.campaign, None),
-            extend: &|path| EarlierRuns::open(path, &self.campaign).is_some(),
+            provenance: &Provenance::from_campaign(&self.campaign, None),
+            extends_sweep_in: &|path| ReusableRuns::open(path, &self.campaign).is_some(),
         })
     }
 
     /// Returns whether the destination holds an interrupted sweep of exactly these runs.
     #[cfg(feature = "cli")]
-    pub(crate) fn finds_own_journal(&self, destination: &Destination) -> bool {
-        has_journal_of(destination.path(), &Provenance::of(&self.campaign, None))
+    pub(crate) fn has_journal_in(&self, destination: &Destination) -> bool {
+        has_matching_journal(destination.path(), &Provenance::from_campaign(&self.campaign, None))
     }
 
     /// Locks a directory for results that are written in a single step.
@@ -184,20 +184,20 @@ impl Plan {
         destination: &Destination,
         provenance: &Provenance,
     ) -> Result<RunDir, Error> {
-        self.scenario.protect_from_results(destination.path(), &self.campaign.loaded)?;
-        let directory = RunDir::prepare_for(destination.path(), provenance, destination.permission())?;
-        self.report_former_contents(&directory, destination);
+        self.scenario.check_output_directory(destination.path(), &self.campaign.loaded)?;
+        let directory = RunDir::prepare_with_provenance(destination.path(), provenance, destination.permission())?;
+        self.report_previous_contents(&directory, destination);
         Ok(directory)
     }
 
     /// Tells the host whether the directory's previous results are overwritten or moved to a backup.
-    pub(super) fn report_former_contents(&self, directory: &RunDir, destination: &Destination) {
-        if destination.reports_losses && !directory.losses.is_empty() {
-            self.scenario.host.say(&replacement_note(&directory.losses.join(" and "), directory.path()));
+    pub(super) fn report_previous_contents(&self, directory: &RunDir, destination: &Destination) {
+        if destination.reports_overwrites && !directory.losses.is_empty() {
+            self.scenario.host.notify(&replacement_note(&directory.losses.join(" and "), directory.path()));
         }
-        if let Some((build, backup)) = directory.set_aside() {
+        if let Some((build, backup)) = directory.backup() {
             let (from, to) = (directory.path().display(), backup.display());
-            self.scenario.host.say(&format!("note: {from} held results of {build}; they are now in {to}"));
+            self.scenario.host.notify(&format!("note: {from} held results of {build}; they are now in {to}"));
         }
     }
 
@@ -216,11 +216,11 @@ pub struct Destination {
     /// Whether a [`SpotCheck`](super::SpotCheck) precedes and follows the runs of a sweep.
     pub(crate) has_spot_checks: bool,
     /// Whether the command has no `--resume`, and resumes its interrupted sweep automatically.
-    pub(crate) resumes_unasked: bool,
+    pub(crate) resumes_automatically: bool,
     /// The command-line options that error messages recommend for overwriting this directory.
-    pub(crate) force_advice: String,
+    pub(crate) force_hint: String,
     /// Whether the host is notified of overwritten results.
-    pub(crate) reports_losses: bool,
+    pub(crate) reports_overwrites: bool,
 }
 
 /// How to treat an output directory that is not empty.
@@ -251,9 +251,9 @@ impl Destination {
             existing: Existing::Refuse,
             long_table: false,
             has_spot_checks: false,
-            resumes_unasked: false,
-            force_advice: FORCE.into(),
-            reports_losses: false,
+            resumes_automatically: false,
+            force_hint: FORCE.into(),
+            reports_overwrites: false,
         }
     }
 
@@ -273,15 +273,15 @@ impl Destination {
     }
 
     /// Fails if `long.csv` was requested. Called for results that lack the per-run rows which that table needs.
-    pub(super) fn refuse_long_table(&self) -> Result<(), Error> {
+    pub(super) fn reject_long_table(&self) -> Result<(), Error> {
         if self.long_table { Err(Error::input("only `sweep_into` and `merge` write long.csv")) } else { Ok(()) }
     }
 
     pub(super) fn permission(&self) -> Permission<'_> {
         if self.existing == Existing::Overwrite {
-            Permission::Anything
+            Permission::OverwriteAll
         } else {
-            Permission::SameRuns { force_advice: &self.force_advice }
+            Permission::SameRuns { force_advice: &self.force_hint }
         }
     }
 }
@@ -293,7 +293,7 @@ impl<P: AsRef<Path>> From<P> for Destination {
 }
 
 /// Checks that a file can be written, and that an existing file is overwritten only with `overwrite`.
-pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError> {
+pub(super) fn check_writable(path: &Path, overwrite: bool) -> Result<(), OutputError> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     let reason = if path.is_dir() {
         "is a directory"

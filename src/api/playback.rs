@@ -10,14 +10,16 @@ use crate::campaign::Campaign;
 use crate::kernel::time::SimTime;
 use crate::results::summary::Summary;
 use crate::scenario::input_error::InputError;
-use crate::view::playback::{self, Opening, Runs, SeedRuns, Visibility, recorded, simulate_seed, together};
+use crate::view::playback::{
+    self, InitialView, PlaybackPage, SeedRuns, VisibilityProbe, pack_runs, record_run, simulate_seed,
+};
 
 /// The maximum number of settings on an ordinary page.
-const SETTINGS: usize = 12;
+const MAX_SETTINGS: usize = 12;
 /// The maximum number of settings on a page whose script measures when a write becomes visible.
-const VISIBILITY_SETTINGS_MAX: usize = 256;
+const MAX_VISIBILITY_SETTINGS: usize = 256;
 /// The number of seeds animated on a page whose script measures when a write becomes visible.
-const SEEDS: u64 = 20;
+const ANIMATED_SEEDS: u64 = 20;
 /// The number of seeds simulated for each setting to count stale reads.
 const COUNTED_SEEDS: u64 = 2_000;
 
@@ -71,42 +73,42 @@ impl Scenario {
     /// - [`Error::Input`] if the selection or the options are invalid, or if the runs do not fit on a page.
     pub fn playback(&self, options: &PlaybackOptions) -> Result<Playback, Error> {
         let (from, to) = time_range(options.from, options.to)?;
-        let selection = self.select(VISIBILITY_SETTINGS_MAX)?;
+        let selection = self.select(MAX_VISIBILITY_SETTINGS)?;
         let campaign = &selection.campaign;
         let settings = &selection.settings;
         let seed = selection.seed;
         let loaded = &campaign.loaded;
         let host = &*self.host;
-        let measures_visibility = Visibility::from_config(&selection.config).is_some();
-        if !measures_visibility && settings.len() > SETTINGS {
-            return Err(self.ambiguous(&loaded.settings, settings));
+        let measures_visibility = VisibilityProbe::from_config(&selection.config).is_some();
+        if !measures_visibility && settings.len() > MAX_SETTINGS {
+            return Err(self.ambiguous_setting_error(&loaded.settings, settings));
         }
         let time_span = from.or(to).map(|_| (from.unwrap_or(SimTime::ZERO), to.unwrap_or(SimTime::MAX)));
-        let opening = Opening { stretch: time_span, key: options.key.as_deref() };
+        let opening = InitialView { time_range: time_span, key: options.key.as_deref() };
         let last = match self.seeds.unwrap_or(loaded.base.sweep.seeds) {
             seeds if measures_visibility && !self.chaos => seeds.bounds(loaded.base.seed.0).1,
             _ => seed,
         };
-        let seeds: Vec<u64> = (seed..=last.min(seed.saturating_add(SEEDS - 1))).collect();
+        let seeds: Vec<u64> = (seed..=last.min(seed.saturating_add(ANIMATED_SEEDS - 1))).collect();
         let counted = if measures_visibility { &settings[..] } else { &[] };
         if measures_visibility {
             let runs = COUNTED_SEEDS * counted.len() as u64;
-            host.say(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
+            host.notify(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
         }
         let runs = host.map(&seeds, |seed| simulate_seed(campaign, settings, *seed, &opening)).into_iter();
-        let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
-        let counts = host.map(counted, |index| visibility(campaign, *index)).into_iter();
-        let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
+        let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|error| self.input_error(error.into()))?;
+        let counts = host.map(counted, |index| measure_visibility(campaign, *index)).into_iter();
+        let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|error| self.input_error(error.into()))?;
         // The page opens with the setting whose cluster equals that of the file without its sweep.
         let default_index =
             settings.iter().position(|index| loaded.settings[*index].spec.cluster == loaded.base.cluster).unwrap_or(0);
-        let page = Runs {
+        let page = PlaybackPage {
             name: &loaded.name,
-            about: loaded.shown_about(),
+            about: loaded.display_about(),
             seeds: &seeds,
             settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
-            opens: match runs.first() {
-                Some(first) if !measures_visibility => first.opens(default_index),
+            initial_setting: match runs.first() {
+                Some(first) if !measures_visibility => first.initial_setting(default_index),
                 _ => default_index,
             },
             runs: runs.into_iter().map(|runs| runs.data).collect(),
@@ -114,7 +116,7 @@ impl Scenario {
         };
         let is_one_of_many = settings.len() == 1 && loaded.settings.len() > 1;
         let number = if is_one_of_many { format!("-{}", selection.setting().number) } else { String::new() };
-        Ok(Playback { file_name: format!("{}{number}-{seed}.html", loaded.name), html: page.page() })
+        Ok(Playback { file_name: format!("{}{number}-{seed}.html", loaded.name), html: page.render() })
     }
 
     /// Builds a page more quickly, from the first seed in the first `settings` settings. Falls back to the first
@@ -138,14 +140,14 @@ impl Scenario {
     /// See [`playback_of_first`](Scenario::playback_of_first).
     #[doc(hidden)]
     pub fn playback_from(&self, first: usize, max_settings: usize) -> Result<(String, usize), Error> {
-        let campaign = self.campaign()?;
+        let campaign = self.build_campaign()?;
         let settings: Vec<_> = (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len())
             .take(max_settings.max(1))
             .collect();
         let page = |settings: &[usize]| Ok((playback::page(&campaign, settings, campaign.seeds.0)?, settings.len()));
         let page =
             page(&settings).or_else(|reason| if settings.len() == 1 { Err(reason) } else { page(&settings[..1]) });
-        page.map_err(|reason| self.error(reason))
+        page.map_err(|reason| self.input_error(reason))
     }
 
     /// Records the first seed in the selected setting, as the JSON that the scripts of a playback page read. The format
@@ -157,8 +159,8 @@ impl Scenario {
     #[doc(hidden)]
     pub fn playback_data(&self) -> Result<String, Error> {
         let selection = self.select(1)?;
-        let run = recorded(&selection.config, Default::default(), &Opening::default());
-        Ok(run.map_err(|error| self.error(error.into()))?.data.to_string())
+        let run = record_run(&selection.config, Default::default(), &InitialView::default());
+        Ok(run.map_err(|error| self.input_error(error.into()))?.data.to_string())
     }
 
     /// Records the rings, membership views and Merkle trees of a small run, as JSON that is private to the playground's
@@ -199,34 +201,34 @@ impl Results {
         let scenario = self.scenario(policies)?.max_memory(max_memory);
         let selection = scenario.select(1)?;
         let expected = selection.campaign.expected_properties(selection.setting().number);
-        let run =
-            recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
+        let run = record_run(&selection.config, expected, &InitialView::default())
+            .map_err(|error| scenario.input_error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
             let reason = "the scenario stored with these results gives a different run: they come from another build or other policies";
-            return Err(Error::about(&path.to_string_lossy())(reason));
+            return Err(Error::for_file(&path.to_string_lossy())(reason));
         }
-        let page = Runs {
+        let page = PlaybackPage {
             name: self.name(),
-            about: selection.campaign.loaded.shown_about(),
+            about: selection.campaign.loaded.display_about(),
             seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
-            opens: 0,
-            runs: vec![together(vec![run.data])],
+            initial_setting: 0,
+            runs: vec![pack_runs(vec![run.data])],
             visibility: Vec::new(),
         };
-        Ok(page.page())
+        Ok(page.render())
     }
 }
 
 /// Measures over many seeds how soon the script's write becomes visible to reads in one setting.
-fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, InputError> {
+fn measure_visibility(campaign: &Campaign, setting: usize) -> Result<Json, InputError> {
     let first = campaign.seeds.0;
     let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config).map_err(InputError::new);
     let first_config = config(first)?;
-    let probe = Visibility::from_config(&first_config).ok_or_else(|| {
+    let probe = VisibilityProbe::from_config(&first_config).ok_or_else(|| {
         InputError::new("only some of these settings measure when a write becomes visible")
             .hint("select them with --where or --setting")
     })?;
-    let counts = probe.count(first..first.saturating_add(COUNTED_SEEDS), config)?;
-    Ok(probe.data(&first_config, COUNTED_SEEDS, &counts))
+    let counts = probe.count_stale_reads(first..first.saturating_add(COUNTED_SEEDS), config)?;
+    Ok(probe.encode(&first_config, COUNTED_SEEDS, &counts))
 }

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::inputs::protect_files;
+use super::inputs::check_overwrite;
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, figure_files, write_file};
 use crate::plot::Drawing;
-use crate::results::files::{NewFile, create_directory, failed, replace};
+use crate::results::files::{NewFile, create_directory, output_error, replace};
 use crate::scenario::errors::nearest;
 use crate::scenario::show::options::UNWINDOWED_FIGURES;
 use crate::view::figures;
@@ -37,17 +37,17 @@ pub enum ImageFormat {
 
 impl ImageFormat {
     /// Renders a figure, and returns the extension and content of each file.
-    fn files(self, figure: &Figure, layout: &Layout) -> Result<Vec<(&'static str, Vec<u8>)>, Error> {
+    fn render(self, figure: &Figure, layout: &Layout) -> Result<Vec<(&'static str, Vec<u8>)>, Error> {
         Ok(match self {
             ImageFormat::Svg => vec![("svg", figure.svg(layout)?.into_bytes())],
             ImageFormat::Png => vec![("png", figure.png(layout)?)],
             ImageFormat::Both if figure.table().is_ok() => {
                 let outputs = [ImageFormat::Csv, ImageFormat::Markdown, ImageFormat::Latex]
-                    .map(|format| format.files(figure, layout));
+                    .map(|format| format.render(figure, layout));
                 outputs.into_iter().collect::<Result<Vec<_>, _>>()?.concat()
             }
             ImageFormat::Both => {
-                [ImageFormat::Svg.files(figure, layout)?, ImageFormat::Png.files(figure, layout)?].concat()
+                [ImageFormat::Svg.render(figure, layout)?, ImageFormat::Png.render(figure, layout)?].concat()
             }
             ImageFormat::Pdf => vec![("pdf", figure.pdf(layout)?)],
             ImageFormat::Csv => vec![("csv", figure.csv())],
@@ -57,7 +57,7 @@ impl ImageFormat {
     }
 
     /// Returns the format with this name or file extension.
-    fn called(name: &str) -> Option<ImageFormat> {
+    fn from_name(name: &str) -> Option<ImageFormat> {
         Some(match name {
             "svg" => ImageFormat::Svg,
             "png" => ImageFormat::Png,
@@ -69,7 +69,7 @@ impl ImageFormat {
         })
     }
 
-    fn is_of_tables(self) -> bool {
+    fn is_table_only(self) -> bool {
         matches!(self, ImageFormat::Markdown | ImageFormat::Latex)
     }
 }
@@ -98,7 +98,7 @@ impl PlotOptions {
     /// output file.
     fn with_implied_table(&self, file_format: Option<ImageFormat>) -> PlotOptions {
         let mut options = self.clone();
-        if file_format.unwrap_or(self.format).is_of_tables() && !matches!(self.figures, FigureChoice::Named(_)) {
+        if file_format.unwrap_or(self.format).is_table_only() && !matches!(self.figures, FigureChoice::Named(_)) {
             options.scope.kind.get_or_insert("table".into());
         }
         options
@@ -113,7 +113,7 @@ impl PlotOptions {
         if ["eps", "jpg", "jpeg", "tiff"].contains(&extension.as_str()) {
             return invalid("the file of a figure must end in .svg, .png, .pdf or .csv");
         }
-        let Some(format) = ImageFormat::called(&extension) else { return Ok(None) };
+        let Some(format) = ImageFormat::from_name(&extension) else { return Ok(None) };
         if ![format, ImageFormat::default()].contains(&self.format) {
             return invalid("its ending contradicts --format; leave that option out");
         }
@@ -147,7 +147,7 @@ impl Results {
 }
 
 /// Results, each with its selected figures.
-type Drawings<'a> = [(&'a Results, Vec<Figure>)];
+type FiguresByResults<'a> = [(&'a Results, Vec<Figure>)];
 
 /// Writes the figures of several results. Everything is validated before anything is written.
 ///
@@ -167,10 +167,10 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     let mut selected = figures_to_plot(results, options, &mut notes)?;
     notes.extend(edits.apply(selected.iter_mut().flat_map(|(_, figures)| figures))?);
     for (_, figures) in &mut selected {
-        super::figures::reunite(figures);
+        super::figures::regroup_figures(figures);
     }
 
-    let targets = figure_files::targets(
+    let targets = figure_files::output_locations(
         &selected.iter().map(|(results, _)| *results).collect::<Vec<_>>(),
         options.out.as_deref(),
     );
@@ -184,14 +184,14 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
             table.name = stem.to_string_lossy().into();
         }
     }
-    let format_of = |figure: &Figure| match (file_format, figure.format.as_deref().and_then(ImageFormat::called)) {
+    let format_of = |figure: &Figure| match (file_format, figure.format.as_deref().and_then(ImageFormat::from_name)) {
         (Some(from_extension), _) => from_extension,
         (None, Some(from_show)) if *format == ImageFormat::default() => from_show,
         (None, _) => *format,
     };
     for figure in selected.iter().flat_map(|(_, figures)| figures) {
-        figure.sheet(layout)?;
-        if format_of(figure).is_of_tables() {
+        figure.render_options(layout)?;
+        if format_of(figure).is_table_only() {
             figure.table()?;
         }
     }
@@ -200,24 +200,24 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     let mut new_files = Vec::new();
     for ((results, rendered), (directory, prefix)) in selected.iter().zip(&targets) {
         for figure in rendered {
-            for (extension, bytes) in format_of(figure).files(figure, layout)? {
+            for (extension, bytes) in format_of(figure).render(figure, layout)? {
                 let name = format!("{prefix}{}.{extension}", figure.name());
                 let path = file.map_or_else(|| directory.join(name), Path::to_path_buf);
-                protect_files(&path, &references)?;
+                check_overwrite(&path, &references)?;
                 new_files.push(NewFile { path, bytes });
             }
             if layout.or(&figure.layout).no_title {
                 notes.push(format!("{}: {}", figure.name(), figure.caption()));
             }
         }
-        notes.extend(results.guide(rendered, options, prefix)?);
+        notes.extend(results.figure_notes(rendered, options, prefix)?);
     }
 
     let mut paths = Vec::new();
     for NewFile { path, bytes } in new_files {
         let directory = path.parent().unwrap_or(Path::new(""));
         let created = if options.out.is_some() { fs::create_dir_all(directory) } else { create_directory(directory) };
-        created.map_err(failed(directory))?;
+        created.map_err(output_error(directory))?;
         match file {
             Some(_) => write_file(&path, bytes)?,
             None => replace(&path, &bytes)?,
@@ -243,9 +243,11 @@ fn figures_to_plot<'a>(
     }
     for results in all_results {
         // Scripts rely on the files, so even a figure with little data is written.
-        match results.chosen_figures(choice, scope, true) {
+        match results.select_figures(choice, scope, true) {
             Ok(built) => {
-                notes.extend([built.notes, built.left_out, results.idle_options(&built.figures, options)].concat());
+                notes.extend(
+                    [built.notes, built.omitted, results.ineffective_option_notes(&built.figures, options)].concat(),
+                );
                 selected.push((results, built.figures));
             }
             // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
@@ -275,23 +277,24 @@ fn figures_to_plot<'a>(
 }
 
 /// With more figures than this, `plot` suggests which ones to look at first.
-const LEADING_MAX: usize = 3;
+const MAX_SUGGESTED_FIGURES: usize = 3;
 
 impl Results {
     /// Returns notes on which figures to look at first, and on what they lack. `prefix` is the prefix of their file
     /// names.
-    fn guide(&self, drawn: &[Figure], options: &PlotOptions, prefix: &str) -> Result<Vec<String>, Error> {
+    fn figure_notes(&self, drawn: &[Figure], options: &PlotOptions, prefix: &str) -> Result<Vec<String>, Error> {
         let tables = self.tables()?;
         let is_all = options.figures == FigureChoice::All && options.scope.kind.is_none();
         let mut notes = Vec::new();
-        if is_all && drawn.len() > LEADING_MAX {
+        if is_all && drawn.len() > MAX_SUGGESTED_FIGURES {
             let is_shown =
-                |figure: &Figure| self.shown_figures().iter().any(|shown| figure.name().starts_with(&shown.name));
+                |figure: &Figure| self.configured_figures().iter().any(|shown| figure.name().starts_with(&shown.name));
             let count = match drawn.iter().take_while(|figure| is_shown(figure)).count() {
-                0 if self.is_sweep() => LEADING_MAX,
+                0 if self.is_sweep() => MAX_SUGGESTED_FIGURES,
                 shown => shown.max(1),
             };
-            let names = drawn.iter().map(Figure::name).filter(|name| !figures::HALVES.contains(name)).take(count);
+            let names =
+                drawn.iter().map(Figure::name).filter(|name| !figures::SINGLE_SIDE_CURVES.contains(name)).take(count);
             notes.push(format!(
                 "look first at {}",
                 names.map(|name| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
@@ -312,7 +315,7 @@ impl Results {
     }
 
     /// Returns a note for each of `--percentile` and `--medians` that changes none of the drawn figures.
-    fn idle_options(&self, drawn: &[Figure], options: &PlotOptions) -> Vec<String> {
+    fn ineffective_option_notes(&self, drawn: &[Figure], options: &PlotOptions) -> Vec<String> {
         let scope = &options.scope;
         let other =
             scope.percentile.as_ref().map(|requested| if requested.contains("50") { "99" } else { "50" }.into());
@@ -321,7 +324,7 @@ impl Results {
             ("--medians", FigureScope { medians: false, ..scope.clone() }),
         ];
         let has_no_effect = |other: &FigureScope| {
-            let Ok(others) = self.chosen_figures(&options.figures, other, true) else { return false };
+            let Ok(others) = self.select_figures(&options.figures, other, true) else { return false };
             others.figures.iter().map(|figure| &figure.drawing).eq(drawn.iter().map(|figure| &figure.drawing))
         };
         let ineffective =
@@ -333,7 +336,11 @@ impl Results {
 }
 
 /// Fails if a requested figure exists in none of the results.
-fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, selected: &Drawings<'_>) -> Result<(), Error> {
+fn require_each_figure(
+    choice: &FigureChoice,
+    scope: &FigureScope,
+    selected: &FiguresByResults<'_>,
+) -> Result<(), Error> {
     let mut drawn = selected.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
         FigureChoice::All if scope.kind.is_some() && drawn.next().is_none() => {
@@ -347,10 +354,12 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, selected: &Dr
             ));
         }
         FigureChoice::Named(names) => {
-            let suffix = super::figure_choice::name_ending(scope.by.as_deref(), scope.window.as_deref());
+            let suffix = super::figure_choice::name_suffix(scope.by.as_deref(), scope.window.as_deref());
             let stems = drawn.map(|figure| figure.name().strip_suffix(&suffix).unwrap_or(figure.name()));
-            let shown =
-                selected.iter().flat_map(|(results, _)| results.shown_figures()).map(|figure| figure.name.as_str());
+            let shown = selected
+                .iter()
+                .flat_map(|(results, _)| results.configured_figures())
+                .map(|figure| figure.name.as_str());
             names.iter().find(|name| !stems.clone().chain(shown.clone()).any(|stem| figures::matches_name(stem, name)))
         }
         _ => None,
@@ -360,7 +369,7 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, selected: &Dr
     for (results, _) in selected {
         known.extend(
             results
-                .chosen_figures(&FigureChoice::All, scope, true)?
+                .select_figures(&FigureChoice::All, scope, true)?
                 .figures
                 .iter()
                 .map(|figure| figure.name().to_string()),
@@ -369,7 +378,7 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, selected: &Dr
     known.dedup();
     let tables = selected.first().map(|(results, _)| results.tables()).transpose()?;
     let prerequisite =
-        tables.and_then(|tables| figures::obstacle_of_cases(tables, name)).or(figures::prerequisite(name));
+        tables.and_then(|tables| figures::case_sweep_limitation(tables, name)).or(figures::prerequisite(name));
     let hint = match (prerequisite, nearest(name, known.iter().map(String::as_str))) {
         (prerequisite, _) if known.is_empty() && !selected.is_empty() => {
             prerequisite.map_or(String::new(), |prerequisite| format!("{prerequisite}; "))
@@ -382,7 +391,7 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, selected: &Dr
     Err(Error::input(format!("these results have no figure `{name}`; {hint}")))
 }
 
-fn require_single_figure(file: &Path, selected: &Drawings<'_>) -> Result<(), Error> {
+fn require_single_figure(file: &Path, selected: &FiguresByResults<'_>) -> Result<(), Error> {
     let names: Vec<&str> = selected.iter().flat_map(|(_, figures)| figures).map(Figure::name).collect();
     let with_figures = selected.iter().filter(|(_, figures)| !figures.is_empty());
     let directories: Vec<_> =
@@ -404,7 +413,7 @@ fn require_single_figure(file: &Path, selected: &Drawings<'_>) -> Result<(), Err
 }
 
 /// Fails if the figures of two results would have the same path.
-fn require_distinct_paths(targets: &[(PathBuf, String)], selected: &Drawings<'_>) -> Result<(), Error> {
+fn require_distinct_paths(targets: &[(PathBuf, String)], selected: &FiguresByResults<'_>) -> Result<(), Error> {
     let mut taken: Vec<(PathBuf, &Path)> = Vec::new();
     for ((results, figures), (directory, prefix)) in selected.iter().zip(targets) {
         for figure in figures {

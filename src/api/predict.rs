@@ -3,7 +3,7 @@
 use core::time::Duration;
 use std::cell::Cell;
 
-use super::trace::instant;
+use super::trace::to_sim_time;
 use super::{Error, Scenario};
 use crate::campaign::Campaign;
 use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
@@ -115,14 +115,14 @@ impl Scenario {
         if !(1..=TRIALS_MAX).contains(&trials) {
             return Err(Error::input(format!("trials: {trials} is not between 1 and {TRIALS_MAX}")));
         }
-        let after: Vec<Span> = options.after.iter().map(|after| Span(instant(*after).0)).collect();
+        let after: Vec<Span> = options.after.iter().map(|after| Span(to_sim_time(*after).0)).collect();
         let resolved = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all: all_quorums };
         let comparison = match options.comparison {
             Comparison::Nothing => predict::Comparison::Nothing,
             Comparison::Scenario => predict::Comparison::Scenario,
             Comparison::Ladder => predict::Comparison::Ladder,
         };
-        let campaign = self.campaign()?;
+        let campaign = self.build_campaign()?;
         let host = &*self.host;
 
         // The callback can only fail with a string, so the typed error of an aborted run is kept here.
@@ -134,7 +134,7 @@ impl Scenario {
                 String::new()
             })
         });
-        let rows = rows.map_err(|reason| aborted.take().unwrap_or_else(|| self.error(reason)))?;
+        let rows = rows.map_err(|reason| aborted.take().unwrap_or_else(|| self.input_error(reason)))?;
         Ok(Prediction { campaign, options: resolved, rows })
     }
 }

@@ -86,6 +86,6 @@ pub fn plant_bug(id: &str) -> Option<String> {
 
 /// Suggests the field path that a name such as `nodes` or `vnodes` may refer to.
 #[cfg(feature = "cli")]
-pub(crate) fn field_meant(name: &str) -> Option<String> {
-    crate::scenario::mistakes::path_of_flag(name, &crate::scenario::schema())
+pub(crate) fn suggest_field_path(name: &str) -> Option<String> {
+    crate::scenario::mistakes::suggest_path_for_flag(name, &crate::scenario::schema())
 }

@@ -6,11 +6,11 @@ use crate::campaign::LEVEL_SEPARATOR;
 use crate::measure::humanize::{pluralize, round_significant};
 use crate::plot::figure::{Axis, Form};
 use crate::plot::{Drawing, ReferencePanels};
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::SettingSummary;
 use crate::scenario::files::curves::{Amount, Curves, Prediction, Reference, ReferencePoint};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::same_label;
-use crate::view::figures::{add_predictions, unit_size_on_axis, value_on};
+use crate::view::figures::{add_predictions, axis_value, unit_size_on_axis};
 
 /// Draws a reference, and returns notices. Returns `None` if this kind of figure does not support this kind of
 /// reference.
@@ -20,7 +20,7 @@ use crate::view::figures::{add_predictions, unit_size_on_axis, value_on};
 /// Fails if the reference's units do not match the axes, or if its rows belong to no panel.
 pub(super) fn add(
     drawing: &mut Drawing,
-    settings: &[SettingOfSweep],
+    settings: &[SettingSummary],
     reference: &Reference,
 ) -> Result<Option<Vec<String>>, InputError> {
     match reference {
@@ -40,35 +40,35 @@ pub(super) fn add(
 }
 
 /// A reference point with its coordinates on the axes of a figure.
-type Placed<'a> = (&'a ReferencePoint, (f64, f64));
+type PlacedPoint<'a> = (&'a ReferencePoint, (f64, f64));
 
 fn add_curves(
     drawing: &mut Drawing,
     area: &ReferencePanels,
-    settings: &[SettingOfSweep],
+    settings: &[SettingSummary],
     table: &Curves,
 ) -> Result<Vec<String>, InputError> {
-    let mut points: Vec<Placed> = Vec::new();
+    let mut points: Vec<PlacedPoint> = Vec::new();
     for point in &table.points {
         let x = axis_coordinate(point.x, &area.x).map_err(|error| error.on_line(point.line).field("x"))?;
         let y = axis_coordinate(point.y, &area.y).map_err(|error| error.on_line(point.line).field("y"))?;
         points.push((point, (x, y)));
     }
 
-    let axes = columns_of_axes(table, area, settings);
+    let axes = axis_columns(table, area, settings);
     let mut drawn_lines = BTreeSet::new();
     for (panel, numbers) in area.panels.iter().enumerate() {
         let shown: Vec<_> = numbers.iter().filter_map(|number| settings.get(*number as usize)).collect();
         let mut in_panel = points.clone();
         if !axes.is_empty() {
-            in_panel.retain(|(point, _)| shown.iter().any(|setting| is_of_setting(point, setting, table, &axes)));
+            in_panel.retain(|(point, _)| shown.iter().any(|setting| belongs_to_setting(point, setting, table, &axes)));
         }
         drawn_lines.extend(in_panel.iter().map(|(point, _)| point.line));
-        for (name, curve) in curves(&in_panel, &axes) {
+        for (name, curve) in group_into_curves(&in_panel, &axes) {
             drawing.add_reference_to_panel(panel, name, &curve);
         }
     }
-    let names = axes.iter().map(|column| table.others[*column].as_str()).collect::<Vec<_>>().join(", ");
+    let names = axes.iter().map(|column| table.extra_headings[*column].as_str()).collect::<Vec<_>>().join(", ");
     if drawn_lines.is_empty() {
         let error =
             InputError::new("no panel shows a setting with the values of any row").on_line(table.points[0].line);
@@ -91,17 +91,17 @@ fn add_curves(
 
 /// Returns the extra columns that are named after a sweep axis. A column for the horizontal axis is skipped, since it
 /// only repeats x.
-fn columns_of_axes(table: &Curves, area: &ReferencePanels, settings: &[SettingOfSweep]) -> Vec<usize> {
+fn axis_columns(table: &Curves, area: &ReferencePanels, settings: &[SettingSummary]) -> Vec<usize> {
     let Some(setting) = settings.first() else { return Vec::new() };
     let horizontal = area.x.label.split(" (").next();
-    let is_axis = |name: &str| value_on(setting, name).is_some() && horizontal != Some(name);
-    (0..table.others.len()).filter(|column| is_axis(&table.others[*column])).collect()
+    let is_axis = |name: &str| axis_value(setting, name).is_some() && horizontal != Some(name);
+    (0..table.extra_headings.len()).filter(|column| is_axis(&table.extra_headings[*column])).collect()
 }
 
 /// Returns whether a point belongs to a setting. An empty cell matches all values.
-fn is_of_setting(point: &ReferencePoint, setting: &SettingOfSweep, table: &Curves, axes: &[usize]) -> bool {
-    axes.iter().all(|&column| match (&point.others[column], value_on(setting, &table.others[column])) {
-        (Some(cell), Some(label)) => is_same([cell.clone(), label]),
+fn belongs_to_setting(point: &ReferencePoint, setting: &SettingSummary, table: &Curves, axes: &[usize]) -> bool {
+    axes.iter().all(|&column| match (&point.extra_cells[column], axis_value(setting, &table.extra_headings[column])) {
+        (Some(cell), Some(label)) => labels_match([cell.clone(), label]),
         _ => true,
     })
 }
@@ -117,25 +117,25 @@ fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
 }
 
 /// Returns whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.
-fn is_same(labels: [String; 2]) -> bool {
+fn labels_match(labels: [String; 2]) -> bool {
     let [label, other] = &labels;
     label.eq_ignore_ascii_case(other) || same_label(label, other)
 }
 
 /// Joins points with the same series name and the same values on `axes` into curves. A series that returns to its first
 /// x starts a new curve.
-fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, f64)>)> {
+fn group_into_curves<'a>(points: &[PlacedPoint<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, f64)>)> {
     // A sweep axis that changes at every point runs along the curve, as R does in the trade-off, and does not separate
     // curves.
     let divides = |axis: &usize| {
-        let values: BTreeSet<_> = points.iter().map(|(point, _)| (&point.series, &point.others[*axis])).collect();
+        let values: BTreeSet<_> = points.iter().map(|(point, _)| (&point.series, &point.extra_cells[*axis])).collect();
         values.len() < points.len()
     };
     let dividing: Vec<usize> = axes.iter().copied().filter(divides).collect();
     let mut curves = Vec::<(&str, Vec<(f64, f64)>)>::new();
     let mut latest = BTreeMap::new();
     for &(point, position) in points {
-        let key = (&point.series, dividing.iter().map(|axis| &point.others[*axis]).collect::<Vec<_>>());
+        let key = (&point.series, dividing.iter().map(|axis| &point.extra_cells[*axis]).collect::<Vec<_>>());
         let number = latest.entry(key).or_insert(curves.len());
         match curves.get_mut(*number).filter(|(_, curve)| curve[0].0 != position.0 || curve.len() == 1) {
             Some((_, curve)) => curve.push(position),
@@ -149,7 +149,7 @@ fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, 
 }
 
 /// Returns whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
-fn matches_setting(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
+fn matches_setting(prediction: &Prediction, setting: &SettingSummary) -> bool {
     let cell = |column: &str| prediction.cells.iter().find(|(name, _)| name == column).map(|(_, cell)| cell);
     let has_value = |(axis, value): &(String, String)| {
         cell(&format!("{axis}_axis")).or_else(|| cell(axis)).is_none_or(|cell| cell == value)

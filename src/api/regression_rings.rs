@@ -13,34 +13,34 @@ use crate::scenario::spec::{Action, Nodes, Spec};
 const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;
 
 /// The number of seeds for a test that fails only in some runs.
-const SEEDS_OF_A_RACE: u64 = 100;
+const RACE_SEED_COUNT: u64 = 100;
 
 /// The lowest failure rate at which that many seeds reliably include a failing one.
-const FAILURE_RATE_MIN: f64 = 0.125;
+const MIN_FAILURE_RATE: f64 = 0.125;
 
 /// The maximum number of keys that are tried as the key that defines the roles.
-const KEYS_MAX: usize = 4;
+const MAX_ROLE_KEYS: usize = 4;
 
 impl Scenario {
     /// Adds node roles to a failing test, so that it fails on any ring. If that does not work, the test records its
     /// ring instead, and is inconclusive on other rings.
     pub(super) fn guard_against_ring_changes(&self, mut test: Json) -> Option<Json> {
-        let (loaded, _) = self.neighbour(&test.to_string()).loaded().ok()?;
+        let (loaded, _) = self.derive(&test.to_string()).load_validated().ok()?;
         let spec = &loaded.settings.first()?.spec;
 
         let keys = keys_for_roles(spec);
-        for key in keys.iter().take(KEYS_MAX) {
+        for key in keys.iter().take(MAX_ROLE_KEYS) {
             let Some(mut candidate) = with_roles(&test, spec, &loaded.files, key, &keys) else { continue };
             if !self.is_violated(&candidate.to_string()) {
                 continue;
             }
             let failure_rate = self.failure_rate_on_other_rings(&candidate, spec);
-            if failure_rate < FAILURE_RATE_MIN {
+            if failure_rate < MIN_FAILURE_RATE {
                 continue;
             }
             // Each node samples its own service times, so with other nodes in the roles a race may need another seed.
             if failure_rate < 1.0 {
-                candidate["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE });
+                candidate["sweep"] = json!({ "seeds": RACE_SEED_COUNT });
             }
             return Some(candidate);
         }
@@ -67,7 +67,7 @@ impl Scenario {
             for seed in OTHER_SEEDS {
                 variant["seed"] = seed.into();
                 // A ring with explicit tokens is invalid at other sizes.
-                if let Ok(run) = self.neighbour(&variant.to_string()).run() {
+                if let Ok(run) = self.derive(&variant.to_string()).run() {
                     size_statuses.push(run.status());
                 }
             }

@@ -15,7 +15,7 @@ use crate::protocol::plugin;
 #[cfg(feature = "cli")]
 use crate::results::compare::drift::{Drift, main_metrics};
 #[cfg(feature = "cli")]
-use crate::{results::summary::of_run::of_campaign, scenario::Loaded, view::terminal};
+use crate::{results::summary::of_run::build_summary, scenario::Loaded, view::terminal};
 
 /// A repeated run.
 ///
@@ -68,7 +68,7 @@ impl Scenario {
             }
         }
         campaign.add_caveat_to_steps(run.seed, &mut run.end);
-        let mut judgements = campaign.evaluate(&RunSummaries::collect(&campaign.checks, [run.kept()]));
+        let mut judgements = campaign.evaluate(&RunSummaries::from_runs(&campaign.checks, [run.summary()]));
         judgements.retain(|judgement| judgement.setting == setting);
         Ok(Replay { selection, run, judgements, stored_digest })
     }
@@ -76,7 +76,7 @@ impl Scenario {
     /// Returns the digest of the replayed run, computed with the other method of hashing large contexts. A bare digest
     /// does not say which version produced it.
     #[cfg(feature = "cli")]
-    pub(crate) fn digest_by_other_hash(&self) -> Result<u128, Error> {
+    pub(crate) fn digest_with_other_context_hash(&self) -> Result<u128, Error> {
         let mut selection = self.select(1)?;
         let hash = &mut selection.config.context_hash;
         *hash = if *hash == ContextHash::Summed { ContextHash::DotByDot } else { ContextHash::Summed };
@@ -87,7 +87,7 @@ impl Scenario {
     /// Returns the digest of the stored run. Fails if the scenario was restored from results that do not contain this
     /// run.
     pub(crate) fn stored_digest(&self, setting: u32, seed: u64) -> Result<Option<u128>, Error> {
-        let Some(stored) = &self.stored else { return Ok(None) };
+        let Some(stored) = &self.stored_runs else { return Ok(None) };
         stored.digests.get(&(setting, seed)).copied().ok_or_else(|| {
             let seeds: Vec<String> = stored.seeds(setting).map(|seed| seed.to_string()).collect();
             let seeds =
@@ -119,55 +119,55 @@ impl Replay {
 
     /// Returns the reasons why the run may differ from the stored one, such as another build or changed policies.
     pub fn caveats(&self) -> &[String] {
-        self.selection.scenario.stored.as_ref().map_or(&[], |stored| &stored.caveats)
+        self.selection.scenario.stored_runs.as_ref().map_or(&[], |stored| &stored.caveats)
     }
 
     /// Returns the verdict on this run alone.
     pub fn status(&self) -> Status {
-        Status::of(&self.judgements, self.run.has_broken_step())
+        Status::from_judgements(&self.judgements, self.run.has_violated_step())
     }
 
     /// Returns the summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        self.screen(false, None, width)
+        self.render(false, None, width)
     }
 
     /// Returns the summary with all tables and faults, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
-        self.screen(true, None, width)
+        self.render(true, None, width)
     }
 
     /// Renders the summary, preceded by a comparison with the stored digest and with the `expected` one.
     #[cfg(feature = "cli")]
-    pub(crate) fn screen(&self, has_details: bool, expected: Option<u128>, width: usize) -> String {
-        let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Answer };
+    pub(crate) fn render(&self, has_details: bool, expected: Option<u128>, width: usize) -> String {
+        let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Summary };
         let Selection { campaign, notices, config, .. } = &self.selection;
         // Combinations that a sweep skipped are irrelevant to this run.
         let relevant = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
         let notices: Vec<_> = relevant.map(|notice| notice.text).collect();
-        let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
+        let run = build_summary(campaign, &notices, config, &self.run, &self.judgements);
 
         let mut caveats = self.caveats().to_vec();
-        if let Some(stored) = &self.selection.scenario.stored
+        if let Some(stored) = &self.selection.scenario.stored_runs
             && self.stored_digest.is_some_and(|digest| digest != self.digest())
-            && let Some(stored_values) = stored.numbers.get(&(self.selection.setting().number, self.selection.seed))
+            && let Some(stored_values) = stored.metrics.get(&(self.selection.setting().number, self.selection.seed))
         {
             let mut drift = Drift::default();
             for (metric, stored_value) in main_metrics().iter().zip(stored_values) {
-                let current_value = run.metrics.get(&metric.column()).and_then(|value| value.number());
+                let current_value = run.metrics.get(&metric.column()).and_then(|value| value.as_f64());
                 drift.add("", metric, *stored_value, current_value);
             }
-            caveats.insert(0, drift.sentence());
-            caveats.extend(stored.remedy.clone());
+            caveats.insert(0, drift.summary());
+            caveats.extend(stored.mismatch_hint.clone());
         }
-        terminal::replayed(self.digest(), self.stored_digest, expected, &caveats, width)
-            + &terminal::run(&run, verbosity, width)
+        terminal::render_replay_verdict(self.digest(), self.stored_digest, expected, &caveats, width)
+            + &terminal::render_run(&run, verbosity, width)
     }
 }
 
 #[cfg(feature = "cli")]
 pub(super) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
-    terminal::Title { name: &loaded.name, about: loaded.shown_about(), notices, width }
+    terminal::Title { name: &loaded.name, about: loaded.display_about(), notices, width }
 }

@@ -3,21 +3,21 @@
 use super::{Error, Job, Results, Scenario};
 use crate::measure::Metric;
 use crate::results::compare::drift::Drift;
-use crate::results::compare::files::Differences;
+use crate::results::compare::files::FileDiff;
 use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::provenance::Build;
-use crate::results::reevaluate::RECORDED_EARLIER;
+use crate::results::reevaluate::REEVALUATED_MARKER;
 use crate::results::summary::Summary;
-use crate::scenario::show::name::ShownName;
+use crate::scenario::show::name::ShowEntry;
 use crate::scenario::text::escape_control_chars;
 use crate::view::terminal::Reproduction;
 
 impl Results {
     /// Repeats all stored runs and compares the outcome. `scenario` must come from [`Results::scenario`].
     pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
-        let mut caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
-        let remedy = scenario.stored.as_ref().and_then(|stored| stored.remedy.clone());
+        let mut caveats = scenario.stored_runs.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
+        let remedy = scenario.stored_runs.as_ref().and_then(|stored| stored.mismatch_hint.clone());
         let partial = self.manifest.partial.iter();
         caveats.extend(
             partial.map(|partial| {
@@ -25,12 +25,12 @@ impl Results {
             }),
         );
         let stored_digests = self.digests_by_run()?;
-        let repeated = self.simulated_again(self.with_options(scenario)?)?;
+        let repeated = self.rerun(self.restore_options(scenario)?)?;
         let digests = repeated.digests_by_run()?;
         let differing_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
-        let had_other_bounds = self.manifest.recorded.iter().any(|name| name == RECORDED_EARLIER);
-        let mut differences = Differences::new(is_same_build && !had_other_bounds);
+        let had_other_bounds = self.manifest.recorded.iter().any(|name| name == REEVALUATED_MARKER);
+        let mut differences = FileDiff::new(is_same_build && !had_other_bounds);
         let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
             // A sweep that reused earlier runs keeps everything that they had recorded.
@@ -39,7 +39,7 @@ impl Results {
             let is_rehashed = name == journal::FINISHED
                 && is_same_build
                 && self.manifest.scenario_hash != repeated.manifest.scenario_hash;
-            if repeated.store.has(name) && !has_extra_metrics && !is_rehashed {
+            if repeated.store.contains(name) && !has_extra_metrics && !is_rehashed {
                 differences.compare(name, &self.file(name)?, &repeated.file(name)?)?
             } else {
                 skipped_files.push(name.to_string())
@@ -47,21 +47,21 @@ impl Results {
         }
         let differing_runs: Vec<(u32, u64)> = differing_runs.map(|(run, _)| *run).collect();
         if !differing_runs.is_empty() {
-            caveats.insert(0, self.drift_to(&repeated));
+            caveats.insert(0, self.describe_drift(&repeated));
             caveats.extend(remedy);
         }
         Ok(Reproduction {
             runs: stored_digests.len(),
-            other_runs: differing_runs,
+            mismatched_runs: differing_runs,
             is_same_build,
             differences,
-            left_out: skipped_files,
+            uncompared_files: skipped_files,
             caveats,
         })
     }
 
     /// Describes how far the metrics of the settings differ in `repeated`.
-    fn drift_to(&self, repeated: &Results) -> String {
+    fn describe_drift(&self, repeated: &Results) -> String {
         let metrics = Metric::all();
         let mut drift = Drift::default();
         for stored in self.settings() {
@@ -75,36 +75,36 @@ impl Results {
             }
         }
         let method = if self.manifest.seeds.len() > 1 { " These are medians over the seeds." } else { "" };
-        drift.sentence() + method
+        drift.summary() + method
     }
 
     /// Restores `--show`, `--by` and `--history`, which are not overrides.
-    fn with_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
-        let scenario = scenario.history(self.store.has(super::run::HISTORY));
+    fn restore_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
+        let scenario = scenario.history(self.store.contains(super::run::HISTORY_FILE));
         if self.manifest.format() < 13 {
-            return Ok(self.with_options_of_the_summary(scenario));
+            return Ok(self.infer_options_from_summary(scenario));
         }
         let request = self.manifest.request.clone().unwrap_or_default();
-        let scenario = Scenario { left_out: request.left_out, ..scenario };
+        let scenario = Scenario { omissions: request.left_out, ..scenario };
         let scenario = request.show.iter().try_fold(scenario, |scenario, name| scenario.show(name))?;
         request.by.iter().try_fold(scenario, |scenario, by| scenario.rank_by(by))
     }
 
     /// Infers the options from the summary, since older manifests do not record them.
-    fn with_options_of_the_summary(&self, mut scenario: Scenario) -> Scenario {
+    fn infer_options_from_summary(&self, mut scenario: Scenario) -> Scenario {
         let (columns, answer) = match &self.summary {
             Summary::Run(run) => (&run.columns, None),
             Summary::Sweep(sweep) => (&sweep.columns, sweep.answer.as_ref()),
         };
-        scenario.shown.extend(
-            columns.iter().filter(|column| column.asked).filter_map(|column| column.query()).map(ShownName::Number),
+        scenario.shown_metrics.extend(
+            columns.iter().filter(|column| column.asked).filter_map(|column| column.query()).map(ShowEntry::Metric),
         );
         let mut names = answer.into_iter().flat_map(|answer| rankings_from_legacy_text(&answer.order));
         names.find_map(|name| scenario.clone().rank_by(name).ok()).unwrap_or(scenario)
     }
 
     /// Repeats only the stored runs, since a sweep may be partial, or may have added seeds adaptively.
-    fn simulated_again(&self, scenario: Scenario) -> Result<Results, Error> {
+    fn rerun(&self, scenario: Scenario) -> Result<Results, Error> {
         let mut campaign = scenario.sweep_campaign()?;
         campaign.context_hash = self.manifest.provenance().build().context_hash();
         if !self.is_sweep() {
@@ -114,7 +114,7 @@ impl Results {
         let index_of = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
         let runs = self.digests_by_run()?.into_keys();
         let jobs: Vec<_> = runs.filter_map(|(number, seed)| Some(Job { setting: index_of(number)?, seed })).collect();
-        let has_long_tables = self.store.has("long.csv") || self.store.has("slices.csv");
-        Ok(scenario.plan(campaign)?.sweep_of(Some(jobs), has_long_tables)?.into_results())
+        let has_long_tables = self.store.contains("long.csv") || self.store.contains("slices.csv");
+        Ok(scenario.plan(campaign)?.sweep_in_memory(Some(jobs), has_long_tables)?.into_results())
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::{Error, Results};
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
-use crate::results::folders::finder::Found;
-use crate::results::folders::pairing::{Candidate, Pairing, pairings};
-use crate::results::folders::renewed::{LIST, Renewal, SuiteFolder};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
+use crate::results::folders::finder::FoundResults;
+use crate::results::folders::pairing::{Candidate, Pairing, pair_results};
+use crate::results::folders::renewed::{LIST, ResultStatus, SuiteFolder};
 
 /// The finished results below a directory, and the directories that were skipped.
 pub(crate) struct ResultSet {
@@ -29,7 +29,7 @@ impl ResultSet {
             other.map(canonical).filter(|other| other.starts_with(canonical(path)) && *other != canonical(path));
         let is_included =
             |directory: &PathBuf| other.as_ref().is_none_or(|other| !canonical(directory).starts_with(other));
-        let Found { mut finished, mut unfinished, with_backups, .. } = Found::below(path)?;
+        let FoundResults { mut finished, mut unfinished, backup_folders: with_backups, .. } = FoundResults::scan(path)?;
         finished.retain(is_included);
         unfinished.retain(|(directory, _)| is_included(directory));
         if finished.is_empty() {
@@ -40,13 +40,17 @@ impl ResultSet {
         let has_own_results = finished[0] == path;
         let mut omissions = Vec::new();
         for (directory, cause) in &unfinished {
-            let excuse = if has_own_results && directory != path { Excuse::User } else { Excuse::None };
+            let excuse = if has_own_results && directory != path {
+                OmissionKind::ExcludedByUser
+            } else {
+                OmissionKind::Unexcused
+            };
             omissions.push(Omission::new(&directory.display().to_string(), &format!("it {cause}"), excuse));
         }
         if has_own_results {
             for nested in finished.split_off(1) {
                 let reason = "it holds other results than those named";
-                omissions.push(Omission::new(&nested.display().to_string(), reason, Excuse::User));
+                omissions.push(Omission::new(&nested.display().to_string(), reason, OmissionKind::ExcludedByUser));
             }
         }
         let finished = finished.iter().map(Results::open).collect::<Result<_, _>>()?;
@@ -66,7 +70,7 @@ impl ResultSet {
         if only.path() != Some(&self.root) || !default_folder.is_dir() {
             return Ok(());
         }
-        for path in Found::below(&default_folder)?.finished {
+        for path in FoundResults::scan(&default_folder)?.finished {
             let name = path.display().to_string();
             if let Some(position) = self.omissions.iter().rposition(|omission| omission.what == name) {
                 self.omissions.remove(position);
@@ -80,7 +84,7 @@ impl ResultSet {
     pub fn drop_outdated(&mut self) {
         for results in std::mem::take(&mut self.finished) {
             let path = results.path().unwrap_or(&self.root);
-            if SuiteFolder(&self.root).renewal(path, results.name()) == Renewal::Outdated {
+            if SuiteFolder(&self.root).result_status(path, results.name()) == ResultStatus::Outdated {
                 let path = path.display();
                 self.notes
                     .push(format!("note: {path} is left out: the last suite with --force has not listed it in {LIST}"));
@@ -92,7 +96,7 @@ impl ResultSet {
 
     /// Pairs these results with those of `new` for comparison.
     pub fn pairings_with(&self, new: &ResultSet) -> Vec<Pairing> {
-        pairings(&self.candidates(), &new.candidates())
+        pair_results(&self.candidates(), &new.candidates())
     }
 
     fn candidates(&self) -> Vec<Candidate<'_>> {
@@ -106,20 +110,20 @@ impl ResultSet {
     }
 
     /// Describes the directory and the names of its scenarios, for a message.
-    pub fn inventory(&self) -> String {
+    pub fn describe_contents(&self) -> String {
         let names = BTreeSet::from_iter(self.finished.iter().map(Results::name));
         format!("{} has {}", self.root.display(), Vec::from_iter(names).join(", "))
     }
 
     /// Returns the omissions that make a verdict inconclusive.
     pub fn unfinished(&self) -> impl Iterator<Item = &Omission> {
-        self.omissions.iter().filter(|omission| omission.excuse == Excuse::None)
+        self.omissions.iter().filter(|omission| omission.excuse == OmissionKind::Unexcused)
     }
 
     /// Formats the omissions for the terminal.
     pub fn warnings(&self, width: usize) -> String {
         let mut out = String::new();
-        terminal::omissions(&mut out, &self.omissions, width);
+        terminal::write_omissions(&mut out, &self.omissions, width);
         out
     }
 
@@ -130,7 +134,7 @@ impl ResultSet {
     }
 
     /// Returns whether this is a single result directory rather than a suite.
-    pub fn is_one(&self) -> bool {
+    pub fn is_single(&self) -> bool {
         let [only] = &self.finished[..] else { return false };
         self.unfinished().all(|omission| only.path() == Some(Path::new(&omission.what)))
     }

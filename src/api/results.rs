@@ -19,7 +19,7 @@ use crate::results::provenance::Provenance;
 use crate::results::reader as files;
 use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
-use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
+use crate::results::summary::{RunExpectation, SUMMARY_FILE, Summary, SweepExpectation, SweepSummary, Value};
 use crate::results::{data_copies, journal, ongoing, untrusted};
 #[cfg(feature = "cli")]
 use crate::view::terminal::{self, Verbosity};
@@ -83,7 +83,7 @@ impl Plan {
         files: impl IntoIterator<Item = (impl Into<String>, Vec<u8>)>,
         digests: &[String],
     ) -> Result<Results, Error> {
-        self.results_with_provenance(files, digests, &Provenance::of(&self.campaign, None))
+        self.results_with_provenance(files, digests, &Provenance::from_campaign(&self.campaign, None))
     }
 
     pub(super) fn results_with_provenance(
@@ -98,15 +98,15 @@ impl Plan {
             data_copies::contents(&self.campaign.loaded).into_iter().map(|(name, bytes)| (name, bytes.to_vec())),
         );
         // A sweep that stops early has fewer seeds than its plan.
-        let summary = files.get(SUMMARY).and_then(|bytes| serde_json::from_slice(bytes).ok());
-        let seeds = summary.and_then(|json| SummaryOfSweep::decode(&json).ok()).map(|summary| summary.seeds);
+        let summary = files.get(SUMMARY_FILE).and_then(|bytes| serde_json::from_slice(bytes).ok());
+        let seeds = summary.and_then(|json| SweepSummary::decode(&json).ok()).map(|summary| summary.seeds);
         let hash = self.hash();
         let seeds = seeds.unwrap_or_else(|| self.seeds().collect());
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
-        let text = manifest.text(provenance, &hashes);
+        let text = manifest.render(provenance, &hashes);
         files.insert(MANIFEST.into(), text.into_bytes());
-        Results::of_store(Store::Memory(files.into()))
+        Results::from_store(Store::Memory(files.into()))
     }
 }
 
@@ -119,7 +119,7 @@ impl Results {
     /// Returns [`Error::Stored`] if the directory holds no finished results, holds a shard or results in a newer
     /// format, or if a file is missing, damaged or edited.
     pub fn open(path: impl AsRef<Path>) -> Result<Results, Error> {
-        Results::of_tables(files::Results::of_directory(path.as_ref())?)
+        Results::from_tables(files::Results::from_directory(path.as_ref())?)
     }
 
     /// Opens all results in or below a directory, such as `results/NAME`.
@@ -128,31 +128,31 @@ impl Results {
     ///
     /// Returns [`Error::Stored`] if there are no finished results, or if any of them cannot be [opened](Results::open).
     pub fn open_all(path: impl AsRef<Path>) -> Result<Vec<Results>, Error> {
-        files::Results::all_in(path.as_ref())?.into_iter().map(Results::of_tables).collect()
+        files::Results::read_all(path.as_ref())?.into_iter().map(Results::from_tables).collect()
     }
 
     /// Returns sentences that describe what was requested but has no verdict.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
-        crate::view::omissions::sentences(&self.summary.omissions())
+        crate::view::omissions::describe_omissions(&self.summary.omissions())
     }
 
-    fn of_tables(tables: files::Results) -> Result<Results, Error> {
+    fn from_tables(tables: files::Results) -> Result<Results, Error> {
         let results = Results::new(Store::open(tables.path())?, tables.manifest().clone(), tables.summary())?;
         Ok(Results { tables: tables.into(), ..results })
     }
 
     /// Opens results that this program has just written to a directory.
-    pub(super) fn written(path: &Path) -> Result<Results, Error> {
-        Results::of_store(Store::open(path)?)
+    pub(super) fn open_written(path: &Path) -> Result<Results, Error> {
+        Results::from_store(Store::open(path)?)
     }
 
-    fn of_store(store: Store) -> Result<Results, Error> {
-        let manifest: ManifestFile = store.value(MANIFEST)?;
-        let summary = if manifest.is_of_a_sweep() {
-            Summary::Sweep(Box::new(store.value(SUMMARY)?))
+    fn from_store(store: Store) -> Result<Results, Error> {
+        let manifest: ManifestFile = store.read_value(MANIFEST)?;
+        let summary = if manifest.is_sweep() {
+            Summary::Sweep(Box::new(store.read_value(SUMMARY_FILE)?))
         } else {
-            Summary::Run(Box::new(store.value(SUMMARY)?))
+            Summary::Run(Box::new(store.read_value(SUMMARY_FILE)?))
         };
         Results::new(store, manifest, summary)
     }
@@ -164,10 +164,11 @@ impl Results {
         };
         *name = untrusted::experiment_name(name).into();
         let settings = match &summary {
-            Summary::Run(run) => vec![Setting::of_run(run)],
+            Summary::Run(run) => vec![Setting::from_run(run)],
             Summary::Sweep(sweep) => {
-                let table = files::Table::parse(&store.path_of("summary.csv"), &store.bytes("summary.csv")?, |_| true)?;
-                Setting::of_sweep(sweep, &table)
+                let table =
+                    files::Table::parse(&store.file_path("summary.csv"), &store.read_bytes("summary.csv")?, |_| true)?;
+                Setting::all_from_sweep(sweep, &table)
             }
         };
         Ok(Results { is_choice: manifest.is_choice(), store, manifest, summary, settings, tables: OnceCell::new() })
@@ -184,7 +185,7 @@ impl Results {
         }
     }
 
-    fn of_sweep(&self) -> Option<&SummaryOfSweep> {
+    fn sweep_summary(&self) -> Option<&SweepSummary> {
         match &self.summary {
             Summary::Run(_) => None,
             Summary::Sweep(sweep) => Some(sweep),
@@ -206,7 +207,7 @@ impl Results {
 
     /// Returns whether the results come from a sweep rather than a single run.
     pub fn is_sweep(&self) -> bool {
-        self.of_sweep().is_some()
+        self.sweep_summary().is_some()
     }
 
     /// Returns the overall verdict.
@@ -236,7 +237,7 @@ impl Results {
     pub(crate) fn first_failing_run(&self, setting: Option<u32>) -> Option<(u32, u64)> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
         let violated =
-            sweep.expect.iter().filter(|expectation| Status::of_verdict(expectation.held) == Status::Violated);
+            sweep.expect.iter().filter(|expectation| Status::from_verdict(expectation.held) == Status::Violated);
         let mut runs = violated.filter_map(|expectation| Some((expectation.setting as u32, expectation.seed?)));
         runs.find(|(number, _)| setting.is_none_or(|setting| setting == *number))
     }
@@ -244,29 +245,29 @@ impl Results {
     /// Returns the recommendation: which settings of a sweep meet its bounds. Returns `None` if there are no bounds, or
     /// if there is only one setting or one seed, unless the results come from `choose`.
     pub fn answer(&self) -> Option<Answer> {
-        self.of_sweep()?.answer.clone()
+        self.sweep_summary()?.answer.clone()
     }
 
     /// Returns the lost writes, stale reads and failed operations of each setting of a sweep, in all its runs.
     pub fn harms(&self) -> Vec<Harm> {
-        self.of_sweep().map_or_else(Vec::new, |sweep| sweep.harms.clone())
+        self.sweep_summary().map_or_else(Vec::new, |sweep| sweep.harms.clone())
     }
 
     /// Returns the Pareto frontier: the settings of a sweep that no other setting dominates. Returns `None` if no
     /// settings compete.
     pub fn frontier(&self) -> Option<Frontier> {
-        self.of_sweep()?.frontier.clone()
+        self.sweep_summary()?.frontier.clone()
     }
 
     /// Returns the headline latencies of a sweep with a target [`precision`](crate::Scenario::precision).
     pub fn precision(&self) -> Option<Precision> {
-        self.of_sweep()?.precision.clone()
+        self.sweep_summary()?.precision.clone()
     }
 
     /// Returns the tables of drills or other cases with their assumptions, one for each configuration. The list is
     /// empty if the sweep has no cases.
     pub fn cases(&self) -> &[CaseTable] {
-        self.of_sweep().map_or(&[], |sweep| &sweep.cases)
+        self.sweep_summary().map_or(&[], |sweep| &sweep.cases)
     }
 
     /// Returns the paths of the delays that the scenario only assumes. All latencies depend on them.
@@ -280,37 +281,37 @@ impl Results {
     /// Returns the summary of the results as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        self.screen(Verbosity::Answer, width)
+        self.render(Verbosity::Summary, width)
     }
 
     /// Returns the summary with all settings, tables and reasons, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
-        self.screen(Verbosity::Details, width)
+        self.render(Verbosity::Details, width)
     }
 
     #[cfg(feature = "cli")]
-    fn screen(&self, verbosity: Verbosity, width: usize) -> String {
+    fn render(&self, verbosity: Verbosity, width: usize) -> String {
         match &self.summary {
-            Summary::Run(run) => terminal::run(run, verbosity, width),
-            Summary::Sweep(sweep) => terminal::sweep(sweep, self.is_choice, verbosity, width),
+            Summary::Run(run) => terminal::render_run(run, verbosity, width),
+            Summary::Sweep(sweep) => terminal::render_sweep(sweep, self.is_choice, verbosity, width),
         }
     }
 
     /// Returns a Markdown report for a pull request, with the verdict first.
     #[cfg(feature = "cli")]
     pub fn markdown(&self) -> String {
-        self.for_ci().markdown()
+        self.ci_report().markdown()
     }
 
     /// Returns a JUnit XML report for CI systems, with a test case for each expectation in each setting.
     #[cfg(feature = "cli")]
     pub fn junit(&self) -> String {
-        self.for_ci().suite().xml()
+        self.ci_report().suite().to_xml()
     }
 
     #[cfg(feature = "cli")]
-    pub(crate) fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
+    pub(crate) fn ci_report(&self) -> crate::view::ci::results::Report<'_> {
         // The details of a sweep can exceed the size limit of a report.
         let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
         crate::view::ci::results::Report {
@@ -319,11 +320,11 @@ impl Results {
             summary: &self.summary,
             is_choice: self.is_choice,
             replay: Box::new(|setting, seed| {
-                Some(crate::results::command::replay(self.path()?, &self.manifest, Some(setting), seed))
+                Some(crate::results::command::replay_command(self.path()?, &self.manifest, Some(setting), seed))
             }),
-            repeats: self.repeats_of_violations(),
-            table: Box::new(|| self.table_of_the_screen()),
-            screen: anstream::adapter::strip_str(&screen).to_string(),
+            replay_commands: self.violation_replay_commands(),
+            table: Box::new(|| self.summary_table()),
+            terminal_output: anstream::adapter::strip_str(&screen).to_string(),
         }
     }
 
@@ -353,7 +354,7 @@ impl Results {
     /// disk.
     pub fn file(&self, name: &str) -> Result<Vec<u8>, Error> {
         self.verify([])?;
-        Ok(self.store.bytes(name)?)
+        Ok(self.store.read_bytes(name)?)
     }
 
     /// Opens a result file for streaming.
@@ -371,10 +372,10 @@ impl Results {
     fn verify<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<(), Error> {
         let Some(path) = self.path() else { return Ok(()) };
         let stored = StoredResults::read(path)?;
-        if stored.declared != self.manifest {
+        if stored.decoded != self.manifest {
             return Err(Cause::Overwritten.at(path).into());
         }
-        Ok(names.into_iter().filter(|name| *name != MANIFEST).try_for_each(|name| stored.check(name))?)
+        Ok(names.into_iter().filter(|name| *name != MANIFEST).try_for_each(|name| stored.verify_file(name))?)
     }
 
     /// Writes all result files to a directory, as the command line does.
@@ -387,13 +388,13 @@ impl Results {
     ///   not be replaced.
     pub fn save(&self, destination: impl Into<Destination>) -> Result<(), Error> {
         let destination = destination.into();
-        destination.refuse_long_table()?;
+        destination.reject_long_table()?;
         self.verify(self.file_names())?;
         if self.path().is_some_and(|path| is_same_path(path, destination.path())) {
             return Ok(());
         }
         let provenance = self.manifest.provenance();
-        let mut directory = RunDir::prepare_for(destination.path(), &provenance, destination.permission())?;
+        let mut directory = RunDir::prepare_with_provenance(destination.path(), &provenance, destination.permission())?;
         for name in self.file_names().chain([MANIFEST]) {
             let mut file = self.store.reader(name)?;
             directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;
@@ -408,27 +409,27 @@ impl Results {
             return Ok(tables);
         }
         self.verify([])?;
-        let tables = files::Results::made(&self.store, self.manifest.clone(), self.is_sweep())?;
+        let tables = files::Results::from_store(&self.store, self.manifest.clone(), self.is_sweep())?;
         Ok(self.tables.get_or_init(|| tables))
     }
 }
 
-fn sweep_expectation(stored: &ExpectationOfSweep) -> Expectation {
+fn sweep_expectation(stored: &SweepExpectation) -> Expectation {
     Expectation {
         text: stored.text.clone(),
         setting: stored.setting,
-        status: Status::of_verdict(stored.held),
-        value: stored.value.number(),
+        status: Status::from_verdict(stored.held),
+        value: stored.value.as_f64(),
         reason: stored.because.clone(),
     }
 }
 
-fn run_expectation(stored: &ExpectationOfRun) -> Expectation {
+fn run_expectation(stored: &RunExpectation) -> Expectation {
     Expectation {
         text: stored.text.clone(),
         setting: 0,
-        status: Status::of_verdict(stored.held),
-        value: stored.value.and_then(Value::number),
+        status: Status::from_verdict(stored.held),
+        value: stored.value.and_then(Value::as_f64),
         reason: stored.because.clone(),
     }
 }

@@ -16,7 +16,7 @@ use crate::results::provenance::Provenance;
 use crate::results::single_run::SingleRun;
 use crate::results::{ongoing, tables};
 
-pub(super) const HISTORY: &str = "history.jsonl";
+pub(super) const HISTORY_FILE: &str = "history.jsonl";
 
 /// A finished run. Dereferences to its [`Results`].
 ///
@@ -68,9 +68,9 @@ impl Plan {
     pub fn run(&self) -> Result<Run, Error> {
         let simulation = Simulation::from_plan(self)?;
         let (run, history) = simulation.run(simulation.has_history().then(Vec::new))?;
-        let single = simulation.judged(&run);
+        let single = simulation.evaluate(&run);
         let mut files = single.files();
-        files.extend(history.map(|history| (HISTORY, history.expect("memory can be written"))));
+        files.extend(history.map(|history| (HISTORY_FILE, history.expect("memory can be written"))));
         let results = self.results(files, &single.kept.digests())?;
         Ok(Run { results, simulation: Box::new(simulation), run: Box::new(run) })
     }
@@ -88,20 +88,21 @@ impl Plan {
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
         let destination = destination.into();
         let simulation = Simulation::from_plan(self)?;
-        destination.refuse_long_table()?;
-        let provenance = Provenance::of(&self.campaign, None);
+        destination.reject_long_table()?;
+        let provenance = Provenance::from_campaign(&self.campaign, None);
         let mut directory = self.prepare_directory(&destination, &provenance)?;
-        let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;
+        let history = simulation.has_history().then(|| directory.begin(HISTORY_FILE)).transpose()?;
         // An incomplete history is useless.
-        let outcome = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));
+        let outcome =
+            simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY_FILE}.partial"))));
         let (run, history) = outcome?;
-        history.map(|history| directory.keep(HISTORY, history)).transpose()?;
-        let single = simulation.judged(&run);
+        history.map(|history| directory.keep(HISTORY_FILE, history)).transpose()?;
+        let single = simulation.evaluate(&run);
         for (name, bytes) in single.files().into_iter().filter(|(name, _)| *name != "scenario.json") {
             directory.write(name, &bytes)?;
         }
         ongoing::close(&mut directory, &self.campaign, &self.scenario.set, None, &single.kept.digests())?;
-        let results = Results::written(&destination.path)?;
+        let results = Results::open_written(&destination.path)?;
         Ok(Run { results, simulation: Box::new(simulation), run: Box::new(run) })
     }
 }
@@ -118,10 +119,10 @@ impl Simulation {
     fn from_plan(plan: &Plan) -> Result<Simulation, Error> {
         if !plan.campaign.is_single() {
             let runs = plan.run_count();
-            return Err(plan.scenario.error(format!("{runs} runs: `sweep` simulates them, or `seed` picks one")));
+            return Err(plan.scenario.input_error(format!("{runs} runs: `sweep` simulates them, or `seed` picks one")));
         }
         let campaign = Campaign::clone(&plan.campaign).with_all_properties();
-        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
+        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.input_error(reason))?;
         Ok(Simulation { plan: plan.clone(), campaign, config })
     }
 
@@ -141,7 +142,7 @@ impl Simulation {
             Err(Abort::Stopped) => return Err(Error::interrupted()),
             Err(Abort::Panic(message)) => {
                 return Err(Error::Bug(
-                    self.plan.bug_of(&RunSummary::failed(setting, *seed, checks, message)).unwrap_or_default(),
+                    self.plan.panic_message(&RunSummary::failed(setting, *seed, checks, message)).unwrap_or_default(),
                 ));
             }
         };
@@ -149,7 +150,7 @@ impl Simulation {
         Ok((run, log.map(HistoryLog::finish)))
     }
 
-    fn judged<'a>(&'a self, run: &'a RunResult) -> SingleRun<'a> {
+    fn evaluate<'a>(&'a self, run: &'a RunResult) -> SingleRun<'a> {
         SingleRun::new(&self.campaign, &self.plan.notices, &self.config, run)
     }
 }
@@ -178,7 +179,7 @@ impl Run {
     /// - [`Error::Stored`] if recording was not enabled with [`Scenario::history`], or if the file has changed.
     /// - [`Error::Input`] if the history is too large to read.
     pub fn history(&self) -> Result<History, Error> {
-        History::from_bytes(HISTORY, self.file(HISTORY)?, Some(HistoryFormat::Jsonl))
+        History::from_bytes(HISTORY_FILE, self.file(HISTORY_FILE)?, Some(HistoryFormat::Jsonl))
     }
 
     /// Returns the run as CSV: the header and one row of `runs.csv`.
@@ -187,10 +188,10 @@ impl Run {
     ///
     /// Returns [`Error::Stored`] if the table cannot be built.
     pub fn csv(&self) -> Result<Vec<u8>, Error> {
-        let single = self.simulation.judged(&self.run);
+        let single = self.simulation.evaluate(&self.run);
         let mut aggregate = Aggregate::default();
         let mut table = Vec::new();
-        aggregate.insert(Record::of(single.config, &self.run));
+        aggregate.insert(Record::from_run(single.config, &self.run));
         tables::runs(&single.campaign.loaded, &aggregate, &single.kept, &single.judgements, &mut table)
             .map_err(Error::stored)?;
         Ok(table)

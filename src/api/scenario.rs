@@ -9,20 +9,20 @@ use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 
-use super::choose::Goal;
+use super::choose::SweepGoal;
 use super::stored_scenario::StoredRuns;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
 use crate::campaign::Campaign;
 use crate::results::command::{assignments, quoted};
 use crate::scenario::json::MAX_BYTES;
-use crate::scenario::short_forms::long_path;
-use crate::scenario::show::name::ShownName;
+use crate::scenario::short_forms::expand_path;
+use crate::scenario::show::name::ShowEntry;
 use crate::scenario::source::{CachingSource, Disk};
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, memory_estimate, swarm};
 
 /// The file name of a scenario that was read from standard input.
-const STANDARD_INPUT: &str = "<stdin>";
+const STDIN_NAME: &str = "<stdin>";
 
 /// An experiment: a cluster, its clients, faults and expectations, and optionally the axes of a sweep.
 ///
@@ -56,18 +56,18 @@ pub struct Scenario {
     pub(super) history: bool,
     pub(super) setting: Option<u32>,
     /// The (axis, value) pairs that select a setting.
-    pub(super) points: Vec<(String, String)>,
-    pub(super) goal: Goal,
+    pub(super) axis_filters: Vec<(String, String)>,
+    pub(super) goal: SweepGoal,
     /// Additional columns for the table of settings.
-    pub(super) shown: Vec<ShownName>,
+    pub(super) shown_metrics: Vec<ShowEntry>,
     pub(super) max_memory: u64,
     /// The path of the scenario's file, if it has one. The file need not exist.
     pub(super) file: Option<PathBuf>,
     /// The parts of the user's scenario that drills, `--require` or `--skip-sla` removed.
-    pub(super) left_out: Vec<Omission>,
+    pub(super) omissions: Vec<Omission>,
     pub(super) host: Arc<dyn Host>,
     /// The stored runs, if the scenario was restored from results.
-    pub(super) stored: Option<Arc<StoredRuns>>,
+    pub(super) stored_runs: Option<Arc<StoredRuns>>,
 }
 
 impl Scenario {
@@ -117,8 +117,8 @@ impl Scenario {
     /// Returns [`Error::Input`] if reading fails, or if the content is not text or exceeds
     /// [`MAX_BYTES`](Scenario::MAX_BYTES).
     pub fn from_reader(reader: impl std::io::Read) -> Result<Scenario, Error> {
-        let bytes = read_stream(reader, MAX_BYTES).map_err(super::input::unreadable(STANDARD_INPUT))?;
-        Scenario::from_bytes(STANDARD_INPUT, bytes, Path::new("."))
+        let bytes = read_stream(reader, MAX_BYTES).map_err(super::input::read_error(STDIN_NAME))?;
+        Scenario::from_bytes(STDIN_NAME, bytes, Path::new("."))
     }
 
     /// Returns the built-in profile for [`check`](Scenario::check), in which each seed also randomises the cluster's
@@ -129,23 +129,24 @@ impl Scenario {
 
     /// Creates a scenario whose text and data files come from a custom [`Source`].
     pub fn from_source(source: impl Source + Send + 'static) -> Scenario {
-        let source = Arc::new(CachingSource::new(source.policies(), scenario::extends::resolved(Arc::new(source))));
+        let source =
+            Arc::new(CachingSource::new(source.policies(), scenario::extends::resolve_extends(Arc::new(source))));
         Scenario {
-            plain_source: Arc::new(CachingSource::without_sharing(source.clone())),
+            plain_source: Arc::new(CachingSource::uncached(source.clone())),
             source,
             set: Vec::new(),
             seeds: None,
             chaos: false,
             history: false,
             setting: None,
-            points: Vec::new(),
-            goal: Goal::default(),
-            shown: Vec::new(),
-            left_out: Vec::new(),
+            axis_filters: Vec::new(),
+            goal: SweepGoal::default(),
+            shown_metrics: Vec::new(),
+            omissions: Vec::new(),
             file: None,
             max_memory: memory_estimate::ALLOWED,
             host: Arc::new(Threads::default()),
-            stored: None,
+            stored_runs: None,
         }
     }
 
@@ -156,7 +157,7 @@ impl Scenario {
     }
 
     pub(super) fn with_source(self, source: Arc<dyn Source + Send>) -> Scenario {
-        Scenario { plain_source: Arc::new(CachingSource::without_sharing(Arc::clone(&source))), source, ..self }
+        Scenario { plain_source: Arc::new(CachingSource::uncached(Arc::clone(&source))), source, ..self }
     }
 
     /// Returns the source of the scenario's name, text and data files.
@@ -190,7 +191,7 @@ impl Scenario {
     pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
         let scenario = self.overrides([(path.into(), value.to_string())]);
         match Draft::read(scenario.sharing_source(), &scenario.set)?.understand() {
-            Err(errors) if errors.unknown_fields().any(|field| long_path(path).starts_with(field)) => {
+            Err(errors) if errors.unknown_fields().any(|field| expand_path(path).starts_with(field)) => {
                 Err(errors.into())
             }
             _ => Ok(scenario),
@@ -199,7 +200,7 @@ impl Scenario {
 
     /// Overrides several fields without checking them. Any problems are reported when the scenario is validated.
     pub fn overrides(mut self, overrides: impl IntoIterator<Item = (String, String)>) -> Scenario {
-        self.set.extend(overrides.into_iter().map(|(path, value)| (long_path(&path), value)));
+        self.set.extend(overrides.into_iter().map(|(path, value)| (expand_path(&path), value)));
         self
     }
 
@@ -238,7 +239,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Input`] if `metric` is neither a [`Query`](crate::Query) nor a topic.
     pub fn show(mut self, metric: &str) -> Result<Scenario, Error> {
-        self.shown.push(ShownName::parse(metric).map_err(cannot_show(metric))?);
+        self.shown_metrics.push(ShowEntry::parse(metric).map_err(show_error(metric))?);
         Ok(self)
     }
 
@@ -269,7 +270,7 @@ impl Scenario {
 
     /// Selects the setting to trace, replay or shrink by its value on an axis.
     pub fn setting_with(mut self, axis: &str, value: impl Display) -> Scenario {
-        self.points.push((axis.into(), value.to_string()));
+        self.axis_filters.push((axis.into(), value.to_string()));
         self
     }
 
@@ -290,18 +291,20 @@ impl Scenario {
     }
 
     pub(super) fn command_with(&self, verb: &str, options: &str) -> String {
-        let file = match self.argument() {
+        let file = match self.cli_argument() {
             swarm::BUILT_IN => String::new(),
             file => format!(" {}", quoted(file)),
         };
         let chaos = if self.chaos { " --chaos" } else { "" };
-        self.source.policies().command(&format!("dynamo-sim {verb}{file}{chaos}{options}{}", assignments(&self.set)))
+        self.source
+            .policies()
+            .rewrite_command(&format!("dynamo-sim {verb}{file}{chaos}{options}{}", assignments(&self.set)))
     }
 
     /// Returns the name that the results of `file` get unless the scenario sets its own.
     #[cfg(feature = "cli")]
     pub(crate) fn default_name(file: &str) -> String {
-        scenario::source::stem_of(file).into()
+        scenario::source::file_stem(file).into()
     }
 
     /// Returns the name that the results would get, even if the scenario is invalid or its text is truncated.
@@ -331,30 +334,34 @@ impl Scenario {
     }
 
     /// Returns the command-line argument that names this scenario.
-    pub(super) fn argument(&self) -> &str {
-        if self.source.name() == STANDARD_INPUT { "-" } else { self.source.name() }
+    pub(super) fn cli_argument(&self) -> &str {
+        if self.source.name() == STDIN_NAME { "-" } else { self.source.name() }
     }
 
     /// Creates an [`Error::Input`] that names this scenario's file.
-    pub(super) fn error(&self, reason: String) -> Error {
-        Error::about(self.source.name())(reason)
+    pub(super) fn input_error(&self, reason: String) -> Error {
+        Error::for_file(self.source.name())(reason)
     }
 
     /// Returns the first and last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
     pub(super) fn seed_bounds(&self, default_seed: u64) -> Result<Option<(u64, u64)>, Error> {
         match self.seeds {
-            Some(Seeds::Count(0)) => Err(self.error("at least one seed is needed".into())),
-            Some(Seeds::Range(first, last)) if first > last => Err(self.error("the range of seeds is empty".into())),
+            Some(Seeds::Count(0)) => Err(self.input_error("at least one seed is needed".into())),
+            Some(Seeds::Range(first, last)) if first > last => {
+                Err(self.input_error("the range of seeds is empty".into()))
+            }
             seeds => Ok(seeds.map(|seeds| seeds.bounds(default_seed))),
         }
     }
 
     /// Validates the scenario. Also returns the first and last seed, if the caller has replaced the file's seeds.
-    pub(super) fn loaded(&self) -> Result<(Loaded, Option<(u64, u64)>), Error> {
+    pub(super) fn load_validated(&self) -> Result<(Loaded, Option<(u64, u64)>), Error> {
         let (mut loaded, seeds) = if self.chaos {
             let seed = match self.seeds {
                 Some(Seeds::Range(first, last)) if first == last => Some(first),
-                Some(_) => return Err(self.error("random faults are drawn for one seed; `check` runs many".into())),
+                Some(_) => {
+                    return Err(self.input_error("random faults are drawn for one seed; `check` runs many".into()));
+                }
                 None => None,
             };
             let (loaded, seed) = swarm::load(self.sharing_source(), &self.set, seed)?;
@@ -364,46 +371,46 @@ impl Scenario {
             let seeds = self.seed_bounds(loaded.base.seed.0)?;
             (loaded, seeds)
         };
-        if !self.shown.is_empty() {
-            let parts = loaded.parts();
-            for name in &self.shown {
-                loaded.shown.add_columns(name, &parts).map_err(cannot_show(&name.to_string()))?;
+        if !self.shown_metrics.is_empty() {
+            let parts = loaded.name_catalog();
+            for name in &self.shown_metrics {
+                loaded.show_config.add_columns(name, &parts).map_err(show_error(&name.to_string()))?;
             }
         }
-        Ok((self.affordable(loaded)?, seeds))
+        Ok((self.check_memory_limit(loaded)?, seeds))
     }
 
     /// Passes `loaded` through, unless the memory estimate of a setting exceeds the limit.
-    pub(super) fn affordable(&self, loaded: Loaded) -> Result<Loaded, Error> {
+    pub(super) fn check_memory_limit(&self, loaded: Loaded) -> Result<Loaded, Error> {
         match loaded.settings.iter().map(|setting| &setting.needs).max_by_key(|estimate| estimate.bytes) {
             Some(largest) if largest.bytes > self.max_memory => {
-                Err(Error::Memory { bytes: largest.bytes, reason: largest.refusal(self.max_memory) })
+                Err(Error::Memory { bytes: largest.bytes, reason: largest.limit_error(self.max_memory) })
             }
             _ => Ok(loaded),
         }
     }
 
     /// Plans the runs of all settings with all seeds.
-    pub(super) fn campaign(&self) -> Result<Campaign, Error> {
-        self.refuse_a_choice()?;
-        let (loaded, seeds) = self.loaded()?;
-        let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))?;
+    pub(super) fn build_campaign(&self) -> Result<Campaign, Error> {
+        self.reject_setting_selection()?;
+        let (loaded, seeds) = self.load_validated()?;
+        let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.input_error(reason))?;
         campaign.record_backlog();
-        campaign.options.show = self.shown.iter().map(ShownName::to_string).collect();
-        campaign.options.left_out.clone_from(&self.left_out);
+        campaign.options.show = self.shown_metrics.iter().map(ShowEntry::to_string).collect();
+        campaign.options.left_out.clone_from(&self.omissions);
         Ok(campaign)
     }
 
     /// Fails if a setting was selected, for operations that always cover all settings.
-    pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {
-        if self.setting.is_some() || !self.points.is_empty() {
-            return Err(self.error("a setting can be chosen only for trace, replay and shrink".into()));
+    pub(super) fn reject_setting_selection(&self) -> Result<(), Error> {
+        if self.setting.is_some() || !self.axis_filters.is_empty() {
+            return Err(self.input_error("a setting can be chosen only for trace, replay and shrink".into()));
         }
         Ok(())
     }
 }
 
-pub(super) fn cannot_show(name: &str) -> impl Fn(scenario::input_error::InputError) -> Error {
+pub(super) fn show_error(name: &str) -> impl Fn(scenario::input_error::InputError) -> Error {
     move |reason| Error::input(format!("cannot show {name:?}: {reason}"))
 }
 

@@ -7,8 +7,8 @@ use crate::results::command::choices;
 use crate::scenario::Loaded;
 use crate::scenario::Setting;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::label_meant;
-use crate::scenario::sweep::{AxisValue, axis_called, resolve_axis};
+use crate::scenario::quantity::find_label;
+use crate::scenario::sweep::{AxisValue, find_axis, resolve_axis};
 
 /// The runs of one seed in the selected settings.
 pub(super) struct Selection {
@@ -32,21 +32,22 @@ impl Selection {
 impl Scenario {
     /// Selects the runs of the first seed in the selected settings. Fails if more than `max_settings` settings match.
     pub(super) fn select(&self, max_settings: usize) -> Result<Selection, Error> {
-        let (loaded, seeds) = self.loaded()?;
-        let settings = self.chosen_settings(&loaded).map_err(|error| self.error(error.into()))?;
+        let (loaded, seeds) = self.load_validated()?;
+        let settings = self.matching_settings(&loaded).map_err(|error| self.input_error(error.into()))?;
         if settings.len() > max_settings {
-            return Err(self.ambiguous(&loaded.settings, &settings));
+            return Err(self.ambiguous_setting_error(&loaded.settings, &settings));
         }
         let (seed, _) = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
-        let mut campaign = Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
-        campaign.context_hash = self.stored.as_ref().map(|stored| stored.context_hash).unwrap_or_default();
-        let (config, run_notices) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
+        let mut campaign =
+            Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.input_error(reason))?;
+        campaign.context_hash = self.stored_runs.as_ref().map(|stored| stored.context_hash).unwrap_or_default();
+        let (config, run_notices) = campaign.config(settings[0], seed).map_err(|reason| self.input_error(reason))?;
         let setting_notices = &campaign.loaded.settings[settings[0]].notices;
         let notices = campaign.loaded.notices.iter().chain(setting_notices).chain(&run_notices).cloned().collect();
         Ok(Selection { scenario: self.clone(), campaign, settings, seed, config, notices })
     }
 
-    pub(super) fn ambiguous(&self, settings: &[Setting], matching: &[usize]) -> Error {
+    pub(super) fn ambiguous_setting_error(&self, settings: &[Setting], matching: &[usize]) -> Error {
         Error::SeveralSettings {
             file: self.source.name().into(),
             count: matching.len(),
@@ -54,10 +55,11 @@ impl Scenario {
         }
     }
 
-    pub(super) fn chosen_settings(&self, loaded: &Loaded) -> Result<Vec<usize>, InputError> {
+    pub(super) fn matching_settings(&self, loaded: &Loaded) -> Result<Vec<usize>, InputError> {
         let settings = &loaded.settings;
-        let points = spelled_as_in(loaded, &self.points);
-        let is_match = |index: &usize| points.iter().all(|(axis, value)| is_at(&settings[*index], axis, value));
+        let points = normalize_filters(loaded, &self.axis_filters);
+        let is_match =
+            |index: &usize| points.iter().all(|(axis, value)| has_axis_value(&settings[*index], axis, value));
         if let Some(number) = self.setting {
             let index = settings.iter().position(|setting| setting.number == number);
             let last = settings.last().map_or(0, |setting| setting.number);
@@ -71,11 +73,11 @@ impl Scenario {
         }
         for (axis, value) in &points {
             let axes = settings[0].values.iter().map(|value| value.axis.as_str());
-            if axis_called(axis, axes.clone()).is_none() {
+            if find_axis(axis, axes.clone()).is_none() {
                 return Err(InputError::unknown("axis", axis, axes));
             }
-            if !settings.iter().any(|setting| is_at(setting, axis, value)) {
-                let labels = labels_on(settings, axis);
+            if !settings.iter().any(|setting| has_axis_value(setting, axis, value)) {
+                let labels = axis_labels(settings, axis);
                 let error = InputError::new(format!("no point {value:?} on axis {axis}"));
                 return Err(error.suggest(value, labels.iter().map(String::as_str)));
             }
@@ -87,22 +89,22 @@ impl Scenario {
 
 /// Resolves axes that are given by path to their names, and normalises each value to the spelling that its axis uses.
 /// An unknown value is left unchanged.
-pub(super) fn spelled_as_in(
+pub(super) fn normalize_filters(
     Loaded { base, settings, .. }: &Loaded,
     points: &[(String, String)],
 ) -> Vec<(String, String)> {
     let mut normalized = Vec::new();
     for (axis, value) in points {
         let axis = resolve_axis(axis, base);
-        let label = label_meant(value, &labels_on(settings, &axis)).unwrap_or(value).clone();
+        let label = find_label(value, &axis_labels(settings, &axis)).unwrap_or(value).clone();
         normalized.push((axis, label));
     }
     normalized
 }
 
-fn labels_on(settings: &[Setting], axis: &str) -> Vec<String> {
+fn axis_labels(settings: &[Setting], axis: &str) -> Vec<String> {
     let mut labels = Vec::new();
-    for label in settings.iter().filter_map(|setting| Some(value_on(setting, axis)?.value.label())) {
+    for label in settings.iter().filter_map(|setting| Some(axis_value(setting, axis)?.value.label())) {
         if !labels.contains(&label) {
             labels.push(label);
         }
@@ -110,12 +112,12 @@ fn labels_on(settings: &[Setting], axis: &str) -> Vec<String> {
     labels
 }
 
-fn is_at(setting: &Setting, axis: &str, value: &str) -> bool {
-    value_on(setting, axis).is_some_and(|point| point.value.label() == value)
+fn has_axis_value(setting: &Setting, axis: &str, value: &str) -> bool {
+    axis_value(setting, axis).is_some_and(|point| point.value.label() == value)
 }
 
-fn value_on<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
-    let axis = axis_called(axis, setting.values.iter().map(|value| value.axis.as_str()))?;
+fn axis_value<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
+    let axis = find_axis(axis, setting.values.iter().map(|value| value.axis.as_str()))?;
     setting.values.iter().find(|value| value.axis == axis)
 }
 
@@ -127,7 +129,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     #[test]
-    fn all_legs_of_all_runs_share_one_copy_of_the_samples() {
+    fn delay_samples_are_shared_across_legs_and_runs() {
         let text = r#"{ "version": 1, "duration": "1s", "network": { "within_region": { "samples": { "file": "d" } } },
             "cluster": { "nodes": 3, "storage": { "read": { "samples": { "file": "d" } } } },
             "clients": [{ "name": "u", "arrival": { "open": { "rate": "10/s" } } }] }"#;
@@ -138,7 +140,7 @@ mod tests {
         let [samples] = &first.shared_samples[..] else { panic!("the run does not share its samples") };
         let drills = scenario.drills(&["node-down=1s"]).unwrap().scenario().clone();
         for scenario in [scenario.clone(), scenario.policies(&Default::default()), drills] {
-            let (config, _) = scenario.campaign().unwrap().config(0, 2).unwrap();
+            let (config, _) = scenario.build_campaign().unwrap().config(0, 2).unwrap();
             assert!(Arc::ptr_eq(samples, &config.shared_samples[0]));
             for delay in config.network.within_region.legs.iter().chain([&config.node.storage.read]) {
                 assert_eq!(*delay, samples.to_dist());

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use super::{Error, PropertyGuarantee};
 use crate::measure::Metric;
 use crate::results::reader::Table;
-use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
-use crate::results::tables::POOLED;
+use crate::results::summary::{SingleRunSummary, SweepSummary};
+use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::metrics;
-use crate::scenario::sweep::axis_called;
+use crate::scenario::sweep::find_axis;
 
 /// One combination of values on the axes of a sweep, with its metrics. It is displayed as `r = 1, w = 2`.
 ///
@@ -38,31 +38,31 @@ pub struct Setting {
     values: Vec<(String, String)>,
     /// The index of each column in `metrics`.
     columns: Arc<BTreeMap<String, usize>>,
-    numbers: Vec<Option<f64>>,
+    metrics: Vec<Option<f64>>,
     guarantees: Vec<PropertyGuarantee>,
     notices: Vec<String>,
 }
 
 impl Setting {
-    pub(super) fn of_run(summary: &SummaryOfRun) -> Setting {
+    pub(super) fn from_run(summary: &SingleRunSummary) -> Setting {
         Setting {
             number: 0,
             values: summary.setting.0.clone(),
             columns: Arc::new(summary.metrics.names().map(String::from).zip(0..).collect()),
-            numbers: summary.metrics.0.iter().map(|(_, value)| value.number()).collect(),
+            metrics: summary.metrics.0.iter().map(|(_, value)| value.as_f64()).collect(),
             guarantees: summary.guarantees.clone(),
             notices: summary.notices.clone(),
         }
     }
 
     /// Reads the settings from `summary.json` and `summary.csv`, which list the settings in the same order.
-    pub(super) fn of_sweep(summary: &SummaryOfSweep, table: &Table) -> Vec<Setting> {
+    pub(super) fn all_from_sweep(summary: &SweepSummary, table: &Table) -> Vec<Setting> {
         let columns: Arc<BTreeMap<_, _>> = Arc::new(table.header().iter().cloned().zip(0..).collect());
         let settings = summary.settings.iter().zip(table.rows()).enumerate().map(|(number, (setting, row))| Setting {
             number,
             values: setting.values.0.clone(),
             columns: Arc::clone(&columns),
-            numbers: row.numbers().collect(),
+            metrics: row.numbers().collect(),
             guarantees: setting.guarantees.clone(),
             notices: setting.notices.clone(),
         });
@@ -81,7 +81,7 @@ impl Setting {
 
     /// Returns the setting's value on a sweep axis, or `None` if there is no such axis.
     pub fn value(&self, axis: &str) -> Option<&str> {
-        let axis = axis_called(axis, self.values.iter().map(|(axis, _)| axis.as_str()))?;
+        let axis = find_axis(axis, self.values.iter().map(|(axis, _)| axis.as_str()))?;
         self.values.iter().find(|(name, _)| name == axis).map(|(_, value)| value.as_str())
     }
 
@@ -98,7 +98,7 @@ impl Setting {
     /// Returns [`Error::Input`] if the name is unknown, if it is a query for part of a run (use
     /// [`Results::values`](crate::Results::values) for those), or if the metric has too few samples or no data.
     pub fn try_metric(&self, name: &str) -> Result<f64, Error> {
-        self.metric(name).ok_or_else(|| match metrics::query(name) {
+        self.metric(name).ok_or_else(|| match metrics::parse_query(name) {
             Ok(_) if name.contains(' ') => {
                 Error::input(format!("a setting has the metrics of whole runs; `Results::values` gives {name}"))
             }
@@ -128,7 +128,10 @@ impl Setting {
     }
 
     fn pooled_cell(&self, name: &str, suffix: &str) -> Option<f64> {
-        self.cell(&format!("{POOLED}{}", Metric::from_path(name).map_or(name.into(), |metric| metric.column())), suffix)
+        self.cell(
+            &format!("{POOLED_PREFIX}{}", Metric::from_path(name).map_or(name.into(), |metric| metric.column())),
+            suffix,
+        )
     }
 
     /// Returns, for each property, whether the setting's configuration guarantees it to clients. The list is empty for
@@ -145,7 +148,7 @@ impl Setting {
 
     fn cell(&self, name: &str, suffix: &str) -> Option<f64> {
         let column = Metric::from_path(name).map_or(name.into(), |metric| metric.column());
-        *self.numbers.get(*self.columns.get(&(column + suffix))?)?
+        *self.metrics.get(*self.columns.get(&(column + suffix))?)?
     }
 }
 

@@ -1,19 +1,19 @@
 //! Reduces a failing run to the smallest scenario with the same failure.
 
-use super::regression_tests::{RegressionTest, limits, mark_as_test};
+use super::regression_tests::{RegressionTest, mark_as_test, test_caveats};
 use core::time::Duration;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use super::derived_source::Derived;
-use super::plan::may_write;
+use super::derived_source::DerivedSource;
+use super::plan::check_writable;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
 use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::campaign::stories::is_sla;
 use crate::check::Expectation;
 use crate::measure::humanize::pluralize;
-use crate::results::files::{NewFile, mark_provisional, write_together};
+use crate::results::files::{NewFile, mark_provisional, write_batch};
 use crate::scenario::decode::Decode;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
@@ -40,7 +40,7 @@ impl Default for ShrinkOptions {
 
 /// The maximum number of operations for which a diagram is attempted. Tracing all messages takes many times as long as
 /// the run itself.
-const TRACED_MAX: usize = 1_000;
+const MAX_DIAGRAM_OPERATIONS: usize = 1_000;
 
 /// A small scenario that still fails, and that expects this failure.
 ///
@@ -73,7 +73,7 @@ const TRACED_MAX: usize = 1_000;
 /// # Ok::<(), dynamo_sim::Error>(())
 /// ```
 pub struct Counterexample {
-    found: ShrinkResult,
+    result: ShrinkResult,
     is_test: bool,
     is_interrupted: bool,
     /// The regression test, expressed as changes to the user's file.
@@ -127,7 +127,7 @@ impl Scenario {
     ///
     /// See [`shrink`](Scenario::shrink).
     pub fn shrink_with(&self, options: &ShrinkOptions) -> Result<Counterexample, Error> {
-        let (counterexample, ()) = self.search(options, |_| Ok(()))?;
+        let (counterexample, ()) = self.search_counterexample(options, |_| Ok(()))?;
         if counterexample.is_interrupted { Err(Error::interrupted()) } else { Ok(counterexample) }
     }
 
@@ -146,18 +146,18 @@ impl Scenario {
         path: Option<&Path>,
         overwrite: bool,
     ) -> Result<(Counterexample, CounterexampleFiles), Error> {
-        let (counterexample, (path, diagram_path)) = self.search(options, |name| {
+        let (counterexample, (path, diagram_path)) = self.search_counterexample(options, |name| {
             let path = path.map_or(name.into(), Path::to_path_buf);
-            self.refuse_to_replace_a_base(&path, options.as_test)?;
-            self.protect_from_rewrite(&path)?;
-            may_write(&path, overwrite)?;
+            self.check_not_base(&path, options.as_test)?;
+            self.check_derived_output(&path)?;
+            check_writable(&path, overwrite)?;
             let diagram_path = path.with_extension("svg");
             if diagram_path == path {
                 let reason = "the scenario needs another file name; this one is used for its diagram";
-                return Err(Error::about(&path.to_string_lossy())(reason));
+                return Err(Error::for_file(&path.to_string_lossy())(reason));
             }
-            self.protect_from(&diagram_path)?;
-            may_write(&diagram_path, overwrite)?;
+            self.check_output(&diagram_path)?;
+            check_writable(&diagram_path, overwrite)?;
             Ok((path, diagram_path))
         })?;
         let mut files = match counterexample.test_in(path.parent().unwrap_or(Path::new(""))) {
@@ -165,26 +165,32 @@ impl Scenario {
             None => self.derived_files(&path, &counterexample.json()),
         };
         if counterexample.is_interrupted {
-            write_together(&files).and_then(|()| mark_provisional(&files[0]))?;
-            self.host.say(&format!("{}; written to {}", counterexample.text(), path.display()));
+            write_batch(&files).and_then(|()| mark_provisional(&files[0]))?;
+            self.host.notify(&format!("{}; written to {}", counterexample.text(), path.display()));
             return Err(Error::interrupted());
         }
-        let source = Derived { name: path.display().to_string(), text: counterexample.json(), of: self.source.clone() };
+        let source = DerivedSource {
+            name: path.display().to_string(),
+            text: counterexample.json(),
+            parent: self.source.clone(),
+        };
         let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
-        let svg = match counterexample.found.after.operations {
-            operations if operations > TRACED_MAX => Err(format!("{operations} operations are too many to draw")),
+        let svg = match counterexample.result.after.operations {
+            operations if operations > MAX_DIAGRAM_OPERATIONS => {
+                Err(format!("{operations} operations are too many to draw"))
+            }
             _ => (shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default())))
                 .map_err(|error| error.reason()),
         };
         let diagram = svg.as_ref().map(|_| diagram_path.clone()).map_err(String::clone);
         files.extend(svg.map(|bytes| NewFile { path: diagram_path, bytes }));
-        write_together(&files)?;
+        write_batch(&files)?;
         Ok((counterexample, CounterexampleFiles { scenario: path, diagram }))
     }
 
     /// Searches for the smallest failing scenario. `prepare` receives the default file name first, so that it can fail
     /// before the long search.
-    fn search<T>(
+    fn search_counterexample<T>(
         &self,
         options: &ShrinkOptions,
         prepare: impl FnOnce(String) -> Result<T, Error>,
@@ -195,30 +201,30 @@ impl Scenario {
         let (target, start) = self.violation_to_shrink(&selection.setting().spec.single(seed), options)?;
         let is_stopped = || host.is_stopped();
         let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
-        let mut case = case.stopping_when(&is_stopped);
-        case.is_test = options.as_test;
+        let mut case = case.with_stop_check(&is_stopped);
+        case.is_regression_test = options.as_test;
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
 
         let result = self.shrink_on_host(&case, &start, options.budget);
-        let mut result = result.map_err(|reason| self.error(format!("seed {seed}: {reason}")))?;
+        let mut result = result.map_err(|reason| self.input_error(format!("seed {seed}: {reason}")))?;
         let is_interrupted = host.is_stopped();
         result.is_smallest &= !is_interrupted;
-        let has_base = options.as_test && !is_interrupted && self.own_file().is_some();
-        let extension = if has_base { self.test_of_shrunk(selection.setting(), &result.spec) } else { None };
-        Ok((Counterexample { found: result, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
+        let has_base = options.as_test && !is_interrupted && self.source_file().is_some();
+        let extension = if has_base { self.test_from_shrunk(selection.setting(), &result.spec) } else { None };
+        Ok((Counterexample { result, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
     }
 
     fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
-        let may_lack_chaos = !self.chaos && self.stored.is_none() && self.seeds.is_some();
+        let may_lack_chaos = !self.chaos && self.stored_runs.is_none() && self.seeds.is_some();
         let hint = if may_lack_chaos { "; for a seed that `check` has reported, add --chaos" } else { "" };
         // An SLA is rarely meant to hold under the random faults of `check`.
         let is_last_resort = |expectation: &Expectation| self.chaos && is_sla(expectation);
         let reason = match shrink::find_violation(self.sharing_source(), spec, options.property, &is_last_resort) {
             Ok(Some(violation)) => return Ok(violation),
-            Ok(None) => shrink::no_violation(options.property) + hint,
+            Ok(None) => shrink::no_violation_message(options.property) + hint,
             Err(reason) => reason,
         };
-        Err(self.error(format!("seed {}: {reason}", spec.seed.0)))
+        Err(self.input_error(format!("seed {}: {reason}", spec.seed.0)))
     }
 
     fn shrink_on_host(&self, case: &Case<'_>, start: &Spec, budget: u64) -> Result<shrink::ShrinkResult, String> {
@@ -239,12 +245,12 @@ impl Scenario {
 impl Counterexample {
     /// Returns the scenario as the text of a file.
     pub fn json(&self) -> String {
-        self.text_of(&self.found.spec)
+        self.format_spec(&self.result.spec)
     }
 
     /// Returns the counterexample as the text of a scenario that finds its data files in `directory`.
     pub fn json_with_files_in(&self, directory: &Path) -> String {
-        self.text_of(&self.found.spec.with_files_in(directory))
+        self.format_spec(&self.result.spec.with_files_in(directory))
     }
 
     /// Returns the regression test as the text of a file in `directory` that extends the user's file. Returns `None` if
@@ -255,7 +261,7 @@ impl Counterexample {
 
     /// Formats `spec` as a file. A standalone test also spells out the defaults that most often cause its failure, so
     /// that a reader sees what to change.
-    fn text_of(&self, spec: &Spec) -> String {
+    fn format_spec(&self, spec: &Spec) -> String {
         let mut file = spec.encode();
         if self.is_test {
             mark_as_test(&mut file);
@@ -270,42 +276,42 @@ impl Counterexample {
                 }
             }
         }
-        crate::scenario::layout::text(&file)
+        crate::scenario::layout::format_pretty(&file)
     }
 
     /// Returns a description of the property or expectation that the counterexample violates.
     pub fn violated(&self) -> &str {
-        &self.found.broken
+        &self.result.broken
     }
 
     /// Returns a description of the violation in the counterexample's run.
     pub fn example(&self) -> &str {
-        &self.found.example
+        &self.result.example
     }
 
     /// Returns the size of the scenario before shrinking.
     pub fn size_before(&self) -> ScenarioSize {
-        size(&self.found.before)
+        to_scenario_size(&self.result.before)
     }
 
     /// Returns the size of the scenario after shrinking.
     pub fn size(&self) -> ScenarioSize {
-        size(&self.found.after)
+        to_scenario_size(&self.result.after)
     }
 
     /// Returns the number of runs that the search took.
     pub fn run_count(&self) -> u64 {
-        self.found.runs
+        self.result.runs
     }
 
     /// Returns whether the search ran out of smaller candidates before its budget was spent.
     pub fn is_smallest(&self) -> bool {
-        self.found.is_smallest
+        self.result.is_smallest
     }
 
     /// Returns the summary of the counterexample, as the command line prints it.
     pub fn text(&self) -> String {
-        let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.found;
+        let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.result;
         if *after == Size::default() {
             return format!("{broken} is still violated\n{}, the smallest so far", pluralize(*runs, "run"));
         }
@@ -321,7 +327,7 @@ impl Counterexample {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
         if self.has_base
-            && let Some(caveat) = limits(self.extension.as_ref())
+            && let Some(caveat) = test_caveats(self.extension.as_ref())
         {
             text += &format!("{caveat}\n");
         }
@@ -336,7 +342,7 @@ impl Counterexample {
     }
 }
 
-fn size(size: &Size) -> ScenarioSize {
+fn to_scenario_size(size: &Size) -> ScenarioSize {
     let Size { nodes, operations, faults, duration } = *size;
     ScenarioSize { nodes, operations, faults, duration: Duration::from_nanos(duration.0) }
 }

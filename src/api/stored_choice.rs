@@ -1,10 +1,10 @@
 //! Chooses a setting from the results of a finished sweep, without simulating.
 
-use super::choose::NO_BOUNDS;
+use super::choose::NO_BOUNDS_ERROR;
 use super::{Error, Policies, Results, Scenario, Sweep};
 use crate::campaign::Campaign;
-use crate::campaign::plan::backfill::Missing;
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::plan::backfill::MissingData;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::results::command::quoted;
 use crate::results::journal;
 use crate::results::merge::MergedRuns;
@@ -69,16 +69,16 @@ impl Results {
         let scenario = self.scenario_with_bounds(options)?;
         let mut campaign = scenario.sweep_campaign()?;
         if campaign.requirements.is_empty() {
-            return Err(scenario.error(NO_BOUNDS.into()));
+            return Err(scenario.input_error(NO_BOUNDS_ERROR.into()));
         }
         if !self.is_sweep() {
-            return Err(self.cannot_choose("a single run has too few seeds for a verdict", options));
+            return Err(self.choose_error("a single run has too few seeds for a verdict", options));
         }
-        if !self.store.has(journal::FINISHED) {
-            return Err(self.cannot_choose(&format!("these results lack {}", journal::FINISHED), options));
+        if !self.store.contains(journal::FINISHED) {
+            return Err(self.choose_error(&format!("these results lack {}", journal::FINISHED), options));
         }
-        if !self.has_settings_of(&campaign) {
-            return Err(self.cannot_choose("this version reads other settings from the stored scenario", options));
+        if !self.has_same_settings(&campaign) {
+            return Err(self.choose_error("this version reads other settings from the stored scenario", options));
         }
 
         campaign.needs_answer = true;
@@ -87,16 +87,16 @@ impl Results {
             match reevaluate::load(&self.store, self.manifest.provenance(), &plan.campaign) {
                 Ok(runs) => runs,
                 Err(LoadError::Unreadable(error)) => return Err(error.into()),
-                Err(LoadError::Missing(missing)) => return Err(self.cannot_choose(&describe(&missing), options)),
+                Err(LoadError::Missing(missing)) => return Err(self.choose_error(&describe_missing(&missing), options)),
             };
         plan.notices.extend(notices);
-        let mut sweep = plan.conclude_in_memory(aggregate, &provenance, false)?;
+        let mut sweep = plan.finalize_in_memory(aggregate, &provenance, false)?;
         sweep.results.present_as_choice();
         Ok(sweep)
     }
 
     fn scenario_with_bounds(&self, options: &ChooseOptions) -> Result<Scenario, Error> {
-        let (first, last) = self.manifest.seeds_run().unwrap_or_default();
+        let (first, last) = self.manifest.seed_range().unwrap_or_default();
         let mut scenario = self.scenario(&options.policies)?.seeds(first..=last).max_memory(u64::MAX);
         scenario.set = self.overrides_for(options);
         for bound in &options.require {
@@ -104,8 +104,8 @@ impl Results {
         }
 
         let request = self.manifest.request.clone().unwrap_or_default();
-        scenario.left_out.retain(|omission| !request.left_out.contains(omission));
-        scenario.left_out.extend(request.left_out);
+        scenario.omissions.retain(|omission| !request.left_out.contains(omission));
+        scenario.omissions.extend(request.left_out);
         for name in &request.show {
             scenario = scenario.show(name)?;
         }
@@ -129,17 +129,17 @@ impl Results {
 
     /// Returns whether `campaign` has the stored settings. Runs are stored by setting number, and another version may
     /// have skipped different combinations.
-    fn has_settings_of(&self, campaign: &Campaign) -> bool {
+    fn has_same_settings(&self, campaign: &Campaign) -> bool {
         let stored = self.settings().iter().flat_map(|setting| setting.values()).map(|(_, label)| label.clone());
         let planned = campaign.loaded.settings.iter().flat_map(|setting| &setting.values);
         stored.eq(planned.map(|point| point.value.label()))
     }
 
-    fn cannot_choose(&self, reason: &str, options: &ChooseOptions) -> Error {
-        match self.sweep_command(options, SEEDS_MIN) {
+    fn choose_error(&self, reason: &str, options: &ChooseOptions) -> Error {
+        match self.sweep_command(options, MIN_SEEDS) {
             Ok(command) => {
                 let name = self.path().map_or(self.name().into(), |path| path.to_string_lossy());
-                Error::about(&name)(format!("{reason}; run: {command}"))
+                Error::for_file(&name)(format!("{reason}; run: {command}"))
             }
             Err(error) => error,
         }
@@ -154,22 +154,22 @@ impl Results {
         if let Some(name) = &options.rank_by {
             arguments += &format!(" --by {}", quoted(name));
         }
-        let (first, last) = self.manifest.seeds_run().unwrap_or_default();
+        let (first, last) = self.manifest.seed_range().unwrap_or_default();
         let last = last.max(first.saturating_add(seeds as u64 - 1));
-        Ok(self.numbers()?.command_for("sweep", self.overrides_for(options), (first, last), &arguments))
+        Ok(self.numbers()?.build_command("sweep", self.overrides_for(options), (first, last), &arguments))
     }
 
     /// Returns the closing hint for a `choice` made from these results. `out` is where the choice was saved, if
     /// anywhere.
     #[cfg(feature = "cli")]
-    pub(crate) fn step_after_choice(
+    pub(crate) fn hint_after_choice(
         &self,
         choice: &Sweep,
         options: &ChooseOptions,
         out: Option<&std::path::Path>,
     ) -> Result<String, Error> {
         if choice.answer().is_some_and(|answer| answer.needs_more_seeds) {
-            let seeds = SEEDS_MIN.max(4 * self.manifest.seeds.len());
+            let seeds = MIN_SEEDS.max(4 * self.manifest.seeds.len());
             return Ok(format!("More seeds: {}", self.sweep_command(options, seeds)?));
         }
         Ok(match out {
@@ -179,11 +179,11 @@ impl Results {
     }
 }
 
-fn describe(missing: &Missing) -> String {
+fn describe_missing(missing: &MissingData) -> String {
     match missing {
-        Missing::Value(query) => format!("these results lack `{query}`"),
-        Missing::Samples(query) => format!("these results lack the samples behind `{query}`"),
-        Missing::Property(property) => format!("these runs did not check `{}`", property.name()),
-        Missing::PropertyFacts => "these runs did not record which properties they tested".into(),
+        MissingData::Value(query) => format!("these results lack `{query}`"),
+        MissingData::Samples(query) => format!("these results lack the samples behind `{query}`"),
+        MissingData::Property(property) => format!("these runs did not check `{}`", property.name()),
+        MissingData::PropertyFacts => "these runs did not record which properties they tested".into(),
     }
 }

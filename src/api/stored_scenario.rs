@@ -14,7 +14,7 @@ use crate::scenario::{Loaded, swarm};
 
 /// The values of the [`main_metrics`], by setting and seed.
 #[cfg(feature = "cli")]
-type MainNumbers = BTreeMap<(u32, u64), Vec<Option<f64>>>;
+type MetricsByRun = BTreeMap<(u32, u64), Vec<Option<f64>>>;
 
 /// The stored runs that a replay is compared with.
 pub(super) struct StoredRuns {
@@ -25,9 +25,9 @@ pub(super) struct StoredRuns {
     pub caveats: Vec<String>,
     /// Advice on how to reproduce the stored runs if a replay differs.
     #[cfg(feature = "cli")]
-    pub remedy: Option<String>,
+    pub mismatch_hint: Option<String>,
     #[cfg(feature = "cli")]
-    pub numbers: MainNumbers,
+    pub metrics: MetricsByRun,
 }
 
 impl StoredRuns {
@@ -71,15 +71,16 @@ impl Results {
             scenario.overrides(self.manifest.overrides().to_vec()).seeds(first..=last)
         };
         // The caller sets its memory limit later.
-        let load = |scenario: &Scenario| scenario.clone().max_memory(u64::MAX).loaded().map(|(loaded, _)| loaded);
+        let load =
+            |scenario: &Scenario| scenario.clone().max_memory(u64::MAX).load_validated().map(|(loaded, _)| loaded);
         let hash = u128::from_str_radix(&self.manifest.scenario_hash, 16).unwrap_or_default();
         let mut scenario = restore(&source);
         let loaded = load(&scenario)?;
-        let mut caveats = self.changed_code(&loaded);
+        let mut caveats = self.code_change_caveats(&loaded);
         // The manifest does not record `--chaos`, but its hash covers the random faults. The built-in profile also
         // randomises the configuration.
         if !loaded.has_hash(hash) {
-            let profile = source.clone().named(swarm::BUILT_IN);
+            let profile = source.clone().with_name(swarm::BUILT_IN);
             let mut with_chaos = [source, profile].into_iter().map(|source| restore(&source).chaos(true));
             match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
@@ -95,15 +96,15 @@ impl Results {
             context_hash: provenance.build().context_hash(),
             caveats,
             #[cfg(feature = "cli")]
-            remedy: self.remedy(&loaded),
+            mismatch_hint: self.mismatch_hint(&loaded),
             #[cfg(feature = "cli")]
-            numbers: self.numbers_by_run()?,
+            metrics: self.metrics_by_run()?,
         };
-        Ok(Scenario { stored: Some(Arc::new(stored)), ..scenario })
+        Ok(Scenario { stored_runs: Some(Arc::new(stored)), ..scenario })
     }
 
     /// Returns a caveat for the build and for each policy that has changed since the results were written.
-    fn changed_code(&self, loaded: &Loaded) -> Vec<String> {
+    fn code_change_caveats(&self, loaded: &Loaded) -> Vec<String> {
         let stored = self.manifest.provenance().build();
         let current = Build::current();
         let build = if stored != current {
@@ -122,7 +123,7 @@ impl Results {
 
     /// Returns advice on reproducing the stored runs, if different code produced them.
     #[cfg(feature = "cli")]
-    fn remedy(&self, loaded: &Loaded) -> Option<String> {
+    fn mismatch_hint(&self, loaded: &Loaded) -> Option<String> {
         let build = self.manifest.provenance().build();
         let mut needs = Vec::new();
         if build != Build::current() {
@@ -135,12 +136,12 @@ impl Results {
     }
 
     #[cfg(feature = "cli")]
-    fn numbers_by_run(&self) -> Result<MainNumbers, Error> {
+    fn metrics_by_run(&self) -> Result<MetricsByRun, Error> {
         let columns: Vec<_> = main_metrics().iter().map(|metric| metric.column()).collect();
-        let mut numbers = MainNumbers::new();
+        let mut numbers = MetricsByRun::new();
         match self.tables()? {
             Tables::Run(run) => {
-                let values = columns.iter().map(|column| run.values.metrics.get(column)?.number());
+                let values = columns.iter().map(|column| run.values.metrics.get(column)?.as_f64());
                 numbers.insert((0, run.values.seed), values.collect());
             }
             Tables::Sweep(sweep) => {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::{Error, Results, Scenario, Source};
 use crate::results::provenance::{Build, DataHashes};
 use crate::results::{data_copies, untrusted};
-use crate::scenario::files::COPY_MAX;
+use crate::scenario::files::MAX_COPY_BYTES;
 use crate::scenario::{identity, text};
 
 #[derive(Clone)]
@@ -18,7 +18,7 @@ pub(super) struct StoredSource {
     text: String,
     directory: PathBuf,
     /// The names of the results' own files.
-    own_files: Vec<String>,
+    result_files: Vec<String>,
     /// The hashes of the data files; empty for result formats that recorded none.
     hashes: DataHashes,
     /// The data files of results in memory.
@@ -33,14 +33,14 @@ impl StoredSource {
         let hashes = results.manifest.data.clone().flatten().unwrap_or_default();
         let mut copies = BTreeMap::new();
         for (file, hash) in &hashes {
-            let copy = data_copies::name(file, hash);
+            let copy = data_copies::copy_name(file, hash);
             // A copy on disk is verified by the hash of its text, which is unaffected by git's conversion of line
             // endings.
             if results.path().is_none() && results.file_names().any(|name| name == copy) {
                 copies.insert(file.clone(), results.file(&copy)?);
             }
         }
-        let references = results.shown_figures().iter().flat_map(|figure| &figure.references);
+        let references = results.configured_figures().iter().flat_map(|figure| &figure.references);
         copies.extend(
             references
                 .filter(|(file, _)| !hashes.contains_key(file))
@@ -52,41 +52,41 @@ impl StoredSource {
             stem: results.name().into(),
             text: String::from_utf8_lossy(&results.file("scenario.json")?).into(),
             directory,
-            own_files: results.file_names().map(String::from).collect(),
+            result_files: results.file_names().map(String::from).collect(),
             hashes,
             copies: copies.into(),
         })
     }
 
-    pub fn named(self, name: &str) -> StoredSource {
+    pub fn with_name(self, name: &str) -> StoredSource {
         StoredSource { name: name.into(), ..self }
     }
 
     /// Returns the path at which the copy of a data file is expected.
-    fn path_of_copy(&self, file: &str) -> PathBuf {
-        let hash = self.hashes.get(file).cloned().unwrap_or_else(|| format!("{:032x}", identity::of_data(file)));
-        self.directory.join(data_copies::name(file, &hash))
+    fn copy_path(&self, file: &str) -> PathBuf {
+        let hash = self.hashes.get(file).cloned().unwrap_or_else(|| format!("{:032x}", identity::hash_data_file(file)));
+        self.directory.join(data_copies::copy_name(file, &hash))
     }
 
     /// Reads the file at `path`, if it can be trusted to be the data file that the scenario calls `file`.
     fn read_if_trusted(&self, file: &str, path: &Path) -> Option<Vec<u8>> {
         let read = || untrusted::read(path, Scenario::MAX_BYTES).ok();
         match self.hashes.get(file) {
-            Some(hash) => read().filter(|bytes| hash_of(bytes).as_ref() == Some(hash)),
+            Some(hash) => read().filter(|bytes| data_file_hash(bytes).as_ref() == Some(hash)),
             None => untrusted::is_inside(path, &self.directory).then(read)?,
         }
     }
 
-    fn is_own_file(&self, file: &str) -> bool {
+    fn is_result_file(&self, file: &str) -> bool {
         let path: PathBuf = Path::new(file).components().filter(|part| *part != Component::CurDir).collect();
-        self.own_files.iter().any(|file| path == Path::new(file))
+        self.result_files.iter().any(|file| path == Path::new(file))
     }
 }
 
 /// Returns the hash of a data file as manifests record it, or `None` if the file is not text.
-pub(super) fn hash_of(bytes: &[u8]) -> Option<String> {
+pub(super) fn data_file_hash(bytes: &[u8]) -> Option<String> {
     let decoded = text::decode(bytes.to_vec(), Scenario::MAX_BYTES).ok()?;
-    Some(format!("{:032x}", identity::of_data(&decoded.text)))
+    Some(format!("{:032x}", identity::hash_data_file(&decoded.text)))
 }
 
 impl Source for StoredSource {
@@ -113,9 +113,9 @@ impl Source for StoredSource {
         self.build.resets_switched_mechanisms()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        let copy = self.path_of_copy(name);
+        let copy = self.copy_path(name);
         let at_original_path =
-            || (!self.is_own_file(name)).then(|| self.read_if_trusted(name, &self.directory.join(name)))?;
+            || (!self.is_result_file(name)).then(|| self.read_if_trusted(name, &self.directory.join(name)))?;
         let found =
             self.copies.get(name).cloned().or_else(|| self.read_if_trusted(name, &copy)).or_else(at_original_path);
         found.ok_or_else(|| match (copy.symlink_metadata(), copy.display()) {
@@ -123,7 +123,7 @@ impl Source for StoredSource {
             (Err(_), copy) => format!(
                 "the results hold no copy of this file; copy it to {copy}. Results keep data files of up to {} MiB, \
                  since version 0.7.0",
-                COPY_MAX >> 20
+                MAX_COPY_BYTES >> 20
             ),
         })
     }

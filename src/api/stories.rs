@@ -4,9 +4,9 @@
 use super::host::Abort;
 use super::{Error, Progress, Scenario, Status};
 use crate::campaign::Campaign;
-use crate::campaign::stories::{Goal, Limits, Scope, Search, Searched};
+use crate::campaign::stories::{Goal, Limits, Scope, Search, SearchOutcome};
 use crate::results::files::pretty;
-use crate::scenario::combinations::labels;
+use crate::scenario::combinations::axis_labels;
 use crate::scenario::input_error::InputError;
 use crate::scenario::swarm::{Additions, Swarm};
 use crate::view::ci;
@@ -81,7 +81,7 @@ impl Scenario {
     pub fn check_exhaustively_with(&self, options: &ExhaustiveOptions) -> Result<ExhaustiveCheck, Error> {
         let check = self.check_exhaustively_until_stopped(options)?;
         if check.report.is_interrupted {
-            self.host.say(check.text().trim_end());
+            self.host.notify(check.text().trim_end());
             return Err(Error::interrupted());
         }
         Ok(check)
@@ -92,35 +92,35 @@ impl Scenario {
         &self,
         options: &ExhaustiveOptions,
     ) -> Result<ExhaustiveCheck, Error> {
-        self.refuse_a_choice()?;
+        self.reject_setting_selection()?;
         let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
         if swarm.is_built_in() {
-            return Err(self.error("the built-in profile has no cluster of its own; name a scenario".into()));
+            return Err(self.input_error("the built-in profile has no cluster of its own; name a scenario".into()));
         } else if self.seeds.is_some() {
-            return Err(self.error("stories draw nothing, so they take no seeds".into()));
+            return Err(self.input_error("stories draw nothing, so they take no seeds".into()));
         }
         let seed = swarm.own_seed();
-        let limits = Limits { faults: options.faults, stories: options.budget };
-        let draft = swarm.undrawn()?;
-        let campaign =
-            Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|reason| self.error(reason))?;
+        let limits = Limits { faults: options.faults, executions: options.budget };
+        let draft = swarm.base_draft()?;
+        let campaign = Campaign::without_nines(draft.understand()?, Some((seed, seed)))
+            .map_err(|reason| self.input_error(reason))?;
         let mut report = Report::new(&campaign.loaded, limits);
         let max_failures = options.fail_fast.unwrap_or(u64::MAX).max(1);
         let mut drafts = draft.combinations();
         for setting in &campaign.loaded.settings {
             let (_, draft) =
-                drafts.find(|(values, _)| *values == labels(&setting.values)).expect("settings keep their order");
+                drafts.find(|(values, _)| *values == axis_labels(&setting.values)).expect("settings keep their order");
             let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
-                .map_err(|reason| self.error(reason.into()))?;
+                .map_err(|reason| self.input_error(reason.into()))?;
             let position = (setting.number as usize, campaign.loaded.settings.len());
             let announce = |goal: &Goal, faults: u32| {
-                self.host.progress(Progress::Counterexample { line: &report.announcement(setting, goal, faults) });
+                self.host.progress(Progress::Counterexample { line: &report.violation_message(setting, goal, faults) });
             };
             let mut search = Search::new(&scope, limits);
             search.failures_left = max_failures.saturating_sub(report.failure_count());
             search.on_failure = &announce;
-            let outcome = self.search_stories(search, limits, position)?;
-            report.add(setting, &scope, outcome).map_err(|reason| self.error(reason.into()))?;
+            let outcome = self.search_executions(search, limits, position)?;
+            report.add(setting, &scope, outcome).map_err(|reason| self.input_error(reason.into()))?;
         }
 
         // The properties that `check` adds form one expectation, which follows those of the file.
@@ -129,23 +129,23 @@ impl Scenario {
         Ok(ExhaustiveCheck { scenario: self.clone(), report })
     }
 
-    fn search_stories(
+    fn search_executions(
         &self,
         search: Search<'_>,
         limits: Limits,
         (setting, settings): (usize, usize),
-    ) -> Result<Searched, Error> {
+    ) -> Result<SearchOutcome, Error> {
         let host = &*self.host;
         let panic = std::cell::Cell::new(None);
         let outcome = search.run(&|jobs, simulate, (done, faults)| {
-            host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.stories });
+            host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.executions });
             let results: Result<Vec<Result<_, InputError>>, Abort> =
-                host.map(jobs, |job| host.guarded(|| simulate(job))).into_iter().collect();
+                host.map(jobs, |job| host.catch_unless_stopped(|| simulate(job))).into_iter().collect();
             results.map_err(|abort| panic.set(if let Abort::Panic(reason) = abort { Some(reason) } else { None })).ok()
         });
         match panic.take() {
             Some(reason) => Err(Error::from_panic(&reason)),
-            None => outcome.map_err(|reason| self.error(reason.into())),
+            None => outcome.map_err(|reason| self.input_error(reason.into())),
         }
     }
 }
@@ -168,7 +168,7 @@ impl ExhaustiveCheck {
 
     /// Returns the number of executions that were run.
     pub fn story_count(&self) -> u64 {
-        self.report.stories
+        self.report.executions
     }
 
     /// Returns the summary that the command line prints: the verdict, the fewest faults, and the first counterexamples.
@@ -188,7 +188,7 @@ impl ExhaustiveCheck {
 
     /// Returns a JUnit XML report for CI systems, with a test case for each property in each setting.
     pub fn junit(&self) -> String {
-        ci::stories::suite(&self.report).xml()
+        ci::stories::suite(&self.report).to_xml()
     }
 
     /// Returns a Markdown report for a pull request, with the verdict first.

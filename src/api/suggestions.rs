@@ -5,12 +5,12 @@ use std::path::Path;
 use super::{Nines, Policies, Results, Scenario};
 use crate::cluster::notice::{HasNotices, NoticeSubject};
 use crate::measure::Metric;
-use crate::results::command::{assignments, quoted, replay};
+use crate::results::command::{assignments, quoted, replay_command};
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::Summary;
 
 /// The line width of piped output.
-const LINE_MAX: usize = 100;
+const MAX_LINE_WIDTH: usize = 100;
 
 /// The number of operations that a P99 needs.
 const TAIL_HINT_OPERATIONS: u64 = 1_000;
@@ -18,14 +18,14 @@ const TAIL_HINT_OPERATIONS: u64 = 1_000;
 impl Results {
     /// Returns the suggested next commands. With details, there is also one for each of the first violating runs.
     pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
-        let replays = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
-        let steps = replays.chain([self.usual_next_step(policies)]);
+        let replays = self.violation_replay_commands().into_iter().map(|command| format!("Violated: {command}"));
+        let steps = replays.chain([self.default_next_step(policies)]);
         let mut lines: Vec<_> = steps.take(if has_details { usize::MAX } else { 1 }).collect();
-        lines.extend(self.way_to_the_topics());
+        lines.extend(self.topics_hint());
         if let Summary::Run(run) = &self.summary
             && run.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN)
         {
-            lines.push(format!("Timeline: dynamo-sim report {}", self.argument()));
+            lines.push(format!("Timeline: dynamo-sim report {}", self.cli_argument()));
         }
         lines.extend(self.tail_hint());
         lines.join("\n")
@@ -47,17 +47,17 @@ impl Results {
 
     /// Suggests the command that shows the mechanisms of a sweep with a load, unless the user already chose metrics to
     /// show.
-    fn way_to_the_topics(&self) -> Option<String> {
+    fn topics_hint(&self) -> Option<String> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
         let has_requested_metrics = sweep.columns.iter().any(|column| column.asked);
         if has_requested_metrics || sweep.is_script() || sweep.has_cases() || self.manifest.is_choice() {
             return None;
         }
         let (first, others) = sweep.topics.split_first()?;
-        let mut line = format!("More: dynamo-sim report {} --text --show {first}", self.argument());
+        let mut line = format!("More: dynamo-sim report {} --text --show {first}", self.cli_argument());
         if !others.is_empty() {
             let alternatives = format!("(or {})", others.join(", "));
-            let fits = line.len() + alternatives.len() + 3 <= LINE_MAX;
+            let fits = line.len() + alternatives.len() + 3 <= MAX_LINE_WIDTH;
             line += if fits { "   " } else { "\n      " };
             line += &alternatives;
         }
@@ -65,7 +65,7 @@ impl Results {
     }
 
     /// Estimates the nines of a scenario that has nothing to run because it was written for `nines`.
-    pub(crate) fn nines_in_place_of_runs(&self, policies: &Policies) -> Option<Nines> {
+    pub(crate) fn fallback_nines(&self, policies: &Policies) -> Option<Nines> {
         let notices = match &self.summary {
             Summary::Run(run) => run.typed_notices(),
             Summary::Sweep(sweep) => sweep.typed_notices(),
@@ -81,37 +81,39 @@ impl Results {
     }
 
     /// Returns the commands that repeat the first violating runs of a stored sweep.
-    pub(super) fn repeats_of_violations(&self) -> Vec<String> {
+    pub(super) fn violation_replay_commands(&self) -> Vec<String> {
         let (Summary::Sweep(sweep), Some(path)) = (&self.summary, self.path()) else { return Vec::new() };
         if self.manifest.is_choice() {
             return Vec::new();
         }
         let mut commands = Vec::new();
-        for run in sweep.runs_to_repeat() {
+        for run in sweep.runs_to_replay() {
             let setting = if sweep.settings.len() > 1 { Some(run.setting) } else { None };
-            commands.push(replay(path, &self.manifest, setting, run.seed));
+            commands.push(replay_command(path, &self.manifest, setting, run.seed));
         }
         commands
     }
 
-    fn usual_next_step(&self, policies: &Policies) -> String {
-        let names = self.shown_figures().iter().map(|figure| figure.name.as_str()).collect::<Vec<_>>().join(",");
+    fn default_next_step(&self, policies: &Policies) -> String {
+        let names = self.configured_figures().iter().map(|figure| figure.name.as_str()).collect::<Vec<_>>().join(",");
         match &self.summary {
-            _ if !names.is_empty() => format!("Draw: dynamo-sim plot {} --figure {}", self.argument(), quoted(&names)),
+            _ if !names.is_empty() => {
+                format!("Draw: dynamo-sim plot {} --figure {}", self.cli_argument(), quoted(&names))
+            }
             Summary::Run(_) => format!("Repeat: {}", self.replay_command(policies)),
             // The few operations of a script give nothing to draw.
             Summary::Sweep(sweep)
                 if self.manifest.is_choice() || sweep.tail_latencies.is_empty() && !sweep.has_cases() =>
             {
-                format!("Report: dynamo-sim report {}", self.argument())
+                format!("Report: dynamo-sim report {}", self.cli_argument())
             }
-            Summary::Sweep(_) => format!("Draw: dynamo-sim plot {}", self.argument()),
+            Summary::Sweep(_) => format!("Draw: dynamo-sim plot {}", self.cli_argument()),
         }
     }
 
     /// Returns a note on the options and data files of these results that are missing from `given`, a scenario read
     /// from their `scenario.json`.
-    pub(crate) fn left_out_by(&self, given: &Scenario) -> Option<String> {
+    pub(crate) fn missing_options_note(&self, given: &Scenario) -> Option<String> {
         let policies = given.sharing_source().policies();
         let unset = self
             .manifest
@@ -121,7 +123,7 @@ impl Results {
         let mut options = assignments(&unset.cloned().collect::<Vec<_>>());
         let stored = self.scenario(&policies).ok();
         let (first, last) = self.manifest.provenance().header.seeds;
-        let base = stored.as_ref().unwrap_or(given).loaded().ok().map(|(loaded, _)| loaded.base);
+        let base = stored.as_ref().unwrap_or(given).load_validated().ok().map(|(loaded, _)| loaded.base);
         if given.seeds.is_none() && base.is_none_or(|base| base.sweep.seeds.bounds(base.seed.0) != (first, last)) {
             options += &if first == last { format!(" --seed {first}") } else { format!(" --seeds {first}..{last}") };
         }
@@ -141,11 +143,11 @@ impl Results {
     }
 
     fn replay_command(&self, policies: &Policies) -> String {
-        policies.command(&format!("dynamo-sim replay {}", self.argument()))
+        policies.rewrite_command(&format!("dynamo-sim replay {}", self.cli_argument()))
     }
 
     /// Returns the command-line argument that names these results.
-    fn argument(&self) -> String {
+    fn cli_argument(&self) -> String {
         let path = self.path().unwrap_or(Path::new("")).to_string_lossy();
         // The bare name would refer to the built-in example.
         if Scenario::example(&path).is_ok() { format!("./{path}") } else { quoted(&path) }

@@ -6,7 +6,7 @@ use super::{Error, Results};
 use crate::encoding::Encoded;
 use crate::results::files::pretty;
 use crate::results::run_dir::StoredResults;
-use crate::results::summary::{SUMMARY, Summary};
+use crate::results::summary::{SUMMARY_FILE, Summary};
 
 impl Results {
     /// Opens a directory like [`open`](Results::open), but loads its tables only when they are needed, since they may
@@ -18,10 +18,10 @@ impl Results {
     /// when it is first needed.
     pub fn open_lazily(path: impl AsRef<Path>) -> Result<Results, Error> {
         let stored = StoredResults::read(path.as_ref())?;
-        if stored.declared.needs_upgrade() || stored.declared.shard.is_some() {
+        if stored.decoded.needs_upgrade() || stored.decoded.shard.is_some() {
             return Results::open(path);
         }
-        Results::written(path.as_ref())
+        Results::open_written(path.as_ref())
     }
 
     /// Returns `summary.json` in the current format. Values that an earlier format lacks are computed from its other
@@ -32,7 +32,7 @@ impl Results {
     /// Returns [`Error::Stored`] if the file is missing or has changed.
     pub fn summary_json(&self) -> Result<Vec<u8>, Error> {
         if !self.manifest.needs_upgrade() {
-            return self.file(SUMMARY);
+            return self.file(SUMMARY_FILE);
         }
         let json = match &self.summary {
             Summary::Run(run) => run.encode(),

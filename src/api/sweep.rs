@@ -11,16 +11,16 @@ use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario
 use crate::campaign::MAX_RUNS;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::rounds::Rounds;
+use crate::campaign::plan::rounds::RoundPlanner;
 use crate::campaign::runs::result::RunSummary;
 use crate::results::journal::{Codec, Shelf};
-use crate::results::merge::{MergedRuns, build_of_shard, join, withdraw_unpaired};
-use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
+use crate::results::merge::{MergedRuns, merge_journals, read_shard_build, withdraw_unpaired};
+use crate::results::ongoing::{self, OpenSweep, QUARANTINED_JOURNAL};
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::{RunDir, StoredResults};
 use crate::results::{journal, sweep, untrusted};
 use crate::scenario::examples;
-use crate::scenario::switches::WithResettingSwitches;
+use crate::scenario::switches::LegacySwitchSource;
 
 /// A finished sweep. Dereferences to its [`Results`].
 ///
@@ -67,7 +67,7 @@ pub struct Sweep {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shard {
     number: u32,
-    of: u32,
+    count: u32,
 }
 
 /// The outcome of a complete shard. Expectations are evaluated when the shards are [merged](Plan::merge).
@@ -103,17 +103,17 @@ impl Plan {
     /// - [`Error::Input`] if a run cannot be configured.
     /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn sweep(&self) -> Result<Sweep, Error> {
-        self.sweep_of(None, false)
+        self.sweep_in_memory(None, false)
     }
 
     /// Simulates the runs in `only` in memory, or all required runs if it is `None`.
-    pub(super) fn sweep_of(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
+    pub(super) fn sweep_in_memory(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
         let mut aggregate = Aggregate::default();
         let codec = Codec::for_campaign(&self.campaign);
-        let mut rounds = Rounds::default();
+        let mut rounds = RoundPlanner::default();
         while let jobs @ [_, ..] = &match &mut only {
             Some(jobs) => std::mem::take(jobs),
-            None => self.round(None, &aggregate, &mut rounds)?,
+            None => self.next_round(None, &aggregate, &mut rounds)?,
         }[..]
         {
             self.simulate(jobs, aggregate.count(), &mut rounds, |record| {
@@ -122,19 +122,19 @@ impl Plan {
                 Ok(())
             })?;
         }
-        self.conclude_in_memory(aggregate, &Provenance::of(&self.campaign, None), has_long_tables)
+        self.finalize_in_memory(aggregate, &Provenance::from_campaign(&self.campaign, None), has_long_tables)
     }
 
     /// Evaluates the runs, and builds their files in memory.
-    pub(super) fn conclude_in_memory(
+    pub(super) fn finalize_in_memory(
         &self,
         aggregate: Aggregate,
         provenance: &Provenance,
         has_long_tables: bool,
     ) -> Result<Sweep, Error> {
-        self.conclude(aggregate, |sweep| {
+        self.finalize(aggregate, |sweep| {
             let mut files = sweep
-                .in_memory(has_long_tables, provenance.keeps_journal())
+                .files_in_memory(has_long_tables, provenance.keeps_journal())
                 .map_err(|error| Error::stored(error.to_string()))?;
             if provenance.keeps_journal() {
                 let mut runs = Vec::new();
@@ -142,7 +142,7 @@ impl Plan {
                     &mut runs,
                     provenance,
                     &Codec::for_campaign(&self.campaign),
-                    sweep.results.folded.texts(),
+                    sweep.results.folded.journal_entries(),
                 )
                 .expect("memory can be written");
                 files.push((journal::FINISHED, runs));
@@ -183,38 +183,42 @@ impl Plan {
     /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn shard_into(&self, shard: Shard, destination: impl Into<Destination>) -> Result<ShardResult, Error> {
         let destination = destination.into();
-        destination.refuse_long_table()?;
-        self.refuse_shards()?;
+        destination.reject_long_table()?;
+        self.check_shardable()?;
         let path = destination.path();
-        let provenance = Provenance::of(&self.campaign, Some(shard.pair()));
+        let provenance = Provenance::from_campaign(&self.campaign, Some(shard.pair()));
         if matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted) {
-            if ongoing::set_aside_headless(path, &provenance)? {
-                self.report_damage(path, 1, &format!("the file is now {SET_ASIDE}, and all runs are repeated"));
+            if ongoing::quarantine_headerless_journal(path, &provenance)? {
+                self.report_damage(
+                    path,
+                    1,
+                    &format!("the file is now {QUARANTINED_JOURNAL}, and all runs are repeated"),
+                );
             }
             if !path.join(journal::NAME).is_file()
-                && let Some(stored) = StoredResults::of_runs(path, &provenance)
+                && let Some(stored) = StoredResults::open_matching(path, &provenance)
             {
                 // A run in which the simulator failed has no digest.
-                let digests = stored.declared.digests.len();
-                let runs = self.jobs_of(Some(shard), &Aggregate::default()).len();
+                let digests = stored.decoded.digests.len();
+                let runs = self.pending_jobs(Some(shard), &Aggregate::default()).len();
                 return Ok(ShardResult { runs, failed: runs.saturating_sub(digests), was_complete: true });
             }
         }
         let mut writer = SweepWriter::open(self, &destination, Some(shard))?;
         writer.simulate_pending()?;
         let OpenSweep { mut directory, journal, folded: aggregate, .. } = writer.open_sweep;
-        let summaries = aggregate.for_verdicts(&self.campaign.checks);
+        let summaries = aggregate.summaries_for_verdicts(&self.campaign.checks);
         directory.stream(journal::COMPLETE, |out| journal.sorted(out).map_err(|error| error.to_string()))?;
         ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &summaries.digests())?;
-        Ok(ShardResult { runs: aggregate.count(), failed: summaries.failures().count(), was_complete: false })
+        Ok(ShardResult { runs: aggregate.count(), failed: summaries.failed_runs().count(), was_complete: false })
     }
 
-    pub(super) fn refuse_shards(&self) -> Result<(), Error> {
+    pub(super) fn check_shardable(&self) -> Result<(), Error> {
         match self.campaign.sampling {
             Sampling::Fixed => Ok(()),
-            _ => {
-                Err(self.scenario.error("shards need fixed seeds: one cannot know when the others have enough".into()))
-            }
+            _ => Err(self
+                .scenario
+                .input_error("shards need fixed seeds: one cannot know when the others have enough".into())),
         }
     }
 
@@ -235,17 +239,17 @@ impl Plan {
         destination: impl Into<Destination>,
     ) -> Result<Sweep, Error> {
         let destination = destination.into();
-        let mut plan = self.of_earlier_example(shards).unwrap_or_else(|| self.clone());
-        let build = shards.first().and_then(|shard| build_of_shard(shard));
+        let mut plan = self.plan_for_earlier_example(shards).unwrap_or_else(|| self.clone());
+        let build = shards.first().and_then(|shard| read_shard_build(shard));
         if build.is_some_and(|build| build.resets_switched_mechanisms()) {
-            let source = Scenario::from_source(WithResettingSwitches(Arc::clone(&plan.scenario.source))).source;
+            let source = Scenario::from_source(LegacySwitchSource(Arc::clone(&plan.scenario.source))).source;
             plan = plan.scenario.clone().with_source(source).validate()?;
         }
-        let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
+        let merged = merge_journals(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);
         for run in aggregate.summaries() {
-            plan.report_bug(run);
+            plan.report_panic(run);
         }
         // Preparing a shard's directory for output would delete the shard's journal before it is read.
         if shards.iter().any(|shard| is_same_path(shard, destination.path())) {
@@ -257,13 +261,13 @@ impl Plan {
 
     /// Returns a plan for the shards' stored scenario, if this scenario is a built-in example that has changed since an
     /// earlier version wrote the shards.
-    fn of_earlier_example(&self, shards: &[PathBuf]) -> Option<Plan> {
+    fn plan_for_earlier_example(&self, shards: &[PathBuf]) -> Option<Plan> {
         let source = self.scenario.sharing_source();
         let first = shards.first()?;
-        let stored = StoredResults::read(first).ok().filter(|stored| stored.check("scenario.json").is_ok())?;
-        let hash = u128::from_str_radix(&stored.declared.scenario_hash, 16).ok()?;
+        let stored = StoredResults::read(first).ok().filter(|stored| stored.verify_file("scenario.json").is_ok())?;
+        let hash = u128::from_str_radix(&stored.decoded.scenario_hash, 16).ok()?;
         let text = String::from_utf8(untrusted::read(&first.join("scenario.json"), Scenario::MAX_BYTES).ok()?).ok()?;
-        let example = examples::as_released(source, text)?;
+        let example = examples::find_earlier_version(source, text)?;
         if self.campaign.loaded.has_hash(hash) {
             return None;
         }
@@ -280,12 +284,12 @@ impl Plan {
         aggregate: Aggregate,
         long_table: bool,
     ) -> Result<Sweep, Error> {
-        self.conclude(aggregate, |sweep| {
+        self.finalize(aggregate, |sweep| {
             sweep.write(&mut directory, long_table)?;
             let provenance = directory.provenance().clone();
             if provenance.keeps_journal() {
                 let codec = Codec::for_campaign(&self.campaign);
-                let texts = sweep.results.folded.texts();
+                let texts = sweep.results.folded.journal_entries();
                 directory.stream(journal::FINISHED, |out| {
                     journal::write(out, &provenance, &codec, texts).map_err(|error| error.to_string())
                 })?;
@@ -293,12 +297,12 @@ impl Plan {
             let seeds: Vec<u64> = sweep.results.folded.seeds().into_iter().collect();
             let digests = sweep.results.kept.digests();
             ongoing::close_with_seeds(&mut directory, &self.campaign, &self.scenario.set, None, &seeds, &digests)?;
-            Results::written(directory.path())
+            Results::open_written(directory.path())
         })
     }
 
     /// Evaluates the runs, and calls `store` to produce their files.
-    fn conclude(
+    fn finalize(
         &self,
         aggregate: Aggregate,
         store: impl FnOnce(sweep::Sweep<'_>) -> Result<Results, Error>,
@@ -309,7 +313,7 @@ impl Plan {
         let failure = |run: &RunSummary| {
             (run.setting, run.seed, run.failed.clone().unwrap_or_default(), self.replay_command(run.setting, run.seed))
         };
-        let failed: Vec<_> = evaluated.kept.failures().map(failure).collect();
+        let failed: Vec<_> = evaluated.kept.failed_runs().map(failure).collect();
         let results = store(sweep::Sweep { campaign, results: &evaluated, replication, failed: &failed, notices })?;
         Ok(Sweep { results, reused: 0 })
     }
@@ -362,7 +366,7 @@ impl fmt::Debug for Sweep {
     }
 }
 
-const FORM: &str = "needs the form I/N, like 1/4 for the first of four";
+const SHARD_SYNTAX_ERROR: &str = "needs the form I/N, like 1/4 for the first of four";
 
 impl Shard {
     /// Creates shard `number`, counted from 1, out of `count` shards.
@@ -372,16 +376,16 @@ impl Shard {
     /// Returns [`Error::Input`] if `count` is zero or above a million, or if `number` is not in `1..=count`.
     pub fn new(number: u32, count: u32) -> Result<Shard, Error> {
         match count {
-            0 => Err(Error::input(FORM)),
+            0 => Err(Error::input(SHARD_SYNTAX_ERROR)),
             _ if u64::from(count) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
-            _ if (1..=count).contains(&number) => Ok(Shard { number, of: count }),
+            _ if (1..=count).contains(&number) => Ok(Shard { number, count }),
             _ => Err(Error::input(format!("the shard number must be from 1 to {count}"))),
         }
     }
 
     /// Returns the shard's number and the total number of shards.
     pub fn pair(self) -> (u32, u32) {
-        (self.number, self.of)
+        (self.number, self.count)
     }
 }
 
@@ -391,7 +395,7 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Shard, Error> {
         let numbers =
             text.split_once('/').and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)));
-        numbers.map_or(Err(Error::input(FORM)), |(number, count)| Shard::new(number, count))
+        numbers.map_or(Err(Error::input(SHARD_SYNTAX_ERROR)), |(number, count)| Shard::new(number, count))
     }
 }
 

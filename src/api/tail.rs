@@ -6,7 +6,7 @@ use crate::results::command::quoted;
 use crate::results::reader;
 use crate::results::summary::Summary;
 use crate::results::summary::tail::{LatencyBreakdown, TailSummary};
-use crate::scenario::show::tail::name_in;
+use crate::scenario::show::tail::format_name;
 use crate::view::figures::{self, Request};
 
 impl Results {
@@ -31,13 +31,13 @@ impl Results {
 
     fn require_tail(&self, window: &str) -> Result<&TailSummary, Error> {
         if window != "all" {
-            self.numbers()?.parts.check_window(window).map_err(|error| self.unanswered(error.into()))?;
+            self.numbers()?.parts.check_window(window).map_err(|error| self.query_error(error.into()))?;
         }
         if let Some(tail) = self.stored_tail() {
             return Ok(tail);
         }
-        let option = format!(" --show {}", quoted(&name_in(window)));
-        Err(self.unanswered(self.numbers()?.not_stored_error("the latency breakdown", &option).into()))
+        let option = format!(" --show {}", quoted(&format_name(window)));
+        Err(self.query_error(self.numbers()?.not_stored_error("the latency breakdown", &option).into()))
     }
 
     /// Selects the windows whose breakdown the text and the report show.
@@ -62,7 +62,7 @@ impl Results {
 
     pub(super) fn tail_figure(&self, request: &Request, window: &str) -> Result<Drawing, Error> {
         figures::tail::figure(self.tables()?, self.require_tail(window)?, request, window)
-            .map_err(|error| self.unanswered(error.into()))
+            .map_err(|error| self.query_error(error.into()))
     }
 
     /// Returns the breakdown figures that accompany the built-in ones: for `window`, or else for each requested window.

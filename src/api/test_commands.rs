@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::{Check, ExhaustiveCheck, ExhaustiveOptions, Property, Scenario};
 use crate::campaign::check::{Failure, Violation};
 use crate::check::Expectation;
-use crate::results::command::{assignments, quoted, shrink_of_seed};
+use crate::results::command::{assignments, quoted, shrink_command};
 use crate::scenario::swarm::Additions;
 use crate::scenario::{Draft, regression};
 
@@ -20,7 +20,7 @@ impl Scenario {
     /// Returns the directory of the scenario's file, where a pattern such as `scenarios/*.json` will also find its
     /// tests.
     fn test_folder(&self) -> &Path {
-        self.own_file().and_then(Path::parent).unwrap_or(Path::new(""))
+        self.source_file().and_then(Path::parent).unwrap_or(Path::new(""))
     }
 }
 
@@ -38,7 +38,7 @@ impl Check {
         }
 
         if let Some(property) = Property::from_name(&violation.what) {
-            if failure.broken.len() > 1 || self.additions != Additions::Chaos {
+            if failure.violations.len() > 1 || self.additions != Additions::Chaos {
                 options += &format!(" --property {}", property.name());
             }
         } else {
@@ -47,14 +47,14 @@ impl Check {
             if !expect[0]["versus"]["where"].is_null() {
                 return None;
             }
-            if self.own_expectations > 0 && expect != file["expect"] {
+            if self.own_expectation_count > 0 && expect != file["expect"] {
                 overrides.retain(|(path, _)| path.split('.').next() != Some("expect"));
                 overrides.push(("expect".into(), expect.to_string()));
             }
         }
 
-        let command = shrink_of_seed(scenario.argument(), self.additions, &overrides, failure.seed);
-        Some(scenario.source.policies().command(&(command + &options)))
+        let command = shrink_command(scenario.cli_argument(), self.additions, &overrides, failure.seed);
+        Some(scenario.source.policies().rewrite_command(&(command + &options)))
     }
 
     /// Reduces the list `expect` to the violated expectation. The result is empty if a step's expectation was violated.
@@ -85,13 +85,14 @@ impl ExhaustiveCheck {
     /// scenario.
     pub(super) fn test_command(&self, faults: u32) -> String {
         let scenario = &self.scenario;
-        let mut command = format!("dynamo-sim check {} --exhaustive --faults {faults}", quoted(scenario.argument()));
-        if self.report.limits.stories > ExhaustiveOptions::default().budget {
-            command += &format!(" --budget {}", self.report.limits.stories);
+        let mut command =
+            format!("dynamo-sim check {} --exhaustive --faults {faults}", quoted(scenario.cli_argument()));
+        if self.report.limits.executions > ExhaustiveOptions::default().budget {
+            command += &format!(" --budget {}", self.report.limits.executions);
         }
         let folder = scenario.test_folder().to_string_lossy();
         let folder = if folder.is_empty() { "." } else { &folder };
         command += &format!("{} --test -o {}", assignments(&scenario.set), quoted(folder));
-        scenario.source.policies().command(&command)
+        scenario.source.policies().rewrite_command(&command)
     }
 }

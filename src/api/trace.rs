@@ -9,14 +9,14 @@ use super::selection::Selection;
 use super::{Error, EventKind, Layout, Scenario};
 use crate::cluster::Simulation;
 use crate::cluster::observation::Observer;
-use crate::history::with_faults::edn;
+use crate::history::with_faults::export_edn;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::scenario::input_error::InputError;
 use crate::trace::diagram::Diagram;
-use crate::trace::exports::{operations, perfetto};
-use crate::trace::recording::{FindKind, Recording, record};
-use crate::trace::{self, FindFilter, Lines, Loss, Style, TraceFilter};
+use crate::trace::exports::{operations_csv, perfetto_json};
+use crate::trace::recording::{HighlightKind, Recording, record};
+use crate::trace::{self, HighlightFilter, Lines, Loss, Style, TraceFilter};
 use crate::view::playback::is_idle;
 
 /// One run with a filter for its events. The run is simulated when its events are requested.
@@ -118,7 +118,7 @@ impl Scenario {
 }
 
 /// Converts a duration since the start of a run into virtual time, saturating at the largest time.
-pub(super) fn instant(since_start: Duration) -> SimTime {
+pub(super) fn to_sim_time(since_start: Duration) -> SimTime {
     u64::try_from(since_start.as_nanos()).map_or(SimTime::MAX, SimTime)
 }
 
@@ -177,21 +177,27 @@ impl Trace {
     /// Returns [`Error::Input`] if the filter names a key, node or operation that the run does not have.
     pub fn find(&mut self, finds: &Finds) -> Result<Option<String>, Error> {
         let kinds = [
-            (finds.stale, FindKind::StaleRead),
-            (finds.lost, FindKind::LostWrite),
-            (finds.failed, FindKind::Failure),
-            (finds.conflicts, FindKind::Conflict),
+            (finds.stale, HighlightKind::StaleRead),
+            (finds.lost, HighlightKind::LostWrite),
+            (finds.failed, HighlightKind::Failure),
+            (finds.conflicts, HighlightKind::Conflict),
         ];
         let kinds = kinds.into_iter().filter(|(is_requested, _)| *is_requested).map(|(_, kind)| kind).collect();
-        let find_filter =
-            FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
+        let find_filter = HighlightFilter {
+            kinds,
+            slowest_count: finds.slowest,
+            limit: if finds.first_only { 1 } else { usize::MAX },
+        };
         let Selection { scenario, config, .. } = &self.selection;
         let recording = match self.recording.get() {
             Some(whole_run) => whole_run,
-            None => &self.filter.search(&find_filter, config).map_err(|error| scenario.error(error.into()))?,
+            None => &self
+                .filter
+                .record_matching_highlights(&find_filter, config)
+                .map_err(|error| scenario.input_error(error.into()))?,
         };
-        let found = self.filter.select_finds(&find_filter, recording, config);
-        let found = found.map_err(|error| scenario.error(error.into()))?;
+        let found = self.filter.select_highlights(&find_filter, recording, config);
+        let found = found.map_err(|error| scenario.input_error(error.into()))?;
         self.explains_latencies = finds.slowest > 0;
         let Some(found) = found else {
             self.found_keys = None;
@@ -239,11 +245,11 @@ impl Trace {
         let Selection { scenario, config, .. } = &self.selection;
         let style = if json { Style::Json } else { Style::Text };
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
-        let mut trace = trace.map_err(|reason| scenario.error(reason))?;
-        trace.found_keys = self.found_keys.clone();
+        let mut trace = trace.map_err(|reason| scenario.input_error(reason))?;
+        trace.highlight_keys = self.found_keys.clone();
         trace.losses = self.losses.clone().into();
         if self.explains_latencies {
-            trace.explain_latencies();
+            trace.enable_critical_paths();
         }
         let outcome = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
             if scenario.host.is_stopped() {
@@ -275,7 +281,7 @@ impl Trace {
             })?;
             return Ok(text);
         }
-        self.export_recording(format, layout).map_err(|error| self.selection.scenario.error(error.into()))
+        self.export_recording(format, layout).map_err(|error| self.selection.scenario.input_error(error.into()))
     }
 
     fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, InputError> {
@@ -284,24 +290,25 @@ impl Trace {
         let recording = self.recording();
         let properties = campaign.expected_properties(self.selection.setting().number);
         let diagram = || Diagram::from_recording(recording, config, filter, properties);
-        let selected = || filter.operations(recording, config);
+        let selected = || filter.select_operations(recording, config);
         let title = &campaign.loaded.name;
         match format {
             TraceFormat::Svg => {
                 let diagram = diagram()?;
-                diagram.svg(title, &layout.sheet(diagram.width())?)
+                diagram.to_svg(title, &layout.sheet(diagram.preferred_width())?)
             }
             #[cfg(not(target_family = "wasm"))]
             TraceFormat::Png => {
                 let diagram = diagram()?;
-                diagram.png(title, &layout.sheet(diagram.width())?)
+                diagram.to_png(title, &layout.sheet(diagram.preferred_width())?)
             }
-            TraceFormat::Mermaid => Ok(diagram()?.mermaid().into_bytes()),
+            TraceFormat::Mermaid => Ok(diagram()?.to_mermaid().into_bytes()),
             TraceFormat::Perfetto => {
-                Ok(perfetto(recording, config, &filter.messages(recording, config)?, &selected()?).into_bytes())
+                Ok(perfetto_json(recording, config, &filter.select_messages(recording, config)?, &selected()?)
+                    .into_bytes())
             }
-            TraceFormat::Edn => Ok(edn(recording, config, &selected()?)?.into_bytes()),
-            TraceFormat::Csv => Ok(operations(recording, config, &selected()?)),
+            TraceFormat::Edn => Ok(export_edn(recording, config, &selected()?)?.into_bytes()),
+            TraceFormat::Csv => Ok(operations_csv(recording, config, &selected()?)),
             TraceFormat::Text | TraceFormat::Json => unreachable!("these are written while the run goes on"),
         }
     }
@@ -356,7 +363,7 @@ pub(super) fn time_range(
     from: Option<Duration>,
     to: Option<Duration>,
 ) -> Result<(Option<SimTime>, Option<SimTime>), Error> {
-    match (from.map(instant), to.map(instant)) {
+    match (from.map(to_sim_time), to.map(to_sim_time)) {
         (Some(from), Some(to)) if from > to => Err(Error::input(format!("--from {from} is after --to {to}"))),
         ends => Ok(ends),
     }

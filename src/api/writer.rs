@@ -6,16 +6,16 @@ use super::host::Abort;
 use super::{Destination, Error, Existing, Host, Plan, Progress, Shard, Sweep};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::plan::rounds::Rounds;
+use crate::campaign::plan::rounds::RoundPlanner;
 use crate::campaign::runs::result::RunSummary;
 use crate::kernel::sort;
 use crate::protocol::plugin;
 use crate::results::files::replace;
-use crate::results::folders::replacement::{Permission, interrupted_sweep};
-use crate::results::journal::{self, Codec, Damage};
-use crate::results::ongoing::{OpenSweep, REPORT, Refusal, Resumption};
+use crate::results::folders::replacement::{Permission, interrupted_sweep_error};
+use crate::results::journal::{self, Codec, DamagePolicy};
+use crate::results::ongoing::{OpenSweep, REPORT, Refusal, ResumeOptions};
 use crate::results::provenance::Provenance;
-use crate::results::reuse::EarlierRuns;
+use crate::results::reuse::ReusableRuns;
 use crate::results::sweep::unfinished;
 
 /// Identifies one run of a sweep.
@@ -58,8 +58,8 @@ pub struct SweepWriter {
     /// ones.
     round: Vec<Job>,
     missing: usize,
-    rounds: Rounds,
-    earlier: Option<EarlierRuns>,
+    rounds: RoundPlanner,
+    earlier_runs: Option<ReusableRuns>,
     /// The number of runs that were reused from earlier results.
     reused: usize,
 }
@@ -93,7 +93,7 @@ impl Plan {
     /// Returns all runs, ordered by seed so that an interrupted sweep has runs of all settings. If the sweep adds seeds
     /// adaptively, only the first round is returned.
     pub fn jobs(&self) -> Vec<Job> {
-        self.round(None, &Aggregate::default(), &mut Rounds::default()).expect("there is no run to read")
+        self.next_round(None, &Aggregate::default(), &mut RoundPlanner::default()).expect("there is no run to read")
     }
 
     /// Returns the runs that test policies for determinism: the first run of each combination of policies, with the
@@ -113,23 +113,28 @@ impl Plan {
     }
 
     /// Returns the runs that are known to be needed and are not in `done`.
-    pub(super) fn round(&self, shard: Option<Shard>, done: &Aggregate, rounds: &mut Rounds) -> Result<Vec<Job>, Error> {
+    pub(super) fn next_round(
+        &self,
+        shard: Option<Shard>,
+        done: &Aggregate,
+        rounds: &mut RoundPlanner,
+    ) -> Result<Vec<Job>, Error> {
         if shard.is_some() {
-            return Ok(self.jobs_of(shard, done));
+            return Ok(self.pending_jobs(shard, done));
         }
-        let jobs = rounds.next(&self.campaign, done).map_err(|error| self.stored_error(error.to_string()))?;
+        let jobs = rounds.next_round(&self.campaign, done).map_err(|error| self.stored_error(error.to_string()))?;
         let mut jobs: Vec<Job> = jobs.into_iter().map(|(setting, seed)| Job { setting, seed }).collect();
         sort::by_key(&mut jobs, |job| (job.seed, job.setting));
         Ok(jobs)
     }
 
     /// Returns the runs that a sweep into `destination` would reuse from finished results.
-    pub(super) fn earlier_runs(&self, destination: &Destination) -> Option<EarlierRuns> {
-        (destination.existing != Existing::Overwrite).then(|| EarlierRuns::open(destination.path(), &self.campaign))?
+    pub(super) fn earlier_runs(&self, destination: &Destination) -> Option<ReusableRuns> {
+        (destination.existing != Existing::Overwrite).then(|| ReusableRuns::open(destination.path(), &self.campaign))?
     }
 
     /// Returns the runs of a shard that are not in `done`.
-    pub(super) fn jobs_of(&self, shard: Option<Shard>, done: &Aggregate) -> Vec<Job> {
+    pub(super) fn pending_jobs(&self, shard: Option<Shard>, done: &Aggregate) -> Vec<Job> {
         let (number, count) = shard.map_or((1, 1), Shard::pair);
         let jobs = self.campaign.jobs().into_iter().skip(number as usize - 1).step_by(count as usize);
         let jobs = jobs.filter(|(setting, seed)| !done.has(self.campaign.loaded.settings[*setting].number, *seed));
@@ -139,17 +144,17 @@ impl Plan {
     }
 
     /// Simulates one run of a sweep. A panic is recorded as the result of the run.
-    pub(super) fn record(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
+    pub(super) fn simulate_job(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
         let checks = &self.campaign.checks;
         let Job { setting, seed } = job;
         let Some(number) = self.campaign.loaded.settings.get(setting).map(|setting| setting.number) else {
-            return Err(self.scenario.error(format!("no setting {setting}")));
+            return Err(self.scenario.input_error(format!("no setting {setting}")));
         };
-        let record = host.guarded(|| {
+        let record = host.catch_unless_stopped(|| {
             let (config, _) = self.campaign.config(setting, seed)?;
-            Ok(host.simulate(&config, number, checks, true, None).map(|run| Record::of(&config, &run)))
+            Ok(host.simulate(&config, number, checks, true, None).map(|run| Record::from_run(&config, &run)))
         });
-        match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.error(reason))? {
+        match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.input_error(reason))? {
             Ok(record) => Ok(record),
             Err(Abort::Panic(message)) => Ok(Record::failed(RunSummary::failed(number, seed, checks, message))),
             Err(Abort::Stopped) => Err(Error::interrupted()),
@@ -162,19 +167,20 @@ impl Plan {
         &self,
         jobs: &[Job],
         mut done: usize,
-        rounds: &mut Rounds,
+        rounds: &mut RoundPlanner,
         mut on_record: impl FnMut(Record) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let host = &*self.scenario.host;
         let total = done + jobs.len();
-        let expected = total + rounds.expected_after(&self.campaign, jobs.iter().map(|job| (job.setting, job.seed)));
+        let expected =
+            total + rounds.estimate_remaining_runs(&self.campaign, jobs.iter().map(|job| (job.setting, job.seed)));
         host.progress(Progress::Runs { done, total, expected });
         host.for_each(
             jobs,
-            |job| self.record(host, *job),
+            |job| self.simulate_job(host, *job),
             |_, record| {
                 let record = record?;
-                self.report_bug(&record.kept);
+                self.report_panic(&record.summary);
                 on_record(record)?;
                 done += 1;
                 host.progress(Progress::Runs { done, total, expected });
@@ -193,32 +199,33 @@ impl Worker {
     /// - [`Error::Input`] if the job's setting does not exist, or if its run cannot be configured.
     /// - [`Error::Interrupted`] if `host` cancels the run.
     pub fn simulate(&self, job: Job, host: &dyn Host) -> Result<String, Error> {
-        Ok(self.codec.encode(&self.plan.record(host, job)?))
+        Ok(self.codec.encode(&self.plan.simulate_job(host, job)?))
     }
 }
 
 impl SweepWriter {
     pub(super) fn open(plan: &Plan, destination: &Destination, shard: Option<Shard>) -> Result<SweepWriter, Error> {
-        plan.scenario.protect_from_results(destination.path(), &plan.campaign.loaded)?;
+        plan.scenario.check_output_directory(destination.path(), &plan.campaign.loaded)?;
         if destination.has_spot_checks {
-            plan.spot_check_of(destination, shard).simulate()?;
+            plan.build_spot_check(destination, shard).simulate()?;
         }
         let path = destination.path();
-        let header = Provenance::of(&plan.campaign, shard.map(Shard::pair)).header;
+        let header = Provenance::from_campaign(&plan.campaign, shard.map(Shard::pair)).header;
         let resumes = matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted);
         // A batch system can only retry the same command, so a shard repairs its journal.
-        let damage = if shard.is_some() { Damage::Drop } else { Damage::Refuse };
+        let damage = if shard.is_some() { DamagePolicy::Truncate } else { DamagePolicy::Reject };
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
         // The earlier files stay until the new ones, which include all their runs, are written.
-        let permission = if earlier.is_some() { Permission::Anything } else { destination.permission() };
-        let resumption = Resumption { damage, permission, file: plan.scenario.argument(), set: &plan.scenario.set };
+        let permission = if earlier.is_some() { Permission::OverwriteAll } else { destination.permission() };
+        let resumption =
+            ResumeOptions { damage, permission, file: plan.scenario.cli_argument(), set: &plan.scenario.set };
         let resumed =
             if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &resumption) } else { Ok(None) };
         let open_sweep = match resumed {
             Ok(Some(open_sweep)) => open_sweep,
             Ok(None) if earlier.is_some() && journal::has_runs(&path.join(journal::NAME)) => {
-                let provenance = Provenance::of(&plan.campaign, None);
-                return Err(interrupted_sweep(path, &provenance, &destination.force_advice).into());
+                let provenance = Provenance::from_campaign(&plan.campaign, None);
+                return Err(interrupted_sweep_error(path, &provenance, &destination.force_hint).into());
             }
             Ok(None) if destination.existing == Existing::Resume && shard.is_none() && earlier.is_none() => {
                 let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
@@ -231,9 +238,9 @@ impl SweepWriter {
         if let Some(line) = open_sweep.journal.lines().damaged_line() {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
-        plan.report_former_contents(&open_sweep.directory, destination);
+        plan.report_previous_contents(&open_sweep.directory, destination);
         for run in open_sweep.folded.summaries() {
-            plan.report_bug(run);
+            plan.report_panic(run);
         }
         let mut writer = SweepWriter {
             plan: plan.clone(),
@@ -242,8 +249,8 @@ impl SweepWriter {
             open_sweep,
             round: Vec::new(),
             missing: 0,
-            rounds: Rounds::default(),
-            earlier,
+            rounds: RoundPlanner::default(),
+            earlier_runs: earlier,
             reused: 0,
         };
         writer.advance()?;
@@ -253,12 +260,12 @@ impl SweepWriter {
     /// Starts the next round that has runs to simulate, if the current one is complete.
     fn advance(&mut self) -> Result<(), Error> {
         while self.missing == 0 {
-            self.round = self.plan.round(self.shard, &self.open_sweep.folded, &mut self.rounds)?;
+            self.round = self.plan.next_round(self.shard, &self.open_sweep.folded, &mut self.rounds)?;
             if self.round.is_empty() {
                 break;
             }
             for job in &self.round {
-                match self.earlier.as_ref().and_then(|earlier| earlier.text(job.setting as u32, job.seed)) {
+                match self.earlier_runs.as_ref().and_then(|earlier| earlier.text(job.setting as u32, job.seed)) {
                     Some(text) if self.open_sweep.add_text(&text)? => self.reused += 1,
                     _ => self.missing += 1,
                 }
@@ -307,20 +314,20 @@ impl SweepWriter {
                 Ok(())
             });
             match outcome {
-                Err(Error::Interrupted(_)) => return Err(self.interrupted(done + jobs.len())),
+                Err(Error::Interrupted(_)) => return Err(self.report_interruption(done + jobs.len())),
                 outcome => outcome.and_then(|()| self.advance())?,
             }
         }
         if self.destination.has_spot_checks {
             // The journal now holds the runs to keep, even after `--force`.
             let stored = self.destination.clone().existing(Existing::Resume);
-            self.plan.spot_check_of(&stored, self.shard).simulate()?;
+            self.plan.build_spot_check(&stored, self.shard).simulate()?;
         }
         Ok(())
     }
 
     /// Writes a report of the finished runs, and returns an error that says how to resume.
-    fn interrupted(&self, total: usize) -> Error {
+    fn report_interruption(&self, total: usize) -> Error {
         let OpenSweep { directory, folded: aggregate, .. } = &self.open_sweep;
         let path = directory.path();
         let sampling = self.plan.campaign.sampling;
@@ -333,7 +340,7 @@ impl SweepWriter {
                 aggregate.count(),
                 if sampling == Sampling::Fixed { "" } else { "at least " },
                 path.display(),
-                continuation(&self.plan, &self.destination),
+                resume_hint(&self.plan, &self.destination),
             )
         }))
     }
@@ -349,7 +356,7 @@ impl SweepWriter {
             return Err(self.plan.stored_error(format!("{} runs are missing", self.missing)));
         }
         // Not every operating system can remove an open file.
-        drop(self.earlier);
+        drop(self.earlier_runs);
         let mut sweep =
             self.plan.write_sweep(self.open_sweep.directory, self.open_sweep.folded, self.destination.long_table)?;
         sweep.reused = self.reused;
@@ -358,12 +365,12 @@ impl SweepWriter {
 }
 
 /// Describes the command that resumes an interrupted sweep.
-fn continuation(plan: &Plan, destination: &Destination) -> &'static str {
+fn resume_hint(plan: &Plan, destination: &Destination) -> &'static str {
     match plan.campaign.sampling {
-        _ if destination.resumes_unasked && destination.existing == Existing::Overwrite => {
+        _ if destination.resumes_automatically && destination.existing == Existing::Overwrite => {
             "the same command without --force"
         }
-        _ if destination.resumes_unasked => "the same command",
+        _ if destination.resumes_automatically => "the same command",
         _ if destination.existing == Existing::Overwrite => "the same command with --resume in place of --force",
         Sampling::Choice => "`choose` with the same arguments and --resume",
         _ if plan.campaign.loaded.base.has_cases() => "the same command with --resume",
@@ -374,6 +381,6 @@ fn continuation(plan: &Plan, destination: &Destination) -> &'static str {
 impl Plan {
     pub(super) fn report_damage(&self, directory: &Path, line: usize, consequence: &str) {
         let path = directory.join(journal::NAME);
-        self.scenario.host.say(&format!("{}:{line}: note: the line is damaged; {consequence}", path.display()));
+        self.scenario.host.notify(&format!("{}:{line}: note: the line is damaged; {consequence}", path.display()));
     }
 }

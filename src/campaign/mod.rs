@@ -33,7 +33,7 @@ pub mod verdicts;
 #[doc(hidden)]
 pub use crate::released::campaign::*;
 pub use advice::replication::Replication;
-pub(crate) use advice::replication::{ClientLevels, LEVEL_SEPARATOR, copies_label};
+pub(crate) use advice::replication::{ClientLevels, LEVEL_SEPARATOR, replica_count_label};
 pub(crate) use plan::SummaryOptions;
 pub use plan::{Campaign, MAX_RUNS, Results};
 pub use runs::status::Status;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use super::options::{Jobs, ResultOptions};
-use super::out::{Stop, print_styled, refuse, terminal_width};
-use super::sweep::{self, Bounds, SweepOptions};
-use super::{Common, Format, load};
+use super::options::{JobsOption, ResultOptions};
+use super::out::{CliError, input_error, print_styled, terminal_width};
+use super::sweep::{self, BoundOptions, SweepOptions};
+use super::{CommonOptions, ResultFormat, load};
 use crate::{ChooseOptions, Destination, FolderKind, Seeds, is_same_path, parse};
 
 #[derive(Debug, clap::Args)]
@@ -15,7 +15,7 @@ pub(super) struct ChooseArguments {
     /// Scenario file, example name, or directory of a finished sweep; `-` is standard input
     file: String,
     #[command(flatten)]
-    bounds: Bounds,
+    bounds: BoundOptions,
     /// Number of seeds a setting needs to meet the bounds [default: 80]
     #[arg(long, value_name = "SEEDS", value_parser = crate::parse::count)]
     budget: Option<u64>,
@@ -23,12 +23,12 @@ pub(super) struct ChooseArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds, conflicts_with = "budget")]
     seeds: Option<Seeds>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsOption,
     #[command(flatten)]
     results: ResultOptions,
     /// Format of standard output
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = ResultFormat::Text)]
+    format: ResultFormat,
     /// Print all settings, tables and reasons
     #[arg(long)]
     details: bool,
@@ -41,32 +41,39 @@ pub(super) struct ChooseArguments {
 }
 
 /// Runs the settings of a scenario, cheapest first, until one meets its bounds.
-pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
-    if load::is_of_results(&arguments.file) {
+pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, CliError> {
+    if load::is_result_directory(&arguments.file) {
         return choose_from_results(arguments);
     }
     let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
-    let common = Common { seed: None, seeds, jobs, results, format, details, folder: None };
-    let scenario = bounds.apply(common.scenario(&file)?)?;
+    let common = CommonOptions { seed: None, seeds, jobs, results, format, details, suite_folder: None };
+    let scenario = bounds.apply(common.open_scenario(&file)?)?;
     let scenario = match budget {
         Some(budget) => scenario.budget(budget),
         None => scenario,
     };
     let plan = scenario.plan_choice()?;
-    sweep::simulate_as(FolderKind::Choice, plan, &common, &SweepOptions { dry_run, resume, ..SweepOptions::default() })
+    sweep::simulate_with_folder_kind(
+        FolderKind::Choice,
+        plan,
+        &common,
+        &SweepOptions { dry_run, resume, ..SweepOptions::default() },
+    )
 }
 
 /// Applies the bounds to the runs of a finished sweep.
-fn choose_from_results(arguments: ChooseArguments) -> Result<u8, Stop> {
-    if let Some(option) = option_that_needs_runs(&arguments) {
-        return refuse(format!("{option} needs a scenario: `choose` simulates nothing for a directory of results"));
+fn choose_from_results(arguments: ChooseArguments) -> Result<u8, CliError> {
+    if let Some(option) = simulation_only_option(&arguments) {
+        return input_error(format!(
+            "{option} needs a scenario: `choose` simulates nothing for a directory of results"
+        ));
     }
     let ChooseArguments { file, bounds, jobs, results, format, details, .. } = arguments;
-    let sweep_results = super::compare::open(Path::new(&file))?;
+    let sweep_results = super::compare::open_single_result(Path::new(&file))?;
     if let (Some(out), Some(source)) = (&results.out, sweep_results.path())
         && is_same_path(out, source)
     {
-        return refuse(format!("--out: {} holds the sweep itself; name another directory", out.display()));
+        return input_error(format!("--out: {} holds the sweep itself; name another directory", out.display()));
     }
 
     let options = ChooseOptions { require: bounds.require, rank_by: bounds.by, policies: load::policies().clone() };
@@ -74,18 +81,18 @@ fn choose_from_results(arguments: ChooseArguments) -> Result<u8, Stop> {
     if let Some(out) = &results.out {
         choice.save(Destination::new(out).existing(results.existing()))?;
     }
-    if !matches!(format, Format::Text) || results.quiet {
-        return sweep::print(&choice, &Common { jobs, results, format, details, ..Common::default() });
+    if !matches!(format, ResultFormat::Text) || results.quiet {
+        return sweep::print(&choice, &CommonOptions { jobs, results, format, details, ..CommonOptions::default() });
     }
 
     let text = if details { choice.details(terminal_width()) } else { choice.text(terminal_width()) }?;
-    let next_step = sweep_results.step_after_choice(&choice, &options, results.out.as_deref())?;
+    let next_step = sweep_results.hint_after_choice(&choice, &options, results.out.as_deref())?;
     print_styled(&format!("{text}{next_step}\n"))?;
     Ok(choice.status().exit_code())
 }
 
 /// Returns the first option that was given but only applies when simulating.
-fn option_that_needs_runs(arguments: &ChooseArguments) -> Option<&'static str> {
+fn simulation_only_option(arguments: &ChooseArguments) -> Option<&'static str> {
     let options = [
         ("--set", !arguments.results.set.is_empty()),
         ("--axis", !arguments.results.axes.axis.is_empty()),

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::VerdictFormat;
-use super::out::{Stop, print_data, print_styled, refuse, say, terminal_width};
-use crate::{CompareOptions, Pairing, Partners, ResultSet, Results, ScenarioReport, SuiteFolder, SuiteReport, parse};
+use super::out::{CliError, input_error, print_data, print_message, print_styled, terminal_width};
+use crate::{CompareOptions, PairStatus, Pairing, ResultSet, Results, ScenarioReport, SuiteFolder, SuiteReport, parse};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CompareArguments {
@@ -24,25 +24,26 @@ pub(super) struct CompareArguments {
 }
 
 /// Compares two stored results, or two suites.
-pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
+pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, CliError> {
     let options = arguments.tolerance.map_or_else(CompareOptions::default, |tolerance| CompareOptions { tolerance });
-    let open_set = |path: &Path, other: &Path| Ok::<_, Stop>(ResultSet::open(directory(path)?, Some(other))?);
+    let open_set =
+        |path: &Path, other: &Path| Ok::<_, CliError>(ResultSet::open(reject_file_path(path)?, Some(other))?);
     let old = open_set(&arguments.old, &arguments.new)?;
     let mut new = open_set(&arguments.new, &arguments.old)?;
     if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
         let reason =
             "has the results of one scenario and those of a suite; write the current ones to an empty directory";
-        return refuse(format!("{}: {reason}", mixed.display()));
+        return input_error(format!("{}: {reason}", mixed.display()));
     }
     new.add_later_results()?;
     new.drop_outdated();
     for note in old.notes.iter().chain(&new.notes) {
-        say(note);
+        print_message(note);
     }
     if new.finished.is_empty() {
-        return refuse(format!("{}: no scenario of its last suite has finished", arguments.new.display()));
+        return input_error(format!("{}: no scenario of its last suite has finished", arguments.new.display()));
     }
-    if !old.is_one() || !new.is_one() {
+    if !old.is_single() || !new.is_single() {
         let report = compare_suites(&old, &new, &options)?;
         return super::suite::print(&report, arguments.format, arguments.details);
     }
@@ -58,55 +59,60 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     Ok(changes.status().exit_code())
 }
 
-fn compare_suites(old: &ResultSet, new: &ResultSet, options: &CompareOptions) -> Result<SuiteReport, Stop> {
+fn compare_suites(old: &ResultSet, new: &ResultSet, options: &CompareOptions) -> Result<SuiteReport, CliError> {
     let pairings = old.pairings_with(new);
-    if pairings.iter().all(|pairing| matches!(pairing.partners, Partners::OnlyOld | Partners::OnlyNew)) {
-        return refuse(format!(
+    if pairings.iter().all(|pairing| matches!(pairing.status, PairStatus::OnlyOld | PairStatus::OnlyNew)) {
+        return input_error(format!(
             "no scenario is on both sides: {}; {}. Name one directory of results on each side",
-            old.inventory(),
-            new.inventory()
+            old.describe_contents(),
+            new.describe_contents()
         ));
     }
 
     let mut reports = Vec::new();
-    for Pairing { name, partners } in pairings {
+    for Pairing { name, status: partners } in pairings {
         reports.push(match partners {
-            Partners::Both { old: old_index, new: new_index } => {
+            PairStatus::Both { old: old_index, new: new_index } => {
                 compare_pair(&name, &old.finished[old_index], &new.finished[new_index], options)
             }
-            Partners::OnlyOld => ScenarioReport::of_one_side(&name, true),
-            Partners::OnlyNew => ScenarioReport::of_one_side(&name, false),
-            Partners::Ambiguous { folders, commands } => ScenarioReport::ambiguous(&name, &folders, commands),
+            PairStatus::OnlyOld => ScenarioReport::unpaired(&name, true),
+            PairStatus::OnlyNew => ScenarioReport::unpaired(&name, false),
+            PairStatus::Ambiguous { folders, commands } => ScenarioReport::ambiguous(&name, &folders, commands),
         });
     }
-    reports.extend(old.omissions.iter().chain(&new.omissions).map(ScenarioReport::of_omission));
+    reports.extend(old.omissions.iter().chain(&new.omissions).map(ScenarioReport::from_omission));
     Ok(SuiteReport(reports))
 }
 
 fn compare_pair(name: &str, old: &Results, new: &Results, options: &CompareOptions) -> ScenarioReport {
     match old.compare_with(new, options) {
         Ok(changes) => {
-            let mut report = ScenarioReport::of_changes(name, &changes);
+            let mut report = ScenarioReport::from_comparison(name, &changes);
             report.json = changes.json();
             report.details = changes.details(terminal_width());
             report
         }
-        Err(error) => ScenarioReport::of_error(name, "compare", error.exit_code(), &error.to_string()),
+        Err(error) => ScenarioReport::from_error(name, "compare", error.exit_code(), &error.to_string()),
     }
 }
 
-fn directory(path: &Path) -> Result<&Path, Stop> {
+fn reject_file_path(path: &Path) -> Result<&Path, CliError> {
     if path.is_file() {
-        return refuse(format!("{}: needs a directory of results, such as `sweep FILE -o DIR` writes", path.display()));
+        return input_error(format!(
+            "{}: needs a directory of results, such as `sweep FILE -o DIR` writes",
+            path.display()
+        ));
     }
     Ok(path)
 }
 
 /// Opens the results in or below a directory. Fails if there are several.
-pub(super) fn open(path: &Path) -> Result<Results, Stop> {
-    <[Results; 1]>::try_from(Results::open_all(directory(path)?)?).map(|[results]| results).or_else(|candidates| {
-        let names: Vec<_> =
-            candidates.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
-        refuse(format!("{}: holds several results; name one of {}", path.display(), names.join(", ")))
-    })
+pub(super) fn open_single_result(path: &Path) -> Result<Results, CliError> {
+    <[Results; 1]>::try_from(Results::open_all(reject_file_path(path)?)?).map(|[results]| results).or_else(
+        |candidates| {
+            let names: Vec<_> =
+                candidates.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
+            input_error(format!("{}: holds several results; name one of {}", path.display(), names.join(", ")))
+        },
+    )
 }

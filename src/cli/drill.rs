@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{Stop, is_stderr_a_terminal, refuse, say, write_and_print_path};
-use super::{Common, sweep};
+use super::out::{CliError, input_error, is_stderr_terminal, print_message, write_and_print_path};
+use super::{CommonOptions, sweep};
 use crate::{Drills, Plan};
 
 #[derive(Debug, clap::Args)]
@@ -24,7 +24,7 @@ pub(super) struct DrillArguments {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "seeds", "jobs", "out", "format", "details", "resume"])]
     write: Option<PathBuf>,
     #[command(flatten)]
-    common: Common,
+    common: CommonOptions,
     /// Resume interrupted drills
     #[arg(long, conflicts_with = "force")]
     resume: bool,
@@ -34,27 +34,27 @@ pub(super) struct DrillArguments {
 }
 
 /// Runs the drills for a scenario, or writes them to a scenario file.
-pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
+pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, CliError> {
     let DrillArguments { file, names, require, write, common, resume, dry_run } = arguments;
-    let scenario = require.iter().try_fold(common.scenario(file)?, |scenario, bound| scenario.require(bound))?;
+    let scenario = require.iter().try_fold(common.open_scenario(file)?, |scenario, bound| scenario.require(bound))?;
     let drills = scenario.drills(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
     let plan = drills.scenario().validate()?;
     if let Some(path) = write {
-        scenario.protect_from_rewrite(path)?;
+        scenario.check_derived_output(path)?;
         if path.exists() && !common.results.force {
-            return refuse(format!("{}: already exists; --force overwrites it", path.display()));
+            return input_error(format!("{}: already exists; --force overwrites it", path.display()));
         }
         let parent_dir = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
         let data_dir = parent_dir(Path::new(file)).filter(|source_dir| Some(source_dir) != parent_dir(path).as_ref());
         if !common.results.quiet {
             for omission in drills.omissions() {
-                say(&format!("note: {omission}"));
+                print_message(&format!("note: {omission}"));
             }
         }
         return write_and_print_path(path, drills.json(data_dir.as_deref())?);
     }
     if !common.results.quiet && !resume && !dry_run {
-        say_cost(&drills, &plan)?;
+        print_cost_estimate(&drills, &plan)?;
     }
     let drill_cpu_seconds = if *dry_run { Some(drills.cpu_seconds(&sweep::cpu_clock())?) } else { None };
     sweep::simulate(
@@ -63,22 +63,22 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
         &sweep::SweepOptions {
             resume: *resume,
             dry_run: *dry_run,
-            cost_of_drills: drill_cpu_seconds,
+            drill_cpu_seconds,
             ..sweep::SweepOptions::default()
         },
     )
 }
 
 /// Prints the estimated cost. Like progress, the estimate is shown only on a terminal.
-fn say_cost(drills: &Drills, plan: &Plan) -> Result<(), Stop> {
-    if is_stderr_a_terminal() {
+fn print_cost_estimate(drills: &Drills, plan: &Plan) -> Result<(), CliError> {
+    if is_stderr_terminal() {
         let seconds = drills.cpu_seconds(&sweep::cpu_clock())? * plan.seeds().count() as f64;
         let time = if seconds < 90.0 {
             format!("{} s", (seconds / 5.0).ceil() * 5.0)
         } else {
             format!("{:.0} min", seconds / 60.0)
         };
-        say(&format!("{} runs, about {time} of CPU time", plan.run_count()));
+        print_message(&format!("{} runs, about {time} of CPU time", plan.run_count()));
     }
     Ok(())
 }

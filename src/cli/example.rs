@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-use super::out::{Stop, print_data, print_paths, say};
+use super::out::{CliError, print_data, print_message, print_paths};
 use crate::Scenario;
 
 #[derive(Debug, clap::Args)]
@@ -23,31 +23,31 @@ pub(super) struct ExampleArguments {
 }
 
 /// Lists the examples, or writes one and prints the paths of its files.
-pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
-    let Some(name) = &arguments.name else { return list(arguments.all) };
+pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, CliError> {
+    let Some(name) = &arguments.name else { return list_examples(arguments.all) };
     let path = arguments.out.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.json")));
     if path.as_os_str() == "-" {
         let example = Scenario::example(name)?;
         if Scenario::example_has_data(name) {
-            say("note: this example needs a data file, which `-o FILE` writes beside it");
+            print_message("note: this example needs a data file, which `-o FILE` writes beside it");
         }
         return print_data(example.source().text().as_bytes());
     }
     print_paths(Scenario::save_example(name, &path, arguments.force)?)?;
     if arguments.out.is_none() && !std::io::stdout().is_terminal() {
-        say(
+        print_message(
             "note: standard output has only the name of the file; `-o FILE` chooses it, and `-o -` prints the scenario",
         );
     }
-    say(&format!("run it: {}", Scenario::load(path)?.policies(super::load::policies()).command("run")));
-    Ok(super::HELD)
+    print_message(&format!("run it: {}", Scenario::load(path)?.policies(super::load::policies()).command("run")));
+    Ok(super::EXIT_OK)
 }
 
-fn list(show_all: bool) -> Result<u8, Stop> {
+fn list_examples(show_all: bool) -> Result<u8, CliError> {
     let examples = Scenario::list_examples();
     let format_group = |(purpose, names): (&str, Vec<&str>)| {
         let find = |name: &&str| examples.iter().find(|example| example.name == *name).cloned();
-        format!("{purpose}:\n{}", super::list::lines(&names.iter().filter_map(find).collect::<Vec<_>>()))
+        format!("{purpose}:\n{}", super::list::format_listings(&names.iter().filter_map(find).collect::<Vec<_>>()))
     };
     let mut groups: Vec<String> =
         Scenario::examples_by_purpose().take(if show_all { usize::MAX } else { 1 }).map(format_group).collect();

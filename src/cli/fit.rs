@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::host::{Display, Terminal};
-use super::options::Jobs;
-use super::out::{Stop, print_data, print_styled, say, terminal_width};
-use super::{HELD, assignment, count, load};
+use super::host::{ProgressMode, TerminalHost};
+use super::options::JobsOption;
+use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::{EXIT_OK, count_parser, load, parse_assignment};
 use crate::{FitOptions, Measurements, Seeds, parse};
 
 /// The output format of `fit`.
@@ -38,21 +38,21 @@ pub(super) struct FitArguments {
     #[arg(long = "figure", value_name = "FILE")]
     image: Option<PathBuf>,
     /// Number of requests to simulate per measured series in each evaluation
-    #[arg(long, value_name = "N", default_value_t = FitOptions::default().samples, value_parser = count::<u32>(0..=u32::MAX.into()))]
+    #[arg(long, value_name = "N", default_value_t = FitOptions::default().samples, value_parser = count_parser::<u32>(0..=u32::MAX.into()))]
     samples: u32,
     /// Stop after this many evaluations and keep the best fit so far
-    #[arg(long, value_name = "N", default_value_t = FitOptions::default().budget, value_parser = count::<u32>(1..=u32::MAX.into()))]
+    #[arg(long, value_name = "N", default_value_t = FitOptions::default().budget, value_parser = count_parser::<u32>(1..=u32::MAX.into()))]
     budget: u32,
     /// Simulation seed [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsOption,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = FitFormat::Text)]
     format: FitFormat,
     /// Override a field, also in the fitted scenario; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
     /// Overwrite existing files
     #[arg(long)]
@@ -60,7 +60,7 @@ pub(super) struct FitArguments {
 }
 
 /// Fits the delays, writes the fitted scenario and the figure, and prints the comparison.
-pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
+pub(super) fn fit(arguments: &FitArguments) -> Result<u8, CliError> {
     let scenario = load::open(&arguments.file, &arguments.set, arguments.seed.map(|seed| Seeds::Range(seed, seed)))?;
     let mut measurements = Measurements::default();
     for argument in &arguments.measured {
@@ -68,28 +68,28 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
             Some(labelled) if !Path::new(argument).exists() => labelled,
             _ => ("", argument.as_str()),
         };
-        measurements = measurements.with(label, &load::input(file)?)?;
+        measurements = measurements.with(label, &load::read_input_file(file)?)?;
     }
     let options = FitOptions { free: arguments.free.clone(), samples: arguments.samples, budget: arguments.budget };
     let paths = (arguments.out.as_deref(), arguments.image.as_deref());
-    let (calibration, files) = Terminal::new(arguments.jobs.count, Display::Progress)
-        .with(scenario, |scenario| scenario.fit_into(&measurements, &options, paths, arguments.force))?;
-    super::stop::listen(false);
+    let (calibration, files) = TerminalHost::new(arguments.jobs.count, ProgressMode::Aggregate)
+        .run(scenario, |scenario| scenario.fit_into(&measurements, &options, paths, arguments.force))?;
+    super::stop::set_deferred(false);
     match arguments.format {
         FitFormat::Text => print_styled(&format!("{}\n", calibration.text(terminal_width())))?,
         FitFormat::Json => print_data(calibration.json().as_bytes())?,
         FitFormat::Csv => {
             for warning in calibration.warnings() {
-                say(&format!("warning: {}", warning.text));
+                print_message(&format!("warning: {}", warning.text));
             }
-            calibration.advice().inspect(|advice| say(&format!("to narrow the forecasts, {advice}")));
+            calibration.advice().inspect(|advice| print_message(&format!("to narrow the forecasts, {advice}")));
             for note in calibration.notes() {
-                say(&format!("note: {note}"));
+                print_message(&format!("note: {note}"));
             }
             print_data(calibration.csv().as_bytes())?
         }
     };
-    files.scenario.inspect(|path| say(&format!("fitted scenario in {}", path.display())));
-    say(&format!("figure in {}", files.figure.display()));
-    Ok(HELD)
+    files.scenario.inspect(|path| print_message(&format!("fitted scenario in {}", path.display())));
+    print_message(&format!("figure in {}", files.figure.display()));
+    Ok(EXIT_OK)
 }

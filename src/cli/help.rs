@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 /// The commands grouped by purpose, in the order in which a newcomer needs them.
-const GROUPS: &[(&str, &[&str])] = &[
+const COMMAND_GROUPS: &[(&str, &[&str])] = &[
     ("Scenarios", &["example", "list", "validate", "schema"]),
     ("Your cluster", &["import", "fit", "drill"]),
     ("Runs", &["run", "sweep", "choose", "merge", "predict", "nines"]),
@@ -14,7 +14,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 ];
 
 /// Examples of the three main use cases, shown at the top of the help.
-const USES: &str = "  dynamo-sim run tour                     simulate a scenario
+const INTRO_EXAMPLES: &str = "  dynamo-sim run tour                     simulate a scenario
   dynamo-sim check mine.json --seeds 100  test it under random faults
   dynamo-sim sweep curves                 try all N, R and W …
   dynamo-sim plot results/curves          … and draw the curves";
@@ -114,11 +114,11 @@ To load them in each new shell, add this line:
   fish  ~/.config/fish/config.fish  dynamo-sim completions fish | source";
 
 /// Returns `command` with a help text that lists its subcommands in groups.
-pub(super) fn grouped(command: clap::Command) -> clap::Command {
+pub(super) fn with_command_groups(command: clap::Command) -> clap::Command {
     let header = *command.get_styles().get_header();
     let literal = *command.get_styles().get_literal();
-    let mut text = format!("{{about-with-newline}}\n{USES}\n\n{{usage-heading}} {{usage}}\n");
-    for (group, members) in GROUPS {
+    let mut text = format!("{{about-with-newline}}\n{INTRO_EXAMPLES}\n\n{{usage-heading}} {{usage}}\n");
+    for (group, members) in COMMAND_GROUPS {
         let _ = writeln!(text, "\n{header}{group}:{header:#}");
         for member in *members {
             let about = command.find_subcommand(member).and_then(clap::Command::get_about);
@@ -139,14 +139,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_command_is_in_one_group_and_has_one_line() {
+    fn each_command_is_in_one_group_and_fits_one_line() {
         let command = Arguments::command();
         let mut declared: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).chain(["help"]).collect();
-        let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, members)| members.iter().copied()).collect();
+        let mut listed: Vec<&str> = COMMAND_GROUPS.iter().flat_map(|(_, members)| members.iter().copied()).collect();
         declared.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, declared);
-        let help = super::grouped(command).render_help().to_string();
+        let help = super::with_command_groups(command).render_help().to_string();
         let long_lines: Vec<&str> = help.lines().filter(|line| line.chars().count() > 100).collect();
         assert!(long_lines.is_empty(), "{long_lines:#?}");
     }

@@ -3,8 +3,8 @@
 use clap::ValueEnum;
 use serde_json::Value as Json;
 
-use super::out::{Stop, print_data, refuse, say};
-use super::{BAD_INPUT, BROKEN, HELD, NOT_JUDGED};
+use super::out::{CliError, input_error, print_data, print_message};
+use super::{EXIT_BAD_INPUT, EXIT_INCONCLUSIVE, EXIT_OK, EXIT_VIOLATED};
 use crate::{History, HistoryFormat, HistoryOptions};
 
 /// The format of an input file.
@@ -22,7 +22,7 @@ enum InputFormat {
 
 /// The format that `--to` converts a history to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum Target {
+enum ConversionFormat {
     /// This program's format
     Jsonl,
     /// Maps for Jepsen's tools
@@ -48,9 +48,9 @@ pub(super) struct HistoryArguments {
     written: Option<InputFormat>,
     /// Convert the history to this format instead of checking it
     #[arg(long, value_enum, conflicts_with_all = ["budget", "format"])]
-    to: Option<Target>,
+    to: Option<ConversionFormat>,
     /// Maximum number of states to search per key before giving up
-    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=1 << 30))]
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count_parser::<u64>(1..=1 << 30))]
     budget: u64,
     /// Initial value of registers; `any` allows a different one for each [default: none]
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
@@ -61,33 +61,33 @@ pub(super) struct HistoryArguments {
 }
 
 /// Checks histories, or converts one to another format.
-pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
+pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, CliError> {
     if arguments.to.is_some() && arguments.files.len() > 1 {
-        return refuse("--to converts one file at a time");
+        return input_error("--to converts one file at a time");
     }
     let mut statuses = Vec::new();
     let mut verdicts = Vec::new();
     for file in &arguments.files {
-        let history = match load(file, arguments.written) {
+        let history = match load_history(file, arguments.written) {
             Ok(history) => history,
             Err(error) => {
-                statuses.push(error.say());
+                statuses.push(error.report());
                 continue;
             }
         };
         for notice in history.notices() {
-            say(&format!("{file}: note: {notice}"));
+            print_message(&format!("{file}: note: {notice}"));
         }
         match arguments.to {
-            Some(Target::Jsonl) => return print_data(history.jsonl().as_bytes()),
-            Some(Target::Edn) => return print_data(history.edn().as_bytes()),
+            Some(ConversionFormat::Jsonl) => return print_data(history.jsonl().as_bytes()),
+            Some(ConversionFormat::Edn) => return print_data(history.edn().as_bytes()),
             None => {}
         }
         let is_empty = history.operation_count() == 0;
         let check =
             history.check_with(&HistoryOptions { budget: arguments.budget, initial: arguments.initial.clone() })?;
         if is_empty {
-            say(&format!("{file}: note: there is nothing to check"));
+            print_message(&format!("{file}: note: there is nothing to check"));
         }
         statuses.push(check.status().exit_code());
         match arguments.format {
@@ -99,10 +99,13 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
         print_data(format!("{:#}\n", Json::Array(verdicts)).as_bytes())?;
     }
     // An unreadable file takes precedence over a violation, and a violation over an inconclusive history.
-    Ok([BAD_INPUT, BROKEN, NOT_JUDGED].into_iter().find(|status| statuses.contains(status)).unwrap_or(HELD))
+    Ok([EXIT_BAD_INPUT, EXIT_VIOLATED, EXIT_INCONCLUSIVE]
+        .into_iter()
+        .find(|status| statuses.contains(status))
+        .unwrap_or(EXIT_OK))
 }
 
-fn load(file: &str, input_format: Option<InputFormat>) -> Result<History, Stop> {
+fn load_history(file: &str, input_format: Option<InputFormat>) -> Result<History, CliError> {
     let format = input_format.map(|input_format| match input_format {
         InputFormat::Etcd => HistoryFormat::Etcd,
         InputFormat::Edn => HistoryFormat::Edn,
@@ -111,40 +114,40 @@ fn load(file: &str, input_format: Option<InputFormat>) -> Result<History, Stop> 
     if file != "-" {
         return Ok(History::load(file, format)?);
     }
-    Ok(History::from_reader(file, super::load::standard_input(), format)?)
+    Ok(History::from_reader(file, super::load::lock_stdin(), format)?)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn status_of(text: &str, budget: u64) -> u8 {
+    fn exit_status(text: &str, budget: u64) -> u8 {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let file = directory.path().join("history");
         std::fs::write(&file, text).expect("it can be written");
         let files = vec![file.to_string_lossy().into_owned()];
         history(&HistoryArguments { files, written: None, to: None, budget, initial: None, format: OutputFormat::Json })
-            .unwrap_or_else(Stop::say)
+            .unwrap_or_else(CliError::report)
     }
 
     const LOG: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write}\n\
         {:process 0, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}\n";
 
     #[test]
-    fn the_exit_status_tells_the_verdict() {
-        assert_eq!(status_of(LOG, 100), HELD);
-        assert_eq!(status_of(&LOG.replace("read, :value 1", "read, :value 2"), 100), BROKEN);
-        assert_eq!(status_of(LOG, 1), NOT_JUDGED);
-        assert_eq!(status_of("", 100), NOT_JUDGED);
-        assert_eq!(status_of("what is this?", 100), BAD_INPUT);
+    fn exit_status_reflects_verdict() {
+        assert_eq!(exit_status(LOG, 100), EXIT_OK);
+        assert_eq!(exit_status(&LOG.replace("read, :value 1", "read, :value 2"), 100), EXIT_VIOLATED);
+        assert_eq!(exit_status(LOG, 1), EXIT_INCONCLUSIVE);
+        assert_eq!(exit_status("", 100), EXIT_INCONCLUSIVE);
+        assert_eq!(exit_status("what is this?", 100), EXIT_BAD_INPUT);
         assert_eq!(
-            status_of(&LOG.replace(":process 0, :type :ok, :f :read", ":process 1, :type :ok, :f :read"), 9),
-            BAD_INPUT
+            exit_status(&LOG.replace(":process 0, :type :ok, :f :read", ":process 1, :type :ok, :f :read"), 9),
+            EXIT_BAD_INPUT
         );
     }
 
     #[test]
-    fn the_text_names_the_operation_that_cannot_be_linearized() {
+    fn report_names_non_linearizable_operation() {
         let text = LOG.replace("read, :value 1", "read, :value 2");
         let report = History::from_bytes("h", text.into(), None).expect("it is a history").check().text();
         assert_eq!(

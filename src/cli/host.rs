@@ -5,18 +5,18 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::ThreadId;
 
-use super::meter::{self, Reading};
-use super::out::{Stop, print_data, say};
+use super::meter::{self, ProgressState};
+use super::out::{CliError, print_data, print_message};
 use super::{memory, panics, stop};
 use crate::{Host, Progress, Scenario, Threads};
 
 /// The kind of progress that is shown in addition to messages.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Display {
+pub(super) enum ProgressMode {
     /// The progress of sweeps, checks and shrinking.
-    Progress,
+    Aggregate,
     /// The virtual time of a single run.
-    Time,
+    VirtualTime,
     /// Progress, and each failing seed on standard output.
     FailingSeeds,
     /// Progress, and a line on standard error for each counterexample of an exhaustive check.
@@ -24,107 +24,114 @@ pub(super) enum Display {
 }
 
 /// A `Host` that reports progress on the terminal, and stops the work after a signal or an output error.
-pub(super) struct Terminal {
+pub(super) struct TerminalHost {
     threads: Threads,
-    display: Display,
-    runs: Mutex<Runs>,
+    mode: ProgressMode,
+    runs: Mutex<RunProgress>,
     /// The error from writing to standard output, which stops the work.
-    output_error: OnceLock<Stop>,
+    output_error: OnceLock<CliError>,
 }
 
 /// The combined progress of many runs. Unfinished runs count fractionally, since each may take hours.
 #[derive(Default)]
-struct Runs {
+struct RunProgress {
     text: String,
     done: f64,
     total: f64,
     /// The work done, in runs: those finished at the start, plus the fractions that all other runs have reported.
-    worked: Option<f64>,
+    work_done: Option<f64>,
     /// The completed fraction of the current run on each thread.
-    shares: Vec<(ThreadId, f64)>,
+    thread_fractions: Vec<(ThreadId, f64)>,
 }
 
-impl Runs {
+impl RunProgress {
     /// Records that `done` of `total` runs have finished.
-    fn count(&mut self, done: u64, total: u64, text: String) -> Reading {
+    fn set_counts(&mut self, done: u64, total: u64, text: String) -> ProgressState {
         self.done = done as f64;
         self.total = total as f64;
         self.text = text;
-        self.worked.get_or_insert(self.done);
-        self.reading()
+        self.work_done.get_or_insert(self.done);
+        self.state()
     }
 
     /// Records the completed fraction of the current thread's run. Returns `None` unless runs are being counted.
-    fn advance(&mut self, fraction: f64) -> Option<Reading> {
-        let work_done = self.worked.as_mut()?;
+    fn advance(&mut self, fraction: f64) -> Option<ProgressState> {
+        let work_done = self.work_done.as_mut()?;
         let thread = std::thread::current().id();
         // Each batch has new threads, so this thread may not have an entry yet.
-        let previous =
-            self.shares.iter().rposition(|(worker, _)| *worker == thread).map(|index| self.shares.remove(index).1);
+        let previous = self
+            .thread_fractions
+            .iter()
+            .rposition(|(worker, _)| *worker == thread)
+            .map(|index| self.thread_fractions.remove(index).1);
         *work_done += fraction - previous.filter(|&before| before <= fraction).unwrap_or(0.0);
-        self.shares.drain(..self.shares.len().saturating_sub(1024));
-        self.shares.push((thread, fraction));
-        Some(self.reading())
+        self.thread_fractions.drain(..self.thread_fractions.len().saturating_sub(1024));
+        self.thread_fractions.push((thread, fraction));
+        Some(self.state())
     }
 
-    fn reading(&self) -> Reading {
-        let fraction = self.done.max(self.worked.unwrap_or(0.0)) / self.total.max(1.0);
-        Reading { phase: "runs", text: self.text.clone(), share: fraction, may_end_early: false }
+    fn state(&self) -> ProgressState {
+        let fraction = self.done.max(self.work_done.unwrap_or(0.0)) / self.total.max(1.0);
+        ProgressState { phase: "runs", text: self.text.clone(), fraction, may_end_early: false }
     }
 }
 
-impl Terminal {
-    pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
+impl TerminalHost {
+    pub fn new(jobs: Option<u16>, display: ProgressMode) -> Arc<TerminalHost> {
         // With interpreted policies, more threads would only wait for the interpreter's lock.
         let threads = Threads(if super::load::are_policies_interpreted() { 1 } else { jobs.map_or(0, usize::from) });
-        Arc::new(Terminal { threads, display, runs: Mutex::default(), output_error: OnceLock::new() })
+        Arc::new(TerminalHost { threads, mode: display, runs: Mutex::default(), output_error: OnceLock::new() })
     }
 
     /// Calls `work` with a scenario that uses this host.
-    pub fn with<T>(
-        self: Arc<Terminal>,
+    pub fn run<T>(
+        self: Arc<TerminalHost>,
         scenario: Scenario,
         work: impl FnOnce(Scenario) -> Result<T, crate::Error>,
-    ) -> Result<T, Stop> {
-        self.end(work(scenario.host(self.clone())))
+    ) -> Result<T, CliError> {
+        self.finish(work(scenario.host(self.clone())))
     }
 
     /// Returns the result of the work, or the output error if writing has failed.
-    pub fn end<T>(&self, result: Result<T, crate::Error>) -> Result<T, Stop> {
+    pub fn finish<T>(&self, result: Result<T, crate::Error>) -> Result<T, CliError> {
         self.output_error.get().map_or(Ok(()), |error| Err(error.clone()))?;
         Ok(result?)
     }
 
     /// Converts a progress report into the next state of the progress line.
-    fn reading(&self, progress: Progress<'_>) -> Option<Reading> {
+    fn update_progress(&self, progress: Progress<'_>) -> Option<ProgressState> {
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        let run_state = |phase, fraction: f64| Reading {
+        let run_state = |phase, fraction: f64| ProgressState {
             phase,
             text: format!("{phase}: {:.0}%", (100.0 * fraction).floor()),
-            share: fraction,
+            fraction,
             may_end_early: false,
         };
-        let search_state = |text, used: u64, budget: u64| Reading {
+        let search_state = |text, used: u64, budget: u64| ProgressState {
             phase: "search",
             text,
-            share: used as f64 / budget.max(1) as f64,
+            fraction: used as f64 / budget.max(1) as f64,
             may_end_early: true,
         };
         match progress {
-            Progress::Time(fraction) if self.display == Display::Time => Some(run_state("simulating", fraction)),
-            Progress::Settling(fraction) if self.display == Display::Time => Some(run_state("settling", fraction)),
+            Progress::Time(fraction) if self.mode == ProgressMode::VirtualTime => {
+                Some(run_state("simulating", fraction))
+            }
+            Progress::Settling(fraction) if self.mode == ProgressMode::VirtualTime => {
+                Some(run_state("settling", fraction))
+            }
             Progress::Time(fraction) => runs.advance(fraction),
             Progress::Settling(_) => runs.advance(1.0),
             Progress::Runs { done, total, expected } => {
                 let about = if expected > total { "about " } else { "" };
-                Some(runs.count(done as u64, expected as u64, format!("{done} of {about}{expected} runs")))
+                Some(runs.set_counts(done as u64, expected as u64, format!("{done} of {about}{expected} runs")))
             }
             Progress::Seeds { done, total, failing, .. } => {
-                Some(runs.count(done, total, format!("{done} of {total} seeds, {failing} failing")))
+                Some(runs.set_counts(done, total, format!("{done} of {total} seeds, {failing} failing")))
             }
             Progress::Experiments { done, budget } => {
                 // The runs that look for causes must not count towards the progress of the seeds.
-                runs.worked = None;
+                runs.work_done = None;
                 Some(search_state(format!("looking for causes, {done} runs"), done, budget))
             }
             Progress::Stories { setting, settings, faults, done, budget } => {
@@ -151,35 +158,35 @@ impl Terminal {
     }
 }
 
-impl Host for Terminal {
+impl Host for TerminalHost {
     fn threads(&self) -> usize {
         self.threads.threads()
     }
 
     fn is_stopped(&self) -> bool {
-        stop::is_requested() || self.output_error.get().is_some()
+        stop::is_stop_requested() || self.output_error.get().is_some()
     }
 
     fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
-        memory::count_as_run(|| panics::caught(work))
+        memory::track_run(|| panics::catch_panic(work))
     }
 
     fn progress(&self, progress: Progress<'_>) {
         match progress {
-            Progress::Message(line) => say(line),
-            Progress::Counterexample { line } if self.display == Display::Counterexamples => say(line),
-            Progress::Runs { done, total, .. } => stop::listen(done < total),
+            Progress::Message(line) => print_message(line),
+            Progress::Counterexample { line } if self.mode == ProgressMode::Counterexamples => print_message(line),
+            Progress::Runs { done, total, .. } => stop::set_deferred(done < total),
             Progress::Fitting { .. }
             | Progress::Shrinking { .. }
             | Progress::Seeds { done: 0, .. }
-            | Progress::Stories { done: 0, .. } => stop::listen(true),
-            Progress::Seeds { lines: Some(lines), .. } if self.display == Display::FailingSeeds => {
+            | Progress::Stories { done: 0, .. } => stop::set_deferred(true),
+            Progress::Seeds { lines: Some(lines), .. } if self.mode == ProgressMode::FailingSeeds => {
                 if let Err(error) = print_data(lines.as_bytes()) {
                     self.output_error.get_or_init(|| error);
                 }
             }
             _ => {}
         }
-        self.reading(progress).into_iter().for_each(meter::show);
+        self.update_progress(progress).into_iter().for_each(meter::update);
     }
 }

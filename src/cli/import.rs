@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::out::{Stop, print_data, print_styled, say, terminal_width};
-use super::{HELD, assignment, count, load};
+use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::{EXIT_OK, count_parser, load, parse_assignment};
 use crate::{Import, ImportOptions, InputFile, Scenario, parse};
 
 /// The consistency levels offered by shell completion. Levels are validated by the scenario, which accepts more forms.
-pub(super) const LEVELS: [&str; 9] =
+pub(super) const CONSISTENCY_LEVELS: [&str; 9] =
     ["one", "two", "three", "quorum", "all", "local_one", "local_quorum", "each_quorum", "any"];
 
 #[derive(Debug, clap::Args)]
@@ -24,11 +24,11 @@ pub(super) struct ImportArguments {
     #[arg(long)]
     force: bool,
     #[command(flatten, next_help_heading = "What the files do not say")]
-    options: Options,
+    options: ClusterArguments,
 }
 
 #[derive(Debug, clap::Args)]
-struct Options {
+struct ClusterArguments {
     /// cassandra (4.1), cassandra-5.0 or scylladb
     #[arg(long, value_name = "STORE")]
     store: Option<String>,
@@ -39,10 +39,10 @@ struct Options {
     #[arg(long, value_name = "NAME")]
     table: Option<String>,
     /// Nodes per data centre, if no output of nodetool status or ring is given
-    #[arg(long = "nodes", value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
+    #[arg(long = "nodes", value_name = "N", value_parser = count_parser::<u32>(1..=u32::MAX.into()))]
     node_count: Option<u32>,
     /// Replication factor per data centre, overriding the one in the files
-    #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u8::MAX.into()))]
+    #[arg(long, value_name = "N", value_parser = count_parser::<u32>(1..=u8::MAX.into()))]
     copies: Option<u32>,
     /// Consistency level, overriding the assumed one
     #[arg(long, value_name = "LEVEL")]
@@ -66,14 +66,14 @@ struct Options {
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     remote_round_trip: Option<Duration>,
     /// Set any other field of the scenario; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
 }
 
 /// Writes the scenario, and prints the import report and a suggested next command.
-pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
+pub(super) fn import(arguments: ImportArguments) -> Result<u8, CliError> {
     let ImportArguments { files, out, force, options } = arguments;
-    let Options {
+    let ClusterArguments {
         store,
         keyspace,
         table,
@@ -103,21 +103,22 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
         remote_round_trip,
         set,
     };
-    crate::protect_files(&out, &files)?;
-    let files: Vec<InputFile> = files.iter().map(|file| load::input(file)).collect::<Result<_, _>>()?;
+    crate::check_overwrite(&out, &files)?;
+    let files: Vec<InputFile> = files.iter().map(|file| load::read_input_file(file)).collect::<Result<_, _>>()?;
     let import = Import::new(&files, &options)?;
     if out.as_os_str() == "-" {
-        say(&import.text(terminal_width()));
+        print_message(&import.text(terminal_width()));
         return print_data(import.scenario_json().as_bytes());
     }
     import.save(&out, force)?;
     print_styled(&import.text(terminal_width()))?;
-    say(&format!("scenario in {}", out.display()));
+    print_message(&format!("scenario in {}", out.display()));
     match import.fit_command(&out) {
-        Some(command) => say(&format!("compare it with the measured requests: {command}")),
-        None => {
-            say(&format!("run it: {}", Scenario::from_bytes(&out.to_string_lossy(), Vec::new(), &out)?.command("run")))
-        }
+        Some(command) => print_message(&format!("compare it with the measured requests: {command}")),
+        None => print_message(&format!(
+            "run it: {}",
+            Scenario::from_bytes(&out.to_string_lossy(), Vec::new(), &out)?.command("run")
+        )),
     }
-    Ok(HELD)
+    Ok(EXIT_OK)
 }

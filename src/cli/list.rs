@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use super::out::{Stop, print_data};
+use super::out::{CliError, print_data};
 use crate::{Listing, Scenario};
 
 /// Lists the scenarios in `directory`. It defaults to `scenarios`, or to the examples if that does not exist.
-pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
+pub(super) fn list(directory: Option<&str>) -> Result<u8, CliError> {
     match directory.or(Some("scenarios").filter(|default| Path::new(default).is_dir())) {
         Some(directory) => print(&Scenario::list_with(directory, super::load::policies())?),
         None => print(&Scenario::list_examples()),
@@ -14,10 +14,10 @@ pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
 }
 
 /// Prints the metrics by topic.
-pub(super) fn metrics() -> Result<u8, Stop> {
+pub(super) fn list_metrics() -> Result<u8, CliError> {
     let mut sections = Vec::new();
     for (heading, listings) in crate::metrics_by_topic() {
-        let entries: String = lines(&listings).split_inclusive('\n').flat_map(|line| ["  ", line]).collect();
+        let entries: String = format_listings(&listings).split_inclusive('\n').flat_map(|line| ["  ", line]).collect();
         sections.push(format!("{heading}\n{entries}"));
     }
     sections
@@ -27,12 +27,12 @@ pub(super) fn metrics() -> Result<u8, Stop> {
 }
 
 /// Prints one line per listing.
-pub(super) fn print(listings: &[Listing]) -> Result<u8, Stop> {
-    print_data(lines(listings).as_bytes())
+pub(super) fn print(listings: &[Listing]) -> Result<u8, CliError> {
+    print_data(format_listings(listings).as_bytes())
 }
 
 /// Formats the listings as aligned lines of name and description.
-pub(super) fn lines(listings: &[Listing]) -> String {
+pub(super) fn format_listings(listings: &[Listing]) -> String {
     let width = listings.iter().map(|listing| listing.name.chars().count()).max().unwrap_or(0);
     let format_line =
         |Listing { name, about }: &Listing| format!("{name:width$}  {about}").trim_end().to_string() + "\n";

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use super::out::{Stop, say};
+use super::out::{CliError, print_message};
 use crate::{InputFile, Policies, Results, Scenario, Seeds};
 
 /// The memory limit per run, in bytes, as set by `--max-memory` or its default.
@@ -14,7 +14,7 @@ static MEMORY_LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
 static POLICIES: std::sync::OnceLock<Policies> = std::sync::OnceLock::new();
 
 /// Registers the policies that scenarios may refer to.
-pub(super) fn register(policies: Policies) {
+pub(super) fn register_policies(policies: Policies) {
     POLICIES.get_or_init(|| policies);
 }
 
@@ -22,9 +22,9 @@ pub(super) fn register(policies: Policies) {
 static INTERPRETED: AtomicBool = AtomicBool::new(false);
 
 /// Registers policies that run in an interpreter.
-pub(super) fn register_interpreted(policies: Policies) {
+pub(super) fn register_interpreted_policies(policies: Policies) {
     INTERPRETED.store(true, Ordering::Relaxed);
-    register(policies);
+    register_policies(policies);
 }
 
 pub(super) fn are_policies_interpreted() -> bool {
@@ -46,12 +46,12 @@ pub(super) fn memory_limit() -> u64 {
 }
 
 /// Opens a file, an example or standard input as a scenario, and applies overrides and seeds.
-pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, Stop> {
+pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, CliError> {
     let local_file = format!("{file}.json");
     if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&local_file).is_file() {
-        say(&format!("{file}: note: this is the example; your file is {local_file}"));
+        print_message(&format!("{file}: note: this is the example; your file is {local_file}"));
     }
-    let scenario = if file == "-" { Scenario::from_reader(standard_input()) } else { Scenario::open(file) }?;
+    let scenario = if file == "-" { Scenario::from_reader(lock_stdin()) } else { Scenario::open(file) }?;
     Ok(seeds
         .into_iter()
         .fold(scenario.policies(policies()), Scenario::seeds)
@@ -60,39 +60,41 @@ pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<See
 }
 
 /// Returns the scenario stored in a result directory, or `None` if the argument names a file or an example.
-pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
-    is_of_results(argument).then(|| scenario_of(&super::compare::open(Path::new(argument))?)).transpose()
+pub(super) fn stored_scenario(argument: &str) -> Result<Option<Scenario>, CliError> {
+    is_result_directory(argument)
+        .then(|| scenario_from_results(&super::compare::open_single_result(Path::new(argument))?))
+        .transpose()
 }
 
 /// Returns whether an argument names a result directory rather than a file or an example.
-pub(super) fn is_of_results(argument: &str) -> bool {
+pub(super) fn is_result_directory(argument: &str) -> bool {
     let path = Path::new(argument);
     argument != "-" && path.is_dir() && (Scenario::example(argument).is_err() || crate::has_results_nearby(path))
 }
 
-pub(super) fn scenario_of(results: &Results) -> Result<Scenario, Stop> {
+pub(super) fn scenario_from_results(results: &Results) -> Result<Scenario, CliError> {
     Ok(results.scenario(policies())?.max_memory(memory_limit()))
 }
 
 /// Warns if a file is the scenario of stored results but would not reproduce their runs.
-pub(super) fn warn_if_stored(file: &str, scenario: &Scenario) {
+pub(super) fn warn_if_not_reproducible(file: &str, scenario: &Scenario) {
     if !Path::new(file).ends_with("scenario.json") {
         return;
     }
     let directory =
         Path::new(file).parent().map(|path| if path.as_os_str().is_empty() { Path::new(".") } else { path });
-    if let Some(note) = directory.and_then(|path| Results::open(path).ok()?.left_out_by(scenario)) {
-        say(&format!("{file}: note: {note}"));
+    if let Some(note) = directory.and_then(|path| Results::open(path).ok()?.missing_options_note(scenario)) {
+        print_message(&format!("{file}: note: {note}"));
     }
 }
 
 /// Locks standard input, and turns off the progress line if a person is typing the input.
-pub(super) fn standard_input() -> std::io::StdinLock<'static> {
-    super::meter::stop_if(&std::io::stdin());
+pub(super) fn lock_stdin() -> std::io::StdinLock<'static> {
+    super::meter::stop_if_terminal(&std::io::stdin());
     std::io::stdin().lock()
 }
 
 /// Reads an input file of `import` or `fit`. `-` is standard input.
-pub(super) fn input(file: &str) -> Result<InputFile, Stop> {
-    Ok(if file == "-" { InputFile::from_reader(standard_input()) } else { InputFile::load(file) }?)
+pub(super) fn read_input_file(file: &str) -> Result<InputFile, CliError> {
+    Ok(if file == "-" { InputFile::from_reader(lock_stdin()) } else { InputFile::load(file) }?)
 }

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::options::ResultOptions;
-use super::out::Stop;
-use super::{Common, Format, sweep};
+use super::out::CliError;
+use super::{CommonOptions, ResultFormat, sweep};
 use crate::{Coverage, FolderKind};
 
 #[derive(Debug, clap::Args)]
@@ -19,13 +19,13 @@ pub(super) struct MergeArguments {
     #[command(flatten)]
     results: ResultOptions,
     /// Format of standard output
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = ResultFormat::Text)]
+    format: ResultFormat,
     /// Print all settings, tables and reasons
     #[arg(long)]
     details: bool,
     #[command(flatten)]
-    bounds: sweep::Bounds,
+    bounds: sweep::BoundOptions,
     /// Also write long.csv and slices.csv, with one row per run, window and metric
     #[arg(long)]
     long: bool,
@@ -35,14 +35,14 @@ pub(super) struct MergeArguments {
 }
 
 /// Merges the shards of a sweep and prints the results.
-pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
-    let common = Common {
+pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, CliError> {
+    let common = CommonOptions {
         results: arguments.results.clone(),
         format: arguments.format,
         details: arguments.details,
-        ..Common::default()
+        ..CommonOptions::default()
     };
-    let plan = arguments.bounds.apply(common.scenario(&arguments.file)?)?.host(sweep::host(&common)).validate()?;
+    let plan = arguments.bounds.apply(common.open_scenario(&arguments.file)?)?.host(sweep::host(&common)).validate()?;
     let (coverage, kind) = if arguments.partial {
         (Coverage::Partial, FolderKind::PartialSweep)
     } else {

@@ -51,23 +51,23 @@ use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, parse};
-use options::{Jobs, ResultOptions, ValueError, Where, no_progress};
-use out::{Stop, print_data};
+use options::{JobsOption, ResultOptions, SettingFilter, ValueError, quiet_arg};
+use out::{CliError, print_data};
 
 /// The command succeeded, and all expectations passed.
-const HELD: u8 = Status::Passed.exit_code();
+const EXIT_OK: u8 = Status::Passed.exit_code();
 /// An expectation was violated.
-const BROKEN: u8 = Status::Violated.exit_code();
+const EXIT_VIOLATED: u8 = Status::Violated.exit_code();
 /// Bad usage, an invalid scenario, or unreadable input.
-const BAD_INPUT: u8 = 2;
+const EXIT_BAD_INPUT: u8 = 2;
 /// An expectation was inconclusive.
-const NOT_JUDGED: u8 = Status::Inconclusive.exit_code();
+const EXIT_INCONCLUSIVE: u8 = Status::Inconclusive.exit_code();
 /// Results could not be written.
-const NO_OUTPUT: u8 = 4;
+const EXIT_OUTPUT_ERROR: u8 = 4;
 /// The program panicked, possibly in just one of several runs. This takes precedence over the results of the others.
-const FAILED: u8 = Status::Failed.exit_code();
+const EXIT_INTERNAL_ERROR: u8 = Status::Failed.exit_code();
 /// The program was interrupted.
-const INTERRUPTED: i32 = 130;
+const EXIT_INTERRUPTED: i32 = 130;
 
 /// A deterministic discrete-event simulator of a Dynamo-style key-value cluster.
 #[derive(Debug, Parser)]
@@ -80,7 +80,7 @@ struct Arguments {
     max_memory: Option<u64>,
     /// Activate a seeded bug, to check that a property detects it
     #[cfg(debug_assertions)]
-    #[arg(long, global = true, value_name = "ID", value_parser = mutant_ids(), ignore_case = true, help_heading = "Seeded bugs")]
+    #[arg(long, global = true, value_name = "ID", value_parser = mutant_id_parser(), ignore_case = true, help_heading = "Seeded bugs")]
     mutant: Option<String>,
 }
 
@@ -98,13 +98,13 @@ enum Command {
     /// Merge the shards of a sweep into one set of results
     Merge(merge::MergeArguments),
     /// Print the events of a run, optionally filtered by key, node, operation or time
-    #[command(after_help = help::TRACE, arg = no_progress())]
+    #[command(after_help = help::TRACE, arg = quiet_arg())]
     Trace(trace::TraceArguments),
     /// Replay stored runs to verify their digests and metrics, or replay a scenario's run
-    #[command(after_help = help::REPLAY, arg = no_progress())]
+    #[command(after_help = help::REPLAY, arg = quiet_arg())]
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency from message delays alone, and compare with runs
-    #[command(arg = no_progress())]
+    #[command(arg = quiet_arg())]
     Predict(predict::PredictArguments),
     /// Estimate durability and availability from failure rates
     #[command(after_help = help::NINES)]
@@ -113,7 +113,7 @@ enum Command {
     #[command(after_help = help::IMPORT)]
     Import(import::ImportArguments),
     /// Fit a scenario's delays to measured latencies, or only compare the two
-    #[command(after_help = help::FIT, arg = no_progress())]
+    #[command(after_help = help::FIT, arg = quiet_arg())]
     Fit(fit::FitArguments),
     /// Rehearse restarts, outages and membership changes on a simulated cluster
     #[command(after_help = help::DRILL)]
@@ -122,12 +122,12 @@ enum Command {
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
     /// Check whether new results are worse than old ones
-    #[command(after_help = help::COMPARE, arg = no_progress())]
+    #[command(after_help = help::COMPARE, arg = quiet_arg())]
     Compare(compare::CompareArguments),
     /// Reduce a failing run to the smallest scenario with the same failure
     Shrink(shrink::ShrinkArguments),
     /// Draw figures from result files
-    #[command(after_help = help::PLOT, arg = no_progress())]
+    #[command(after_help = help::PLOT, arg = quiet_arg())]
     Plot(plot::PlotArguments),
     /// Check scenario files without running them
     Validate {
@@ -135,7 +135,7 @@ enum Command {
         #[arg(required = true)]
         files: Vec<String>,
         /// Override a field; may be repeated
-        #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+        #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
         set: Vec<(String, String)>,
         /// Print the scenario with the defaults of its `store` expanded
         #[arg(long)]
@@ -161,10 +161,10 @@ enum Command {
         metrics: bool,
     },
     /// Show stored results as an HTML page or as text
-    #[command(arg = no_progress())]
+    #[command(arg = quiet_arg())]
     Report(report::ReportArguments),
     /// Check whether operation histories are linearizable
-    #[command(arg = no_progress())]
+    #[command(arg = quiet_arg())]
     History(history::HistoryArguments),
     /// Print a shell completion script
     #[command(after_help = help::COMPLETIONS)]
@@ -176,7 +176,7 @@ enum Command {
 
 /// The output format for the results of runs and sweeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum Format {
+enum ResultFormat {
     /// Human-readable text
     #[default]
     Text,
@@ -212,14 +212,14 @@ struct CheckArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsOption,
     /// Override a field; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
     #[command(flatten)]
-    axes: options::Axes,
+    axes: options::AxisOptions,
     #[command(flatten)]
-    only: Where,
+    filter: SettingFilter,
     /// Run the scenario unchanged, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
@@ -227,7 +227,7 @@ struct CheckArguments {
     #[arg(long, requires = "file")]
     skip_sla: bool,
     #[command(flatten)]
-    stories: check::StoryArguments,
+    search: check::ExhaustiveArguments,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
     format: VerdictFormat,
@@ -235,7 +235,7 @@ struct CheckArguments {
     #[arg(long)]
     details: bool,
     /// Stop after this many failing seeds, or violated properties with --exhaustive
-    #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
+    #[arg(long, value_name = "N", value_parser = count_parser::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,
     /// Print only errors and the output requested by --format
     #[arg(short, long)]
@@ -249,11 +249,11 @@ struct RunArguments {
     #[arg(id = "file", value_name = "FILE", required_unless_present = "chaos")]
     files: Vec<String>,
     #[command(flatten)]
-    common: Common,
+    common: CommonOptions,
     #[command(flatten)]
-    only: Where,
+    filter: SettingFilter,
     #[command(flatten)]
-    show: options::Show,
+    show: options::ShowOptions,
     /// Use the random faults and settings that `check` generates for this seed
     #[arg(long, conflicts_with = "seeds")]
     chaos: bool,
@@ -264,7 +264,7 @@ struct RunArguments {
 
 /// Options shared by single runs and sweeps.
 #[derive(Clone, Debug, Default, clap::Args)]
-struct Common {
+struct CommonOptions {
     /// Run this seed instead of the scenario's seeds
     #[arg(long, value_name = "N", value_parser = parse::seed, conflicts_with = "seeds")]
     seed: Option<u64>,
@@ -272,23 +272,23 @@ struct Common {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsOption,
     #[command(flatten)]
     results: ResultOptions,
     /// Format of standard output
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = ResultFormat::Text)]
+    format: ResultFormat,
     /// Print all settings, tables, faults and notes
     #[arg(long)]
     details: bool,
     /// The folder name that a suite has reserved for the scenario.
     #[arg(skip)]
-    folder: Option<String>,
+    suite_folder: Option<String>,
 }
 
-impl Common {
+impl CommonOptions {
     /// Opens a scenario with these options.
-    fn scenario(&self, file: &str) -> Result<Scenario, Stop> {
+    fn open_scenario(&self, file: &str) -> Result<Scenario, CliError> {
         let seeds = self.seed.map(|seed| Seeds::Range(seed, seed)).or(self.seeds);
         self.results.axes.apply(load::open(file, &self.results.set, seeds)?)
     }
@@ -296,10 +296,11 @@ impl Common {
     /// Chooses the output directory. Prints a note if the default one is already occupied by other results.
     fn destination(&self, plan: &Plan, kind: FolderKind, resume: bool) -> Destination {
         let ResultOptions { ref out, force, quiet, .. } = self.results;
-        let request = FolderRequest { kind, out: out.as_deref(), name_in_suite: self.folder.as_deref(), force, resume };
-        let folder = plan.place(&request);
+        let request =
+            FolderRequest { kind, out: out.as_deref(), name_in_suite: self.suite_folder.as_deref(), force, resume };
+        let folder = plan.choose_folder(&request);
         if let Some(occupied) = &folder.occupied {
-            out::say(&format!(
+            out::print_message(&format!(
                 "note: {} holds other results, so these go to {}",
                 occupied.display(),
                 folder.path.display()
@@ -307,8 +308,8 @@ impl Common {
         }
 
         let mut destination = Destination::new(folder.path).existing(self.results.existing());
-        destination.force_advice = folder.force_advice;
-        destination.reports_losses = force && !quiet;
+        destination.force_hint = folder.force_advice;
+        destination.reports_overwrites = force && !quiet;
         destination
     }
 }
@@ -319,24 +320,24 @@ fn version() -> &'static str {
 }
 
 /// Returns a parser for a count within `allowed`. It accepts every notation that scenario files accept.
-fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, ValueError> + Clone {
+fn count_parser<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, ValueError> + Clone {
     move |text| {
-        let count = Some(parse::count(text).map_err(ValueError::NoCount)?).filter(|count| allowed.contains(count));
-        count.and_then(|count| T::try_from(count).ok()).ok_or_else(|| ValueError::Outside(allowed.clone()))
+        let count = Some(parse::count(text).map_err(ValueError::InvalidCount)?).filter(|count| allowed.contains(count));
+        count.and_then(|count| T::try_from(count).ok()).ok_or_else(|| ValueError::OutOfRange(allowed.clone()))
     }
 }
 
 /// Parses a `path=value` argument, as taken by `--set`.
-fn assignment(text: &str) -> Result<(String, String), ValueError> {
+fn parse_assignment(text: &str) -> Result<(String, String), ValueError> {
     match text.split_once('=') {
         Some((path, value)) if !path.trim().is_empty() => Ok((path.trim().to_string(), value.to_string())),
-        _ => Err(ValueError::NoAssignment),
+        _ => Err(ValueError::InvalidAssignment),
     }
 }
 
 /// Returns a parser that accepts the IDs of seeded bugs and lists their descriptions in the help.
 #[cfg(debug_assertions)]
-fn mutant_ids() -> clap::builder::PossibleValuesParser {
+fn mutant_id_parser() -> clap::builder::PossibleValuesParser {
     crate::seeded_bugs().map(|bug| PossibleValue::new(bug.id).help(bug.about)).collect::<Vec<_>>().into()
 }
 
@@ -348,7 +349,7 @@ pub fn main() -> ExitCode {
 impl Policies {
     /// Runs the whole command line with these policies. Return its result from your `main`.
     pub fn main(self) -> ExitCode {
-        load::register(self);
+        load::register_policies(self);
         main()
     }
 }
@@ -381,14 +382,14 @@ pub fn main_with_interpreter(
     let policies_arg =
         clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
     let policies_arg = policies_arg.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
-    let mut program = help::grouped(Arguments::command().arg(policies_arg));
+    let mut program = help::with_command_groups(Arguments::command().arg(policies_arg));
     let mut matches = parse_or_exit(&mut program, &arguments);
     let expanded = wildcards::expand(&arguments, &program, &matches);
     if expanded != arguments {
         matches = parse_or_exit(&mut program, &expanded);
     }
     // Child processes get the expanded arguments: all of a suite must see the same files, although each may add some.
-    apart::remember(launcher.clone(), &expanded);
+    apart::init(launcher.clone(), &expanded);
     let load_policies = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"
@@ -398,14 +399,14 @@ pub fn main_with_interpreter(
     if let (Some((_, leading)), Some((_, file))) = (&mut launcher, policies) {
         leading.extend(["--policies".into(), file.into()]);
     }
-    launcher.into_iter().for_each(verify::launch_with);
+    launcher.into_iter().for_each(verify::set_launcher);
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    let limit = memory::Limit::new(arguments.max_memory);
+    let limit = memory::MemoryLimit::new(arguments.max_memory);
     load::set_memory_limit(limit.per_run());
     let watchdog_matches = matches.clone();
     // Exiting immediately is safe: as after a signal, no files are left that look like complete results.
     meter::start(move || {
-        limit.check().unwrap_or_else(|error| std::process::exit(fail(&watchdog_matches, error).into()))
+        limit.check().unwrap_or_else(|error| std::process::exit(report_error(&watchdog_matches, error).into()))
     });
     if matches
         .subcommand()
@@ -415,62 +416,66 @@ pub fn main_with_interpreter(
     }
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
-        out::say(&notice);
+        out::print_message(&notice);
     }
-    let panic_error = |message: String| Err(Stop { status: FAILED, why: Error::from_panic(&message).to_string() });
+    let panic_error = |message: String| {
+        Err(CliError { status: EXIT_INTERNAL_ERROR, message: Error::from_panic(&message).to_string() })
+    };
     let work = || {
         if let Some((load_policies, file)) = policies {
-            protect_policies(file, &matches)?;
-            load::register_interpreted(load_policies(file)?);
+            check_not_policy_file(file, &matches)?;
+            load::register_interpreted_policies(load_policies(file)?);
         }
         dispatch(arguments.command)
     };
-    let result = apart::run_in_child_if_limited().unwrap_or_else(|| panics::caught(work).unwrap_or_else(panic_error));
-    let status = result.unwrap_or_else(|error| fail(&matches, error));
+    let result =
+        apart::run_in_child_if_limited().unwrap_or_else(|| panics::catch_panic(work).unwrap_or_else(panic_error));
+    let status = result.unwrap_or_else(|error| report_error(&matches, error));
     meter::stop();
     status
 }
 
 fn parse_or_exit(program: &mut clap::Command, arguments: &[OsString]) -> clap::ArgMatches {
     let matches = program.try_get_matches_from_mut(arguments);
-    matches.unwrap_or_else(|error| unknown_flags::with_tip(error, program, arguments).exit())
+    matches.unwrap_or_else(|error| unknown_flags::with_suggestion(error, program, arguments).exit())
 }
 
 /// Rejects an output path that would overwrite the `--policies` file, which only the command line knows about.
-fn protect_policies(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
+fn check_not_policy_file(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
     let Some((_, sub_matches)) = matches.subcommand() else { return Ok(()) };
     for option in ["out", "write"] {
         if let Ok(Some(output)) = sub_matches.try_get_one::<PathBuf>(option) {
-            crate::protect_files(output, &[file])?;
+            crate::check_overwrite(output, &[file])?;
         }
     }
     Ok(())
 }
 
 /// Reports the error that ends the command, and returns its exit status.
-fn fail(matches: &clap::ArgMatches, error: Stop) -> u8 {
+fn report_error(matches: &clap::ArgMatches, error: CliError) -> u8 {
     if suite::forward_error(&error) {
         return error.status;
     }
     report_to_ci(matches, &error);
-    error.say()
+    error.report()
 }
 
 /// Prints an error as a CI report, if such a format was requested. A CI system would ignore an empty report.
-fn report_to_ci(matches: &clap::ArgMatches, error: &Stop) {
+fn report_to_ci(matches: &clap::ArgMatches, error: &CliError) {
     let Some((command, arguments)) = matches.subcommand() else { return };
     let raw_value = |name: &str| arguments.try_get_raw(name).ok()??.next()?.to_str();
     let format_report = match raw_value("format") {
-        Some("junit") => crate::junit_of_error,
-        Some("markdown") => crate::markdown_of_error,
+        Some("junit") => crate::junit_error_report,
+        Some("markdown") => crate::markdown_error_report,
         _ => return,
     };
     let name = raw_value("file").or(raw_value("new")).unwrap_or(Scenario::PROFILE);
     // If this cannot be printed either, the original error is still the one to report.
-    let _ = print_data(format_report(name, command, &anstream::adapter::strip_str(&error.why).to_string()).as_bytes());
+    let _ =
+        print_data(format_report(name, command, &anstream::adapter::strip_str(&error.message).to_string()).as_bytes());
 }
 
-fn dispatch(command: Command) -> Result<u8, Stop> {
+fn dispatch(command: Command) -> Result<u8, CliError> {
     match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::Sweep(arguments) => sweep::sweep(&arguments),
@@ -488,14 +493,15 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),
         Command::Validate { files, set, expand } => {
-            let results = files.iter().map(|file| validate::validate(file, &set, expand).unwrap_or_else(Stop::say));
-            Ok(results.max().unwrap_or(HELD))
+            let results =
+                files.iter().map(|file| validate::validate(file, &set, expand).unwrap_or_else(CliError::report));
+            Ok(results.max().unwrap_or(EXIT_OK))
         }
         Command::Example(arguments) => example::example(&arguments),
         Command::Schema { results: false } => print_data(crate::schema().as_bytes()),
         Command::Schema { results: true } => print_data(crate::results_schema().as_bytes()),
         Command::List { marks: true, .. } => list::print(&crate::coverage_points()),
-        Command::List { metrics: true, .. } => list::metrics(),
+        Command::List { metrics: true, .. } => list::list_metrics(),
         Command::List { directory, .. } => list::list(directory.as_deref()),
         Command::Report(arguments) => report::report(&arguments),
         Command::History(arguments) => history::history(&arguments),
@@ -508,12 +514,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_arguments_are_well_formed() {
+    fn clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn the_arguments_of_a_run_are_parsed() {
+    fn parses_run_arguments() {
         let arguments =
             ["dynamo-sim", "run", "a.json", "--seeds", "3..5", "-j", "2", "--set", "cluster.nodes=7", "--force"];
         let Command::Run(run) = Arguments::parse_from(arguments).command else { panic!("it is a run") };
@@ -524,14 +530,14 @@ mod tests {
     }
 
     #[test]
-    fn a_bug_can_be_planted_only_where_bugs_are_built_in() {
+    fn mutant_option_requires_debug_build() {
         let parse_mutant = |id| Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--mutant", id]);
         assert_eq!(parse_mutant("m07").is_ok(), cfg!(debug_assertions));
         assert!(parse_mutant("M99").is_err());
     }
 
     #[test]
-    fn seed_and_seeds_exclude_each_other() {
+    fn rejects_conflicting_and_invalid_options() {
         assert!(Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--seed", "1", "--seeds", "1..3"]).is_err());
         assert!(Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--seeds", "5..3"]).is_err());
         assert!(Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "-j", "0"]).is_err());

@@ -2,10 +2,10 @@
 
 use clap::ValueEnum;
 
-use super::host::{Display, Terminal};
-use super::options::{Jobs, ResultOptions};
-use super::out::{Stop, print_data, print_styled, say, terminal_width};
-use super::{HELD, load};
+use super::host::{ProgressMode, TerminalHost};
+use super::options::{JobsOption, ResultOptions};
+use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::{EXIT_OK, load};
 use crate::{Seeds, parse};
 
 /// The output format of `nines`.
@@ -36,7 +36,7 @@ pub(super) struct NinesArguments {
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsOption,
     #[command(flatten)]
     results: ResultOptions,
     /// Format of standard output
@@ -45,7 +45,7 @@ pub(super) struct NinesArguments {
 }
 
 /// Estimates durability and availability for all settings, and writes and prints the results.
-pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
+pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, CliError> {
     let NinesArguments { precision, budget, seed, jobs, format, ref results, .. } = *arguments;
     let scenario = load::open(&arguments.file, &results.set, seed.map(|seed| Seeds::Range(seed, seed)))?;
     let mut scenario = results.axes.apply(scenario)?;
@@ -56,16 +56,16 @@ pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
         scenario = scenario.budget(budget);
     }
 
-    let host = Terminal::new(jobs.count, Display::Progress);
+    let host = TerminalHost::new(jobs.count, ProgressMode::Aggregate);
     let note = |text: &str| {
         if !results.quiet {
-            say(text);
+            print_message(text);
         }
     };
     let (nines, path) = host
-        .with(scenario, |scenario| scenario.nines_into_with_notes(results.out.as_deref(), results.existing(), &note))?;
+        .run(scenario, |scenario| scenario.nines_into_with_notes(results.out.as_deref(), results.existing(), &note))?;
     match format {
-        NinesFormat::Text if results.quiet => Ok(HELD),
+        NinesFormat::Text if results.quiet => Ok(EXIT_OK),
         NinesFormat::Text => {
             let has_losses = nines.settings().any(|setting| setting.likeliest_loss().is_some());
             let hint = if has_losses { "; `trace` draws the likeliest losses, loss-*.json" } else { "" };

@@ -6,54 +6,54 @@ use std::io::{IsTerminal, Write};
 use std::path::Path;
 
 use super::meter::with_line_cleared;
-use super::{BAD_INPUT, HELD, NO_OUTPUT};
+use super::{EXIT_BAD_INPUT, EXIT_OK, EXIT_OUTPUT_ERROR};
 use crate::{Error, Results};
 
 /// An error that ends a command.
 #[derive(Clone)]
-pub(super) struct Stop {
+pub(super) struct CliError {
     /// The exit status.
     pub status: u8,
     /// The message to print to standard error.
-    pub why: String,
+    pub message: String,
 }
 
-impl Stop {
+impl CliError {
     /// Prints the message and returns the exit status.
-    pub fn say(self) -> u8 {
-        say(&self.why);
+    pub fn report(self) -> u8 {
+        print_message(&self.message);
         self.status
     }
 }
 
-impl From<String> for Stop {
-    fn from(message: String) -> Stop {
-        Stop { status: BAD_INPUT, why: message }
+impl From<String> for CliError {
+    fn from(message: String) -> CliError {
+        CliError { status: EXIT_BAD_INPUT, message }
     }
 }
 
-impl From<Error> for Stop {
-    fn from(error: Error) -> Stop {
-        Stop {
+impl From<Error> for CliError {
+    fn from(error: Error) -> CliError {
+        CliError {
             status: error.exit_code(),
-            why: if is_stderr_a_terminal() { error.annotated() } else { error.to_string() },
+            message: if is_stderr_terminal() { error.annotated() } else { error.to_string() },
         }
     }
 }
 
 /// Returns a usage or input error, such as for incompatible options.
-pub(super) fn refuse<T>(message: impl Into<String>) -> Result<T, Stop> {
+pub(super) fn input_error<T>(message: impl Into<String>) -> Result<T, CliError> {
     Err(message.into().into())
 }
 
 /// Writes a file, and prints its path.
-pub(super) fn write_and_print_path(path: &Path, bytes: impl AsRef<[u8]>) -> Result<u8, Stop> {
+pub(super) fn write_and_print_path(path: &Path, bytes: impl AsRef<[u8]>) -> Result<u8, CliError> {
     crate::write_file(path, bytes)?;
     print_paths([path])
 }
 
 /// Writes `text` to the path that the user gave, or else replaces whatever is at `default`. Prints the path.
-pub(super) fn write_to(explicit: Option<&Path>, default: &Path, text: &str) -> Result<u8, Stop> {
+pub(super) fn write_or_replace_default(explicit: Option<&Path>, default: &Path, text: &str) -> Result<u8, CliError> {
     let Some(path) = explicit else {
         crate::replace_file(default, text.as_bytes()).map_err(Error::from)?;
         return print_paths([default]);
@@ -62,12 +62,12 @@ pub(super) fn write_to(explicit: Option<&Path>, default: &Path, text: &str) -> R
 }
 
 /// Prints one path per line.
-pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<u8, Stop> {
+pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<u8, CliError> {
     print_data(paths.into_iter().map(|path| format!("{}\n", path.as_ref().display())).collect::<String>().as_bytes())
 }
 
 /// Prints a result file. Unless the output is a terminal, the file is streamed, since it may be larger than memory.
-pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
+pub(super) fn print_result_file(results: &Results, name: &str) -> Result<u8, CliError> {
     if std::io::stdout().is_terminal() {
         return print_data(&results.file(name)?);
     }
@@ -76,9 +76,9 @@ pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
 
 /// Prints the rendered results and a suggested next command. For a scenario with nothing to simulate, prints the
 /// `nines` estimate instead, unless details were requested.
-pub(super) fn print_results(results: &Results, text: &str, has_details: bool) -> Result<u8, Stop> {
+pub(super) fn print_results(results: &Results, text: &str, has_details: bool) -> Result<u8, CliError> {
     let policies = super::load::policies();
-    match results.nines_in_place_of_runs(policies) {
+    match results.fallback_nines(policies) {
         Some(nines) if !has_details => print_styled(&format!(
             "{}\nWithout `duration` nothing runs, so these are computed risks. `dynamo-sim nines` stores them.\n",
             nines.text(terminal_width())
@@ -88,7 +88,7 @@ pub(super) fn print_results(results: &Results, text: &str, has_details: bool) ->
 }
 
 /// Prints data to standard output and returns `EXIT_OK`. Control characters are escaped only on a terminal.
-pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
+pub(super) fn print_data(bytes: &[u8]) -> Result<u8, CliError> {
     let escaped = match std::str::from_utf8(bytes) {
         Ok(text) if std::io::stdout().is_terminal() => Some(escape_control_characters(text)),
         _ => None,
@@ -99,7 +99,7 @@ pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
 }
 
 /// Prints styled text. The styles are stripped unless the output is a terminal.
-pub(super) fn print_styled(text: &str) -> Result<u8, Stop> {
+pub(super) fn print_styled(text: &str) -> Result<u8, CliError> {
     status_after_write(with_line_cleared(|| {
         anstream::stdout().lock().write_all(escape_control_characters(text).as_bytes())
     }))
@@ -121,23 +121,23 @@ fn escape_control_characters(text: &str) -> String {
 }
 
 /// Converts the result of writing to standard output into an exit status.
-pub(super) fn status_after_write(result: std::io::Result<()>) -> Result<u8, Stop> {
+pub(super) fn status_after_write(result: std::io::Result<()>) -> Result<u8, CliError> {
     match result {
         // A broken pipe is not an error: the reader has seen enough, as in `dynamo-sim … | head`.
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(Stop { status: NO_OUTPUT, why: format!("standard output: {error}") })
+            Err(CliError { status: EXIT_OUTPUT_ERROR, message: format!("standard output: {error}") })
         }
-        _ => Ok(HELD),
+        _ => Ok(EXIT_OK),
     }
 }
 
 /// Prints a message to standard error. Errors are ignored.
-pub(super) fn say(text: &str) {
-    with_line_cleared(|| write_line(text));
+pub(super) fn print_message(text: &str) {
+    with_line_cleared(|| write_stderr_line(text));
 }
 
 /// Writes a line to standard error without first clearing the progress line.
-pub(super) fn write_line(text: &str) {
+pub(super) fn write_stderr_line(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{}", escape_control_characters(text.trim_end()));
 }
 
@@ -151,7 +151,7 @@ pub(super) fn replace_status_line(text: &str) {
 /// Returns the terminal width in columns, or 100 without a terminal, so that files and pipes always get the same text.
 pub(super) fn terminal_width() -> usize {
     // The output of a suite's child process is printed by its parent.
-    if let Some(width) = super::suite::width_of_the_suite() {
+    if let Some(width) = super::suite::parent_terminal_width() {
         return width;
     }
     let width =
@@ -159,13 +159,13 @@ pub(super) fn terminal_width() -> usize {
     width.map_or(100, usize::from).max(40)
 }
 
-pub(super) fn is_stderr_a_terminal() -> bool {
+pub(super) fn is_stderr_terminal() -> bool {
     std::io::stderr().is_terminal()
 }
 
 /// Prints a note for each omitted verdict. Used with formats that cannot represent omissions.
-pub(super) fn say_omissions(results: &Results) {
+pub(super) fn print_omissions(results: &Results) {
     for sentence in &results.omissions() {
-        say(&format!("note: {sentence}"));
+        print_message(&format!("note: {sentence}"));
     }
 }

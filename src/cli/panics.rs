@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook};
 use std::sync::{Mutex, PoisonError};
 use std::thread::{ThreadId, current};
 
-use super::out::say;
+use super::out::print_message;
 
 /// The messages of panics that have not been retrieved yet, by thread.
 static PENDING_MESSAGES: Mutex<Vec<(ThreadId, String)>> = Mutex::new(Vec::new());
@@ -23,21 +23,21 @@ fn take_message(pending: &mut Vec<(ThreadId, String)>) -> Option<String> {
 /// run.
 pub(super) fn install_hook() {
     set_hook(Box::new(|info| {
-        let text = described(info);
+        let text = format_panic(info);
         let mut pending = PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
         // A panic during unwinding aborts the process and cannot be caught, so it is printed here.
         let double_panic = take_message(&mut pending).map(|first| format!("{first}, and then {text}"));
         pending.push((current().id(), text));
         drop(pending);
         if let Some(text) = double_panic {
-            say(&format!("a bug of the program: {text}"));
+            print_message(&format!("a bug of the program: {text}"));
         }
     }));
 }
 
 /// Formats a panic's message and source location.
-fn described(info: &PanicHookInfo<'_>) -> String {
-    let message = message(info.payload());
+fn format_panic(info: &PanicHookInfo<'_>) -> String {
+    let message = payload_message(info.payload());
     // The location is shortened, since results must not contain paths of this machine.
     let location = info.location().map(|source| {
         let file = source.file().rsplit_once("/src/").map_or(source.file(), |(_, file)| file);
@@ -46,7 +46,7 @@ fn described(info: &PanicHookInfo<'_>) -> String {
     format!("{message}{}", location.unwrap_or_default())
 }
 
-fn message(payload: &(dyn Any + Send)) -> &str {
+fn payload_message(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
     text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }
@@ -55,12 +55,12 @@ fn message(payload: &(dyn Any + Send)) -> &str {
 ///
 /// # Errors
 /// Returns the panic's message and source location.
-pub(super) fn caught<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+pub(super) fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     // A run shares no state, so nothing inconsistent remains.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
         // For a panic in another thread only the message is available.
         let hook_message = take_message(&mut PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner));
-        let message = message(&*payload);
+        let message = payload_message(&*payload);
         // The message of a policy's panic is extended after the hook has seen it, so only the location is taken from
         // the hook.
         let location = hook_message.as_ref().and_then(|text| text.rfind(" (").map(|start| &text[start..]));
@@ -73,11 +73,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_becomes_its_message() {
-        assert_eq!(caught(|| 7), Ok(7));
+    fn catch_panic_returns_message() {
+        assert_eq!(catch_panic(|| 7), Ok(7));
         let empty: Vec<u8> = Vec::new();
-        let error = caught(|| empty[3]).expect_err("there is no fourth");
+        let error = catch_panic(|| empty[3]).expect_err("there is no fourth");
         assert!(error.contains("index out of bounds"), "{error}");
-        assert_eq!(caught(|| -> u8 { panic!("{} is believed", 1) }), Err("1 is believed".into()));
+        assert_eq!(catch_panic(|| -> u8 { panic!("{} is believed", 1) }), Err("1 is believed".into()));
     }
 }

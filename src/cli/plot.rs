@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::out::{Stop, print_paths, say};
+use super::out::{CliError, print_message, print_paths};
 use crate::{FigureChoice, FigureEdits, FigureScope, ImageFormat, InputFile, Layout, PlotOptions, Results, plot_all};
 
 #[derive(Debug, clap::Args)]
@@ -34,7 +34,7 @@ pub(super) struct PlotArguments {
     #[arg(long, value_name = "KIND", conflicts_with_all = ["figure", "percentile"])]
     kind: Option<String>,
     /// Normalize each metric to the setting with this value; may be repeated for several axes
-    #[arg(long, value_name = "AXIS=VALUE", value_parser = super::assignment, conflicts_with = "figure")]
+    #[arg(long, value_name = "AXIS=VALUE", value_parser = super::parse_assignment, conflicts_with = "figure")]
     baseline: Vec<(String, String)>,
     /// Draw the tail of a distribution on logarithmic axes
     #[arg(long)]
@@ -43,7 +43,7 @@ pub(super) struct PlotArguments {
     #[arg(long, value_name = "NAME")]
     window: Option<String>,
     /// Use only the settings with this value; may be repeated
-    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = super::assignment)]
+    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = super::parse_assignment)]
     only: Vec<(String, String)>,
     /// Latency percentile: 50, 99 or 99.9 [default: the highest that is measured reliably]
     #[arg(long, value_name = "P", conflicts_with = "y")]
@@ -73,12 +73,12 @@ pub(super) struct PlotArguments {
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     height: Option<f64>,
     #[command(flatten)]
-    sheet: SheetArguments,
+    layout_args: LayoutArguments,
 }
 
 /// Options for the size and text of figures.
 #[derive(Clone, Debug, clap::Args)]
-pub(super) struct SheetArguments {
+pub(super) struct LayoutArguments {
     /// Printed width, like 84mm, 3.3in, 240pt or 320px
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     width: Option<f64>,
@@ -93,15 +93,15 @@ pub(super) struct SheetArguments {
     text: bool,
 }
 
-impl SheetArguments {
+impl LayoutArguments {
     pub fn layout(&self, height: Option<f64>) -> Layout {
         Layout { width: self.width, height, font_size: self.font_size, no_title: self.no_title, keep_text: self.text }
     }
 }
 
 /// Draws and writes figures, and prints their paths.
-pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
-    let PlotArguments { directories, out, format, figure, y, x, by, height, sheet: layout_args, .. } = arguments;
+pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
+    let PlotArguments { directories, out, format, figure, y, x, by, height, layout_args, .. } = arguments;
     let figures = match (&y[..], &figure[..]) {
         ([], []) => FigureChoice::All,
         ([], _) => FigureChoice::Named(figure.clone()),
@@ -130,7 +130,7 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
         PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: layout_args.layout(*height) };
     let plots = plot_all(results.iter().flatten(), &options)?;
     for note in &plots.notes {
-        say(note);
+        print_message(note);
     }
     print_paths(plots.paths)
 }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use super::host::{Display, Terminal};
-use super::out::{Stop, print_data, print_styled, terminal_width};
-use super::{assignment, load};
+use super::host::{ProgressMode, TerminalHost};
+use super::out::{CliError, print_data, print_styled, terminal_width};
+use super::{load, parse_assignment};
 use crate::{Comparison, PredictOptions, Seeds, parse};
 
 /// The output format of `predict`.
@@ -25,7 +25,7 @@ pub(super) struct PredictArguments {
     /// Scenario file or example name; `-` is standard input
     file: String,
     /// Number of model trials
-    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=PredictOptions::MAX_TRIALS))]
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count_parser::<u64>(1..=PredictOptions::MAX_TRIALS))]
     trials: u64,
     /// Seed for the trials; simulated runs use the scenario's seeds
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = parse::seed)]
@@ -46,18 +46,18 @@ pub(super) struct PredictArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
+    #[arg(short, long, value_name = "N", value_parser = super::count_parser::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = PredictFormat::Text)]
     format: PredictFormat,
     /// Override a field; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
 }
 
 /// Prints the model's prediction and, unless disabled, its comparison with simulated runs.
-pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, Stop> {
+pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, CliError> {
     let PredictArguments { trials, seed, all, .. } = *arguments;
     let comparison = match (arguments.no_simulation, arguments.ladder) {
         (true, _) => Comparison::Nothing,
@@ -66,7 +66,8 @@ pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, Stop> {
     };
     let options = PredictOptions { trials, seed, after: arguments.after.clone(), all_quorums: all, comparison };
     let scenario = load::open(&arguments.file, &arguments.set, arguments.seeds)?;
-    let prediction = scenario.host(Terminal::new(arguments.jobs, Display::Progress)).predict_with(&options)?;
+    let prediction =
+        scenario.host(TerminalHost::new(arguments.jobs, ProgressMode::Aggregate)).predict_with(&options)?;
     match arguments.format {
         PredictFormat::Text => print_styled(&prediction.text(terminal_width())),
         PredictFormat::Json => print_data(prediction.json().as_bytes()),

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{Stop, print_results, print_styled, refuse, terminal_width, write_to};
-use super::{HELD, load};
+use super::out::{CliError, input_error, print_results, print_styled, terminal_width, write_or_replace_default};
+use super::{EXIT_OK, load};
 use crate::Results;
 
 #[derive(Debug, clap::Args)]
@@ -23,29 +23,29 @@ pub(super) struct ReportArguments {
     #[arg(long, requires = "text")]
     details: bool,
     #[command(flatten)]
-    show: super::options::Show,
+    show: super::options::ShowOptions,
 }
 
 /// Writes the pages and prints their paths. If one fails to render, none is written.
-pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
+pub(super) fn report(arguments: &ReportArguments) -> Result<u8, CliError> {
     let all_results = Results::open_all(&arguments.directory)?;
     let all_results: Vec<Results> =
         all_results.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
     if arguments.text {
-        return all_results.iter().try_fold(HELD, |_, results| print_text(results, arguments));
+        return all_results.iter().try_fold(EXIT_OK, |_, results| print_text(results, arguments));
     }
     let directories: Vec<&Path> = all_results.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && all_results.len() > 1 {
         let names: Vec<String> = directories.iter().map(|directory| directory.display().to_string()).collect();
-        return refuse(format!("--out names one file, and there are several results: {}", names.join(", ")));
+        return input_error(format!("--out names one file, and there are several results: {}", names.join(", ")));
     }
     if let Some(out) = &arguments.out {
-        crate::protect_files(out, &directories)?;
-        crate::protect_scenarios(out)?;
-        all_results.iter().try_for_each(|results| results.protect_data_from(out))?;
+        crate::check_overwrite(out, &directories)?;
+        crate::check_not_scenario(out)?;
+        all_results.iter().try_for_each(|results| results.check_output(out))?;
     }
     if arguments.playback && all_results.iter().all(Results::is_sweep) {
-        return refuse(
+        return input_error(
             "--playback needs the results of a single run; for a run of a sweep, use `dynamo-sim trace --format html`",
         );
     }
@@ -59,12 +59,12 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
             pages.push((path.with_file_name(link), results.playback_with(load::memory_limit(), load::policies())?));
         }
     }
-    pages
-        .iter()
-        .try_fold(HELD, |_, (path, html)| write_to(arguments.out.as_deref().filter(|out| out == path), path, html))
+    pages.iter().try_fold(EXIT_OK, |_, (path, html)| {
+        write_or_replace_default(arguments.out.as_deref().filter(|out| out == path), path, html)
+    })
 }
 
-fn print_text(results: &Results, arguments: &ReportArguments) -> Result<u8, Stop> {
+fn print_text(results: &Results, arguments: &ReportArguments) -> Result<u8, CliError> {
     let width = terminal_width();
     if arguments.details {
         return print_results(results, &results.details(width), true);
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_lies_beside_its_results() {
+    fn default_page_path_is_next_to_results() {
         let page_path = |path: &str| default_page_path(Path::new(path));
         assert_eq!(page_path("results/quickstart/run-1"), Path::new("results/quickstart/run-1.html"));
         assert_eq!(page_path("results/quickstart/run-1/"), Path::new("results/quickstart/run-1.html"));

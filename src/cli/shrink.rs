@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::HELD;
-use super::host::{Display, Terminal};
-use super::out::{Stop, say};
+use super::EXIT_OK;
+use super::host::{ProgressMode, TerminalHost};
+use super::out::{CliError, print_message};
 use super::trace::RunSelector;
 use crate::{Property, ShrinkOptions, parse};
 
@@ -12,7 +12,7 @@ use crate::{Property, ShrinkOptions, parse};
 #[derive(Debug, clap::Args)]
 pub(super) struct ShrinkArguments {
     #[command(flatten)]
-    which: RunSelector,
+    selector: RunSelector,
     /// Violated property to preserve [default: the first violated expectation]
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
@@ -23,7 +23,7 @@ pub(super) struct ShrinkArguments {
     #[arg(long, value_name = "N", default_value_t = 3_000, value_parser = crate::parse::count)]
     budget: u64,
     /// Number of parallel runs; does not affect the result
-    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
+    #[arg(short, long, value_name = "N", value_parser = super::count_parser::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Output file [default: NAME-SEED-PROPERTY.json]
     #[arg(short, long, value_name = "FILE")]
@@ -37,17 +37,17 @@ pub(super) struct ShrinkArguments {
 }
 
 /// Shrinks a failing run and writes the scenario.
-pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
-    let ShrinkArguments { which: selector, property, test, budget, jobs, out, force, quiet } = arguments;
+pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, CliError> {
+    let ShrinkArguments { selector, property, test, budget, jobs, out, force, quiet } = arguments;
     let options = ShrinkOptions { property: *property, budget: *budget, as_test: *test };
-    let (counterexample, files) = Terminal::new(*jobs, Display::Progress)
-        .with(selector.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
+    let (counterexample, files) = TerminalHost::new(*jobs, ProgressMode::Aggregate)
+        .run(selector.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
     let diagram = match files.diagram {
         Ok(path) => format!("its diagram is {}", path.display()),
         Err(reason) => format!("no diagram: {reason}"),
     };
     if !quiet {
-        say(&format!("{}; written to {}; {diagram}", counterexample.text(), files.scenario.display()));
+        print_message(&format!("{}; written to {}; {diagram}", counterexample.text(), files.scenario.display()));
     }
-    Ok(HELD)
+    Ok(EXIT_OK)
 }

@@ -5,8 +5,8 @@
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
-use super::out::Stop;
-use super::{INTERRUPTED, apart, suite};
+use super::out::CliError;
+use super::{EXIT_INTERRUPTED, apart, suite};
 
 /// A signal exits the program immediately.
 const EXIT_ON_SIGNAL: u8 = 0;
@@ -21,11 +21,11 @@ const GRACE_PERIOD: std::time::Duration = std::time::Duration::from_secs(3);
 static STATE: AtomicU8 = AtomicU8::new(EXIT_ON_SIGNAL);
 
 /// The PID of the child process that does the work, or 0 if there is none.
-static CHILD: AtomicU32 = AtomicU32::new(0);
+static CHILD_PID: AtomicU32 = AtomicU32::new(0);
 
 /// `signal-hook` needs a flag to set. Nothing reads it.
 #[cfg(unix)]
-static UNREAD: AtomicBool = AtomicBool::new(false);
+static UNUSED_FLAG: AtomicBool = AtomicBool::new(false);
 
 /// Installs the handlers for Ctrl-C, SIGTERM and SIGHUP.
 ///
@@ -38,9 +38,9 @@ pub(super) fn install_handlers() {
     {
         let _ = handle_unless_ignored();
         // Exceeding the file size limit should be a write error, like a full disk, instead of killing the program.
-        let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &UNREAD);
+        let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &UNUSED_FLAG);
         // If this signal stays ignored, as some supervisors leave it, the exit status of a child is lost.
-        let _ = signal_hook::flag::register(signal_hook::consts::SIGCHLD, &UNREAD);
+        let _ = signal_hook::flag::register(signal_hook::consts::SIGCHLD, &UNUSED_FLAG);
     }
 }
 
@@ -51,33 +51,33 @@ fn on_signal() {
     match previous {
         // On Unix a child gets Ctrl-C from both the terminal and the parent, so only the parent can tell whether it was
         // pressed twice. Elsewhere nothing is forwarded, and the child counts the signals itself.
-        STOP_REQUESTED if cfg!(unix) && apart::task().is_some() => {}
-        _ if CHILD.load(Ordering::SeqCst) != 0 => signal_child(previous == STOP_REQUESTED),
+        STOP_REQUESTED if cfg!(unix) && apart::current_task().is_some() => {}
+        _ if CHILD_PID.load(Ordering::SeqCst) != 0 => signal_child(previous == STOP_REQUESTED),
         // A policy in an endless loop never lets its run see the signal. The journal has all finished runs in any case.
         DEFER_SIGNAL if super::load::are_policies_interpreted() => {
             let _ = std::thread::Builder::new().spawn(|| {
                 std::thread::park_timeout(GRACE_PERIOD);
-                exit();
+                exit_interrupted();
             });
         }
         DEFER_SIGNAL => {}
         // No work defers the signal, or this is the second signal.
-        _ => exit(),
+        _ => exit_interrupted(),
     }
 }
 
-fn exit() -> ! {
-    let error = Stop { status: INTERRUPTED as u8, why: "interrupted".into() };
+fn exit_interrupted() -> ! {
+    let error = CliError { status: EXIT_INTERRUPTED as u8, message: "interrupted".into() };
     if !suite::forward_error(&error) {
-        error.say();
+        error.report();
     }
-    std::process::exit(INTERRUPTED)
+    std::process::exit(EXIT_INTERRUPTED)
 }
 
 /// Forwards signals to `child` from now on, including a signal that has just arrived.
 pub(super) fn forward_signals_to(child: Option<u32>) {
-    CHILD.store(child.unwrap_or(0), Ordering::SeqCst);
-    if is_requested() {
+    CHILD_PID.store(child.unwrap_or(0), Ordering::SeqCst);
+    if is_stop_requested() {
         signal_child(false);
     }
 }
@@ -87,7 +87,7 @@ pub(super) fn forward_signals_to(child: Option<u32>) {
 #[cfg(unix)]
 fn signal_child(force: bool) {
     use rustix::process::{Pid, Signal, kill_process};
-    if let Some(child) = i32::try_from(CHILD.load(Ordering::SeqCst)).ok().and_then(Pid::from_raw) {
+    if let Some(child) = i32::try_from(CHILD_PID.load(Ordering::SeqCst)).ok().and_then(Pid::from_raw) {
         let _ = kill_process(child, if force { Signal::KILL } else { Signal::USR1 });
     }
 }
@@ -105,7 +105,7 @@ fn handle_unless_ignored() -> std::io::Result<()> {
 
     let bit = |signal: i32| 1_u64 << (signal - 1);
     // If the system does not list ignored signals as Linux does, SIGHUP is left alone.
-    let ignored = super::memory::process_status("SigIgn").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
+    let ignored = super::memory::read_proc_status("SigIgn").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
     let ignored = ignored.unwrap_or(bit(SIGHUP));
     let (mut signals, sender) = std::os::unix::net::UnixStream::pair()?;
     std::thread::Builder::new().spawn(move || {
@@ -114,14 +114,14 @@ fn handle_unless_ignored() -> std::io::Result<()> {
         }
     })?;
     let termination_signals = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| ignored & bit(*signal) == 0);
-    for signal in termination_signals.chain(apart::task().map(|_| SIGUSR1)) {
+    for signal in termination_signals.chain(apart::current_task().map(|_| SIGUSR1)) {
         signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
     }
     Ok(())
 }
 
 /// Sets whether the first signal only requests a stop instead of ending the program.
-pub(super) fn listen(deferred: bool) {
+pub(super) fn set_deferred(deferred: bool) {
     if deferred {
         let _ = STATE.compare_exchange(EXIT_ON_SIGNAL, DEFER_SIGNAL, Ordering::SeqCst, Ordering::SeqCst);
     } else {
@@ -130,6 +130,6 @@ pub(super) fn listen(deferred: bool) {
 }
 
 /// Returns whether a signal has requested a stop.
-pub(super) fn is_requested() -> bool {
+pub(super) fn is_stop_requested() -> bool {
     STATE.load(Ordering::Relaxed) == STOP_REQUESTED
 }

@@ -2,13 +2,15 @@
 //!
 //! `run`, `choose` and `drill` also simulate their sweeps through this module.
 
-use super::out::say_omissions;
+use super::out::print_omissions;
 use std::sync::Arc;
 
-use super::host::{Display, Terminal};
-use super::options::Where;
-use super::out::{Stop, print_data, print_file, print_results, print_styled, refuse, say, terminal_width};
-use super::{Common, Format, HELD};
+use super::host::{ProgressMode, TerminalHost};
+use super::options::SettingFilter;
+use super::out::{
+    CliError, input_error, print_data, print_message, print_result_file, print_results, print_styled, terminal_width,
+};
+use super::{CommonOptions, EXIT_OK, ResultFormat};
 use crate::{Destination, DryRun, Existing, FolderKind, Plan, Scenario, Shard, ShardResult, Sweep, parse};
 
 #[derive(Debug, Default, clap::Args)]
@@ -17,13 +19,13 @@ pub(super) struct SweepArguments {
     /// Scenario file or example name; `-` is standard input
     file: String,
     #[command(flatten)]
-    common: Common,
+    common: CommonOptions,
     #[command(flatten)]
-    only: Where,
+    filter: SettingFilter,
     #[command(flatten)]
-    how: SweepOptions,
+    options: SweepOptions,
     #[command(flatten)]
-    bounds: Bounds,
+    bounds: BoundOptions,
     /// Add seeds until the main latencies reach this relative error, like 2%
     #[arg(long, value_name = "SHARE", value_parser = parse::share, conflicts_with = "shard")]
     precision: Option<f64>,
@@ -34,7 +36,7 @@ pub(super) struct SweepArguments {
 
 /// Options that control how settings are checked, ranked and compared.
 #[derive(Debug, Default, clap::Args)]
-pub(super) struct Bounds {
+pub(super) struct BoundOptions {
     /// Bound to meet, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
     #[arg(long, value_name = "BOUND")]
     pub require: Vec<String>,
@@ -43,11 +45,11 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "METRIC|AXIS")]
     pub by: Option<String>,
     #[command(flatten)]
-    pub show: super::options::Show,
+    pub show: super::options::ShowOptions,
 }
 
-impl Bounds {
-    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, Stop> {
+impl BoundOptions {
+    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
         let scenario = self.require.iter().try_fold(scenario, |scenario, bound| scenario.require(bound))?;
         let scenario = self.show.apply(scenario)?;
         Ok(self.by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?)
@@ -68,53 +70,60 @@ pub(super) struct SweepOptions {
     pub resume: bool,
     /// Resumes an interrupted sweep without being asked. Set by commands that have no `--resume`.
     #[arg(skip)]
-    pub resumes_unasked: bool,
+    pub resumes_automatically: bool,
     /// The estimated CPU seconds per seed, in a dry run of drills.
     #[arg(skip)]
-    pub cost_of_drills: Option<f64>,
+    pub drill_cpu_seconds: Option<f64>,
     /// Also write long.csv and slices.csv, with one row per run, window and metric
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
     pub long: bool,
 }
 
 /// Runs the sweep of a scenario.
-pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
-    let SweepArguments { file, common, only: filter, how: options, bounds, precision, budget } = arguments;
+pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, CliError> {
+    let SweepArguments { file, common, filter, options, bounds, precision, budget } = arguments;
     if options.shard.is_some() && bounds.by.is_some() {
-        return refuse("--by: shards judge nothing; give it to `merge`");
+        return input_error("--by: shards judge nothing; give it to `merge`");
     }
 
-    let scenario = filter.apply(bounds.apply(common.scenario(file)?)?)?;
+    let scenario = filter.apply(bounds.apply(common.open_scenario(file)?)?)?;
     let scenario = precision.iter().copied().fold(scenario, Scenario::precision);
-    super::load::warn_if_stored(file, &scenario);
+    super::load::warn_if_not_reproducible(file, &scenario);
     let plan = budget.iter().copied().fold(scenario, Scenario::budget).validate()?;
-    if options.shard.is_some() && !bounds.show.names.is_empty() && !plan.stores_more() {
-        return refuse("--show: shards print no table; give it to `merge`");
+    if options.shard.is_some() && !bounds.show.names.is_empty() && !plan.stores_extra_metrics() {
+        return input_error("--show: shards print no table; give it to `merge`");
     }
     simulate(plan, common, options)
 }
 
 /// Creates the host for a sweep.
-pub(super) fn host(common: &Common) -> Arc<Terminal> {
-    Terminal::new(common.jobs.count, Display::Progress)
+pub(super) fn host(common: &CommonOptions) -> Arc<TerminalHost> {
+    TerminalHost::new(common.jobs.count, ProgressMode::Aggregate)
 }
 
 /// Simulates all runs of a plan and writes their results.
-pub(super) fn simulate(plan: Plan, common: &Common, options: &SweepOptions) -> Result<u8, Stop> {
-    simulate_as(FolderKind::Sweep, plan, common, options)
+pub(super) fn simulate(plan: Plan, common: &CommonOptions, options: &SweepOptions) -> Result<u8, CliError> {
+    simulate_with_folder_kind(FolderKind::Sweep, plan, common, options)
 }
 
 /// Simulates all runs of a plan and writes their results. `kind` determines the default directory.
-pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, options: &SweepOptions) -> Result<u8, Stop> {
-    if matches!(common.format, Format::Junit | Format::Markdown) && (options.dry_run || options.shard.is_some()) {
-        return refuse(
+pub(super) fn simulate_with_folder_kind(
+    kind: FolderKind,
+    plan: Plan,
+    common: &CommonOptions,
+    options: &SweepOptions,
+) -> Result<u8, CliError> {
+    if matches!(common.format, ResultFormat::Junit | ResultFormat::Markdown)
+        && (options.dry_run || options.shard.is_some())
+    {
+        return input_error(
             "--format: a dry run or a shard has no verdict to report; give it to the whole sweep or to `merge`",
         );
     }
     let host = host(common);
     let plan = plan.host(host.clone());
     let kind = match options.shard.map(Shard::pair) {
-        Some((number, shard_count)) => FolderKind::Shard { number, of: shard_count },
+        Some((number, shard_count)) => FolderKind::Shard { number, count: shard_count },
         None => kind,
     };
     let mut destination = destination(kind, &plan, common, options);
@@ -126,56 +135,65 @@ pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, options
         } else {
             plan.dry_run_into(destination, &clock)
         }?;
-        let dry_run = match options.cost_of_drills {
-            Some(cost) => DryRun::of_drills(dry_run, cost),
+        let dry_run = match options.drill_cpu_seconds {
+            Some(cost) => DryRun::with_drill_cost(dry_run, cost),
             None => dry_run,
         };
         return match common.format {
-            Format::Json => print_data(dry_run.json(&path).as_bytes()),
+            ResultFormat::Json => print_data(dry_run.json(&path).as_bytes()),
             _ => print_styled(&dry_run.text(&path)),
         };
     }
     let Some(shard) = options.shard else { return print(&simulate_unsharded(plan, destination, common)?, common) };
-    probe_policies(&plan, &host, &mut destination)?;
-    let result = host.end(plan.shard_into(shard, destination))?;
+    check_policy_determinism(&plan, &host, &mut destination)?;
+    let result = host.finish(plan.shard_into(shard, destination))?;
     let ShardResult { runs, failed, was_complete } = result;
     let (number, shard_count) = shard.pair();
     let path = path.display();
     if was_complete && failed > 0 {
-        say(&format!("{path} is complete, but the program failed in {failed} of {runs} runs"));
+        print_message(&format!("{path} is complete, but the program failed in {failed} of {runs} runs"));
     } else if was_complete && !common.results.quiet {
-        say(&format!("{path} is complete"));
+        print_message(&format!("{path} is complete"));
     } else if !common.results.quiet {
-        say(&format!(
+        print_message(&format!(
             "shard {number} of {shard_count}: {runs} runs in {path}; `merge` joins the {shard_count} shards and checks the expectations"
         ));
     }
     Ok(result.status().exit_code())
 }
 
-pub(super) fn destination(kind: FolderKind, plan: &Plan, common: &Common, options: &SweepOptions) -> Destination {
+pub(super) fn destination(
+    kind: FolderKind,
+    plan: &Plan,
+    common: &CommonOptions,
+    options: &SweepOptions,
+) -> Destination {
     let mut destination = common.destination(plan, kind, options.resume).long_table(options.long);
-    destination.resumes_unasked = options.resumes_unasked;
+    destination.resumes_automatically = options.resumes_automatically;
     let resumes =
-        options.resume || options.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
+        options.resume || options.resumes_automatically && !common.results.force && plan.has_journal_in(&destination);
     if resumes { destination.existing(Existing::Resume) } else { destination }
 }
 
 /// Simulates a sweep that is not split into shards.
-pub(super) fn simulate_unsharded(plan: Plan, mut destination: Destination, common: &Common) -> Result<Sweep, Stop> {
+pub(super) fn simulate_unsharded(
+    plan: Plan,
+    mut destination: Destination,
+    common: &CommonOptions,
+) -> Result<Sweep, CliError> {
     let host = host(common);
     let path = destination.path().display().to_string();
     let plan = plan.host(host.clone());
-    probe_policies(&plan, &host, &mut destination)?;
-    let sweep = host.end(plan.sweep_into(destination))?;
+    check_policy_determinism(&plan, &host, &mut destination)?;
+    let sweep = host.finish(plan.sweep_into(destination))?;
     if sweep.reused_runs() > 0 && !common.results.quiet {
-        say(&format!("note: {} runs were taken from the earlier results in {path}", sweep.reused_runs()));
+        print_message(&format!("note: {} runs were taken from the earlier results in {path}", sweep.reused_runs()));
     }
     Ok(sweep)
 }
 
 /// Checks that interpreted policies are deterministic by simulating some runs twice.
-fn probe_policies(plan: &Plan, host: &Terminal, destination: &mut Destination) -> Result<(), Stop> {
+fn check_policy_determinism(plan: &Plan, host: &TerminalHost, destination: &mut Destination) -> Result<(), CliError> {
     if super::load::are_policies_interpreted() {
         destination.has_spot_checks = true;
         let worker = plan.worker();
@@ -205,15 +223,15 @@ pub(super) fn cpu_clock() -> impl Fn() -> f64 {
 }
 
 /// Prints the results of a sweep.
-pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
+pub(super) fn print(sweep: &Sweep, common: &CommonOptions) -> Result<u8, CliError> {
     match common.format {
-        Format::Text if common.results.quiet => Ok(HELD),
-        Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?, true),
-        Format::Text => print_results(sweep, &sweep.text(terminal_width())?, false),
-        Format::Json => print_file(sweep, "summary.json"),
-        Format::Csv => print_file(sweep, "runs.csv").inspect(|_| say_omissions(sweep)),
-        Format::Junit => print_data(sweep.junit().as_bytes()),
-        Format::Markdown => print_data(sweep.markdown().as_bytes()),
+        ResultFormat::Text if common.results.quiet => Ok(EXIT_OK),
+        ResultFormat::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?, true),
+        ResultFormat::Text => print_results(sweep, &sweep.text(terminal_width())?, false),
+        ResultFormat::Json => print_result_file(sweep, "summary.json"),
+        ResultFormat::Csv => print_result_file(sweep, "runs.csv").inspect(|_| print_omissions(sweep)),
+        ResultFormat::Junit => print_data(sweep.junit().as_bytes()),
+        ResultFormat::Markdown => print_data(sweep.markdown().as_bytes()),
     }?;
     Ok(sweep.status().exit_code())
 }

@@ -7,10 +7,13 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use super::host::{Display, Terminal};
-use super::out::{Stop, print_data, refuse, say, status_after_write, write_and_print_path, write_to};
-use super::plot::SheetArguments;
-use super::{HELD, assignment, load};
+use super::host::{ProgressMode, TerminalHost};
+use super::out::{
+    CliError, input_error, print_data, print_message, status_after_write, write_and_print_path,
+    write_or_replace_default,
+};
+use super::plot::LayoutArguments;
+use super::{EXIT_OK, load, parse_assignment};
 use crate::{EventKind, Finds, Layout, PlaybackOptions, Scenario, Seeds, Trace, TraceFormat, parse};
 
 /// Options that select one run of a scenario.
@@ -32,19 +35,19 @@ pub(super) struct RunSelector {
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     /// Index of the setting in the sweep, starting at 0
-    #[arg(long, value_name = "N", value_parser = super::count::<u32>(0..=u32::MAX.into()))]
+    #[arg(long, value_name = "N", value_parser = super::count_parser::<u32>(0..=u32::MAX.into()))]
     setting: Option<u32>,
     /// Select the setting with this value on an axis; may be repeated
-    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = assignment)]
+    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = parse_assignment)]
     place: Vec<(String, String)>,
     /// Override a field; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_assignment)]
     pub set: Vec<(String, String)>,
 }
 
 /// The output format of `trace`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum Form {
+enum OutputFormat {
     /// Human-readable text
     Text,
     /// One JSON object per line
@@ -69,7 +72,7 @@ enum Form {
 #[derive(Debug, clap::Args)]
 pub(super) struct TraceArguments {
     #[command(flatten)]
-    which: RunSelector,
+    selector: RunSelector,
     /// Only events of this key; may be repeated
     #[arg(long, value_name = "KEY")]
     key: Vec<String>,
@@ -92,8 +95,8 @@ pub(super) struct TraceArguments {
     #[arg(long)]
     all: bool,
     /// Format of standard output
-    #[arg(long, value_enum, default_value_t = Form::Text)]
-    format: Form,
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    format: OutputFormat,
     #[command(flatten)]
     find_arguments: FindArguments,
     #[command(flatten)]
@@ -117,7 +120,7 @@ struct FindArguments {
     #[arg(long, conflicts_with = "op")]
     conflicts: bool,
     /// The N slowest operations that succeeded, and where they spent their time
-    #[arg(long, value_name = "N", conflicts_with = "op", value_parser = super::count::<u32>(1..=u32::MAX.into()))]
+    #[arg(long, value_name = "N", conflicts_with = "op", value_parser = super::count_parser::<u32>(1..=u32::MAX.into()))]
     slowest: Option<u32>,
 }
 
@@ -129,19 +132,19 @@ struct ExportArguments {
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    sheet: SheetArguments,
+    layout_args: LayoutArguments,
 }
 
 impl RunSelector {
     /// Returns whether any option selects or modifies a run.
-    pub fn names_a_run(&self) -> bool {
+    pub fn selects_run(&self) -> bool {
         self.seed.is_some() || self.setting.is_some() || self.chaos || !self.place.is_empty() || !self.set.is_empty()
     }
 
-    pub fn scenario(&self) -> Result<Scenario, Stop> {
-        let scenario = match load::stored(&self.file)? {
+    pub fn scenario(&self) -> Result<Scenario, CliError> {
+        let scenario = match load::stored_scenario(&self.file)? {
             Some(_) if self.chaos || !self.set.is_empty() => {
-                return refuse("--set and --chaos would change the stored run; give them with a scenario file");
+                return input_error("--set and --chaos would change the stored run; give them with a scenario file");
             }
             Some(stored_scenario) => match self.seed {
                 Some(seed) => stored_scenario.seed(seed),
@@ -151,20 +154,21 @@ impl RunSelector {
                 load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?.chaos(self.chaos)
             }
         };
-        load::warn_if_stored(&self.file, &scenario);
+        load::warn_if_not_reproducible(&self.file, &scenario);
         let scenario = self.place.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
         let scenario = match self.setting {
             Some(setting) => scenario.setting(setting),
             None => scenario,
         };
-        Ok(scenario.host(Terminal::new(None, Display::Time)))
+        Ok(scenario.host(TerminalHost::new(None, ProgressMode::VirtualTime)))
     }
 
     /// Like [`RunSelector::scenario`], but selects the first failing run of stored results unless `--seed` or `--where`
     /// is given.
-    pub fn failing_scenario(&self) -> Result<Scenario, Stop> {
+    pub fn failing_scenario(&self) -> Result<Scenario, CliError> {
         let scenario = self.scenario()?;
-        let is_unspecified = self.seed.is_none() && self.place.is_empty() && load::stored(&self.file)?.is_some();
+        let is_unspecified =
+            self.seed.is_none() && self.place.is_empty() && load::stored_scenario(&self.file)?.is_some();
         let results = if is_unspecified { crate::Results::open(&self.file).ok() } else { None };
         Ok(match results.and_then(|results| results.first_failing_run(self.setting)) {
             Some((setting, seed)) => scenario.setting(setting).seed(seed),
@@ -174,7 +178,7 @@ impl RunSelector {
 }
 
 impl FindArguments {
-    fn finds(&self) -> Option<Finds> {
+    fn criteria(&self) -> Option<Finds> {
         let FindArguments { stale, lost, failed, conflicts, slowest } = *self;
         let finds = Finds { stale, lost, failed, conflicts, slowest: slowest.unwrap_or(0) as usize, first_only: false };
         Some(finds).filter(|finds| *finds != Finds::default())
@@ -182,52 +186,51 @@ impl FindArguments {
 }
 
 /// Prints a run event by event.
-pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
-    let TraceArguments { which: selector, key, node, op, from, to, kind, all, format, find_arguments, export } =
-        arguments;
-    let layout = export.sheet.layout(None);
-    if layout != Layout::default() && !matches!(format, Form::Svg | Form::Png) {
-        return refuse("--width, --font-size, --no-title and --text apply only to --format svg and png");
+pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
+    let TraceArguments { selector, key, node, op, from, to, kind, all, format, find_arguments, export } = arguments;
+    let layout = export.layout_args.layout(None);
+    if layout != Layout::default() && !matches!(format, OutputFormat::Svg | OutputFormat::Png) {
+        return input_error("--width, --font-size, --no-title and --text apply only to --format svg and png");
     }
     let format = match format {
-        Form::Html => return playback(arguments),
-        Form::Text | Form::Json if export.out.is_some() => {
-            return refuse("--out does not apply to text and json, which go to standard output");
+        OutputFormat::Html => return write_playback_page(arguments),
+        OutputFormat::Text | OutputFormat::Json if export.out.is_some() => {
+            return input_error("--out does not apply to text and json, which go to standard output");
         }
-        Form::Png if export.out.is_none() && std::io::stdout().is_terminal() => {
-            return refuse("--out is needed to name the image file");
+        OutputFormat::Png if export.out.is_none() && std::io::stdout().is_terminal() => {
+            return input_error("--out is needed to name the image file");
         }
-        Form::Text => TraceFormat::Text,
-        Form::Json => TraceFormat::Json,
-        Form::Svg => TraceFormat::Svg,
-        Form::Png => TraceFormat::Png,
-        Form::Mermaid => TraceFormat::Mermaid,
-        Form::Perfetto => TraceFormat::Perfetto,
-        Form::Edn => TraceFormat::Edn,
-        Form::Csv => TraceFormat::Csv,
+        OutputFormat::Text => TraceFormat::Text,
+        OutputFormat::Json => TraceFormat::Json,
+        OutputFormat::Svg => TraceFormat::Svg,
+        OutputFormat::Png => TraceFormat::Png,
+        OutputFormat::Mermaid => TraceFormat::Mermaid,
+        OutputFormat::Perfetto => TraceFormat::Perfetto,
+        OutputFormat::Edn => TraceFormat::Edn,
+        OutputFormat::Csv => TraceFormat::Csv,
     };
     let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
-        scenario.protect_from(out)?;
-        crate::protect_scenarios(out)?;
+        scenario.check_output(out)?;
+        crate::check_not_scenario(out)?;
     }
     let name = scenario.source().name();
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
     let mut trace = trace.keys(key).nodes(node).operations(op).kinds(kind.iter().copied());
     if trace.is_idle() {
-        say(&format!("{name}: there is nothing to animate: no clients, and a script that only inspects"));
-        return Ok(HELD);
+        print_message(&format!("{name}: there is nothing to animate: no clients, and a script that only inspects"));
+        return Ok(EXIT_OK);
     }
-    if let Some(finds) = find_arguments.finds() {
+    if let Some(finds) = find_arguments.criteria() {
         let first_only = matches!(format, TraceFormat::Svg | TraceFormat::Png | TraceFormat::Mermaid);
         trace.prepare_for(format);
         let summary = trace.find(&Finds { first_only, ..finds })?;
         let is_filtered = from.is_some() || to.is_some() || !key.is_empty();
         let scope = if is_filtered { "among the chosen keys and times" } else { "in this run" };
         let not_found_message = format!("there is no such operation {scope}");
-        say(&format!("{name}: {}", summary.as_deref().unwrap_or(&not_found_message)));
+        print_message(&format!("{name}: {}", summary.as_deref().unwrap_or(&not_found_message)));
         if summary.is_none() {
-            return Ok(HELD);
+            return Ok(EXIT_OK);
         }
     }
     match (format, &export.out) {
@@ -237,8 +240,8 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     }
 }
 
-fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, Stop> {
-    super::meter::stop_if(&std::io::stdout());
+fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, CliError> {
+    super::meter::stop_if_terminal(&std::io::stdout());
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
     let mut last_write = None;
     trace.for_each_line(json, |line| match last_write.insert(writeln!(out, "{line}")) {
@@ -246,32 +249,32 @@ fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, Stop> {
         Err(_) => ControlFlow::Break(()),
     })?;
     if last_write.is_none() {
-        say(&format!("{name}: nothing of that kind happens in this run"));
+        print_message(&format!("{name}: nothing of that kind happens in this run"));
     }
     status_after_write(last_write.unwrap_or(Ok(())).and_then(|()| out.flush()))
 }
 
 /// Writes the page that animates the run, and prints its path.
-fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
-    let TraceArguments { which: selector, key, node, op, from, to, kind, all, find_arguments, export, .. } = arguments;
+fn write_playback_page(arguments: &TraceArguments) -> Result<u8, CliError> {
+    let TraceArguments { selector, key, node, op, from, to, kind, all, find_arguments, export, .. } = arguments;
     let filters =
         [("--node", !node.is_empty()), ("--op", !op.is_empty()), ("--kind", !kind.is_empty()), ("--all", *all)];
     if let Some((name, _)) = filters.iter().find(|(_, is_given)| *is_given) {
-        return refuse(format!("{name} does not apply to --format html: the page has all events"));
+        return input_error(format!("{name} does not apply to --format html: the page has all events"));
     }
-    if find_arguments.finds().is_some() {
-        return refuse(
+    if find_arguments.criteria().is_some() {
+        return input_error(
             "--stale, --lost, --failed, --conflicts and --slowest do not apply to --format html: the page finds them",
         );
     }
     if key.len() > 1 {
-        return refuse("a page opens with one --key; others are chosen there");
+        return input_error("a page opens with one --key; others are chosen there");
     }
     let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
-        scenario.protect_from(out)?;
-        crate::protect_scenarios(out)?;
+        scenario.check_output(out)?;
+        crate::check_not_scenario(out)?;
     }
     let page = scenario.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
-    write_to(export.out.as_deref(), page.file_name.as_ref(), &page.html)
+    write_or_replace_default(export.out.as_deref(), page.file_name.as_ref(), &page.html)
 }

@@ -5,12 +5,12 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// Replaces clap's suggestions, which only cover similar spellings, if the flag names a field or a format.
-pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, arguments: &[OsString]) -> clap::Error {
+pub(super) fn with_suggestion(mut error: clap::Error, program: &clap::Command, arguments: &[OsString]) -> clap::Error {
     let arguments: Vec<_> = arguments.iter().skip(1).filter_map(|argument| argument.to_str()).collect();
     if let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
         (error.kind(), error.get(ContextKind::InvalidArg))
         && let Some(command) = arguments.iter().find_map(|argument| program.find_subcommand(argument))
-        && let Some(option) = option_meant(flag, command, &arguments)
+        && let Some(option) = suggest_option(flag, command, &arguments)
     {
         error.remove(ContextKind::SuggestedArg);
         error.remove(ContextKind::Usage);
@@ -19,7 +19,7 @@ pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, argument
     error
 }
 
-fn option_meant(flag: &str, command: &clap::Command, arguments: &[&str]) -> Option<String> {
+fn suggest_option(flag: &str, command: &clap::Command, arguments: &[&str]) -> Option<String> {
     let name = flag.strip_prefix('-')?.trim_start_matches('-');
     let find_option = |long: &str| {
         command.get_arguments().find(|argument| argument.get_long() == Some(long) && !argument.is_hide_set())
@@ -34,7 +34,7 @@ fn option_meant(flag: &str, command: &clap::Command, arguments: &[&str]) -> Opti
     if flags.any(|known| strsim::damerau_levenshtein(known, name) <= usize::from(name.len() > 3)) {
         return None;
     }
-    let path = find_option("set").and_then(|_| crate::field_meant(&name.replace('-', "_")))?;
+    let path = find_option("set").and_then(|_| crate::suggest_field_path(&name.replace('-', "_")))?;
     let inline_value = arguments.iter().find_map(|argument| argument.strip_prefix(flag)?.strip_prefix('='));
     let next_argument =
         arguments.iter().skip_while(|argument| **argument != flag).nth(1).filter(|next| !next.starts_with('-'));

@@ -1,23 +1,23 @@
 //! The `validate` command: reports the errors and notices of scenario files.
 
-use super::out::{Stop, print_data, say};
-use super::{HELD, load};
+use super::out::{CliError, print_data, print_message};
+use super::{EXIT_OK, load};
 use crate::pluralize;
 
 /// Checks a scenario without simulating it.
-pub(super) fn validate(file: &str, overrides: &[(String, String)], expand: bool) -> Result<u8, Stop> {
+pub(super) fn validate(file: &str, overrides: &[(String, String)], expand: bool) -> Result<u8, CliError> {
     let scenario = load::open(file, overrides, None)?;
     let plan = scenario.validate()?;
     if expand {
         print_data(scenario.expanded()?.as_bytes())?;
     }
     for notice in plan.notices() {
-        say(&format!("{file}: note: {notice}"));
+        print_message(&format!("{file}: note: {notice}"));
     }
-    say(&format!(
+    print_message(&format!(
         "{file}: valid, {}, {}",
         pluralize(plan.setting_count(), "setting"),
         pluralize(plan.seeds().count(), "seed")
     ));
-    Ok(HELD)
+    Ok(EXIT_OK)
 }

@@ -7,9 +7,9 @@ use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use super::out::{Stop, print_data, say, status_after_write};
+use super::out::{CliError, print_data, print_message, status_after_write};
 use super::trace::RunSelector;
-use super::{NO_OUTPUT, load};
+use super::{EXIT_OUTPUT_ERROR, load};
 use crate::Trace;
 
 /// Separates the lines of an event; no line contains it.
@@ -20,21 +20,21 @@ const LINE_SEPARATOR: &str = "\u{1e}";
 static LAUNCHER: std::sync::OnceLock<(OsString, Vec<OsString>)> = std::sync::OnceLock::new();
 
 /// Sets how the other process is started.
-pub(super) fn launch_with(launcher: (OsString, Vec<OsString>)) {
+pub(super) fn set_launcher(launcher: (OsString, Vec<OsString>)) {
     LAUNCHER.get_or_init(|| launcher);
 }
 
 /// Returns a command that starts this program, through the launcher if there is one.
-fn this_program() -> io::Result<Command> {
-    let Some((executable, arguments)) = LAUNCHER.get() else { return super::apart::this_executable() };
+fn program_command() -> io::Result<Command> {
+    let Some((executable, arguments)) = LAUNCHER.get() else { return super::apart::current_exe_command() };
     let mut command = Command::new(executable);
     command.args(arguments);
     Ok(command)
 }
 
 /// The run that the other process must repeat.
-pub(super) struct Twin<'a> {
-    pub which: &'a RunSelector,
+pub(super) struct ReferenceRun<'a> {
+    pub selector: &'a RunSelector,
     /// The scenario's text, which is piped to the other process because standard input can be read only once.
     pub text: &'a str,
     pub seed: u64,
@@ -50,7 +50,7 @@ fn simulate<E>(trace: &Trace, mut on_line: impl FnMut(&str) -> Result<(), E>) ->
 }
 
 /// Prints one line per event. This is the entry point of the other process.
-pub(super) fn stream(trace: &Trace) -> Result<u8, Stop> {
+pub(super) fn stream(trace: &Trace) -> Result<u8, CliError> {
     super::meter::stop();
     let mut out = BufWriter::new(io::stdout().lock());
     let result = simulate(trace, |line| writeln!(out, "{line}"));
@@ -68,19 +68,19 @@ impl Drop for ChildGuard {
     }
 }
 
-impl Twin<'_> {
-    fn start(&self) -> io::Result<(ChildGuard, BufReader<ChildStdout>)> {
-        let mut command = this_program()?;
+impl ReferenceRun<'_> {
+    fn spawn(&self) -> io::Result<(ChildGuard, BufReader<ChildStdout>)> {
+        let mut command = program_command()?;
         command.args(["replay", "--stream", "--seed", &self.seed.to_string(), "--setting", &self.setting.to_string()]);
-        if self.which.chaos {
+        if self.selector.chaos {
             command.arg("--chaos");
         }
-        for (path, value) in &self.which.set {
+        for (path, value) in &self.selector.set {
             command.arg(format!("--set={path}={value}"));
         }
         command.arg(format!("--max-memory={}B", load::memory_limit()));
-        command.arg("--").arg(&self.which.file);
-        let is_piped = self.which.file == "-";
+        command.arg("--").arg(&self.selector.file);
+        let is_piped = self.selector.file == "-";
         command.stdin(if is_piped { Stdio::piped() } else { Stdio::null() }).stdout(Stdio::piped());
         let mut child = ChildGuard(command.spawn()?);
         if let Some(mut input) = child.0.stdin.take() {
@@ -93,22 +93,23 @@ impl Twin<'_> {
 }
 
 /// Simulates a run and compares it with the other process. Returns the digest if the runs are identical.
-pub(super) fn verify(trace: &Trace, reference: &Twin<'_>) -> Result<Option<u128>, Stop> {
-    let child_error = |error: io::Error| Stop { status: NO_OUTPUT, why: format!("the second process: {error}") };
-    let (mut child, mut output) = reference.start().map_err(child_error)?;
+pub(super) fn verify(trace: &Trace, reference: &ReferenceRun<'_>) -> Result<Option<u128>, CliError> {
+    let child_error =
+        |error: io::Error| CliError { status: EXIT_OUTPUT_ERROR, message: format!("the second process: {error}") };
+    let (mut child, mut output) = reference.spawn().map_err(child_error)?;
     let mut remote = String::new();
     // The closure fails at the first difference, or if the other process gives no line to compare with.
     let result = simulate(trace, |local| {
         remote.clear();
         output.read_line(&mut remote).map_err(Err)?;
         let remote = remote.trim_end_matches('\n');
-        if remote == local { Ok(()) } else { Err(Ok(difference(local, remote))) }
+        if remote == local { Ok(()) } else { Err(Ok(describe_difference(local, remote))) }
     });
     let (text, digest) = match result {
         Ok((events, digest)) => {
             // The child's last line has been read, so it is about to exit.
             if let Err(error) = child.0.wait() {
-                say(&child_error(error).why);
+                print_message(&child_error(error).message);
             }
             (format!("two processes, {events} events, the same run: digest {digest:032x}\n"), Some(digest))
         }
@@ -119,9 +120,9 @@ pub(super) fn verify(trace: &Trace, reference: &Twin<'_>) -> Result<Option<u128>
 }
 
 /// Describes the first difference.
-fn difference(local: &str, remote: &str) -> String {
+fn describe_difference(local: &str, remote: &str) -> String {
     let event = local.split('\t').next().unwrap_or_default();
-    let [local, remote] = [local, remote].map(PrintedEvent::parse);
+    let [local, remote] = [local, remote].map(StreamedEvent::parse);
     let index = match (&local, &remote) {
         (Some(local), Some(remote)) => local.first_different_line(remote),
         _ => 0,
@@ -134,21 +135,21 @@ fn difference(local: &str, remote: &str) -> String {
 }
 
 /// An event parsed from a line of the stream.
-struct PrintedEvent<'a> {
+struct StreamedEvent<'a> {
     number: &'a str,
     digest: &'a str,
     lines: Vec<&'a str>,
 }
 
-impl PrintedEvent<'_> {
-    fn parse(text: &str) -> Option<PrintedEvent<'_>> {
+impl StreamedEvent<'_> {
+    fn parse(text: &str) -> Option<StreamedEvent<'_>> {
         let (number, rest) = text.split_once('\t')?;
         let (digest, lines) = rest.split_once('\t')?;
-        Some(PrintedEvent { number, digest, lines: lines.split(LINE_SEPARATOR).collect() })
+        Some(StreamedEvent { number, digest, lines: lines.split(LINE_SEPARATOR).collect() })
     }
 
     /// Returns the index of the first line that differs, or 0 if only the digests differ.
-    fn first_different_line(&self, other: &PrintedEvent<'_>) -> usize {
+    fn first_different_line(&self, other: &StreamedEvent<'_>) -> usize {
         let count = self.lines.len().max(other.lines.len());
         (0..count).find(|index| self.lines.get(*index) != other.lines.get(*index)).unwrap_or(0)
     }
@@ -164,16 +165,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_difference_shows_the_first_unequal_lines() {
-        let text = difference("7\tab\tone\u{1e}two\u{1e}three", "7\tcd\tone\u{1e}other");
+    fn difference_shows_first_mismatched_lines() {
+        let text = describe_difference("7\tab\tone\u{1e}two\u{1e}three", "7\tcd\tone\u{1e}other");
         assert_eq!(
             text,
             "the runs first differ at event 7\n  here:  event 7, digest ab\n    two\n  there: event 7, digest cd\n    other\n"
         );
-        let text = difference("7\tab\tone", "7\tcd\tone");
+        let text = describe_difference("7\tab\tone", "7\tcd\tone");
         assert!(text.contains("digest ab\n    one") && text.contains("digest cd\n    one"), "{text}");
-        let text = difference("8\tab\tone\u{1e}two", "8\tab\tone");
+        let text = describe_difference("8\tab\tone\u{1e}two", "8\tab\tone");
         assert!(text.contains("nothing more at this event"), "{text}");
-        assert!(difference("8\tab\tone", "").contains("there: the run ended early"));
+        assert!(describe_difference("8\tab\tone", "").contains("there: the run ended early"));
     }
 }

@@ -17,7 +17,7 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
     let mut expanded = Vec::new();
     for argument in arguments {
         let paths = match argument.to_str() {
-            Some(text) if positionals.contains(&argument.as_os_str()) => paths_meant_by(text),
+            Some(text) if positionals.contains(&argument.as_os_str()) => matching_paths(text),
             Some(_) | None => Vec::new(),
         };
         if paths.is_empty() {
@@ -30,7 +30,7 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
 }
 
 /// Returns the paths that match `argument`, in alphabetical order. Returns none if it is itself an existing path.
-fn paths_meant_by(argument: &str) -> Vec<OsString> {
+fn matching_paths(argument: &str) -> Vec<OsString> {
     if Path::new(argument).exists() {
         return Vec::new();
     }

@@ -17,7 +17,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
-use crate::trace::verb;
+use crate::trace::op_kind_name;
 use crate::version::{Dot, Scheme, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::TraceFormatter;
@@ -26,7 +26,7 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 pub struct HistoryLog<'a, W> {
     out: W,
     /// The first I/O error; nothing is written after it.
-    failed: Option<io::Error>,
+    error: Option<io::Error>,
     config: &'a RunConfig,
     /// The number of each version in the file. A write's id alone is not a sufficient key: one attempt may be
     /// coordinated twice, and each coordinator creates a version.
@@ -41,8 +41,8 @@ impl<'a, W: Write> HistoryLog<'a, W> {
             Scheme::LastWriteWins => Object::Register,
             Scheme::VectorClock { .. } | Scheme::Dotted => Object::Siblings,
         };
-        let mut log = HistoryLog { out, failed: None, config, versions: Map::default(), operations: Map::default() };
-        log.put(&header(object));
+        let mut log = HistoryLog { out, error: None, config, versions: Map::default(), operations: Map::default() };
+        log.write_str(&header(object));
         log
     }
 
@@ -51,66 +51,66 @@ impl<'a, W: Write> HistoryLog<'a, W> {
     /// # Errors
     /// Returns the first I/O error that occurred while writing the history.
     pub fn finish(mut self) -> io::Result<W> {
-        match self.failed {
+        match self.error {
             Some(error) => Err(error),
             None => self.out.flush().map(|()| self.out),
         }
     }
 
-    fn put(&mut self, text: &str) {
-        if self.failed.is_none() {
-            self.failed = self.out.write_all(text.as_bytes()).err();
+    fn write_str(&mut self, text: &str) {
+        if self.error.is_none() {
+            self.error = self.out.write_all(text.as_bytes()).err();
         }
     }
 
-    fn line(&mut self, event: &Json) {
-        self.put(&format!("{event}\n"));
+    fn write_event(&mut self, event: &Json) {
+        self.write_str(&format!("{event}\n"));
     }
 
-    fn version(&mut self, version: &Version) -> u64 {
+    fn version_id(&mut self, version: &Version) -> u64 {
         let next = self.versions.len() as u64 + 1;
         *self.versions.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
     }
 
     fn versions(&mut self, versions: &[Version]) -> Vec<u64> {
-        versions.iter().map(|version| self.version(version)).collect()
+        versions.iter().map(|version| self.version_id(version)).collect()
     }
 
-    fn operation(&mut self, op: OpId) -> u64 {
+    fn operation_id(&mut self, op: OpId) -> u64 {
         let next = self.operations.len() as u64 + 1;
         *self.operations.entry(op).or_insert(next)
     }
 
-    fn key(&self, key: KeyId) -> String {
+    fn key_name(&self, key: KeyId) -> String {
         TraceFormatter { config: self.config }.raw_key(key)
     }
 
-    fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, client: &str, key: KeyId) {
-        let op = self.operation(op);
+    fn on_started(&mut self, now: SimTime, op: OpId, kind: OpKind, client: &str, key: KeyId) {
+        let op = self.operation_id(op);
         // An update is recorded as its get and its put, not as an operation of its own.
         if kind != OpKind::Update {
-            self.line(&json!({
-                "at_ns": now.0, "event": "invoke", "op": op, "client": client, "kind": verb(kind),
-                "key": self.key(key),
+            self.write_event(&json!({
+                "at_ns": now.0, "event": "invoke", "op": op, "client": client, "kind": op_kind_name(kind),
+                "key": self.key_name(key),
             }));
         }
     }
 
-    fn finished(&mut self, finished: &Finished<'_>) {
+    fn on_finished(&mut self, finished: &Finished<'_>) {
         if finished.kind == OpKind::Update {
             return;
         }
-        let op = self.operation(finished.op);
+        let op = self.operation_id(finished.op);
         let outcome = finished.outcome.word();
         let mut event = json!({ "at_ns": finished.ended_at.0, "event": "return", "op": op, "outcome": outcome });
         if finished.outcome == Outcome::Ok {
             match (finished.kind, finished.written) {
                 (OpKind::Get, _) => event["values"] = json!(self.versions(finished.read)),
-                (_, Some(version)) => event["write"] = json!(self.version(version)),
+                (_, Some(version)) => event["write"] = json!(self.version_id(version)),
                 (_, None) => {}
             }
         }
-        self.line(&event);
+        self.write_event(&event);
     }
 }
 
@@ -122,25 +122,29 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::FirstValue { key, version } => {
-                let write = self.version(version);
-                self.line(&json!({ "at_ns": now.0, "event": "first", "key": self.key(key), "write": write }));
+                let write = self.version_id(version);
+                self.write_event(
+                    &json!({ "at_ns": now.0, "event": "first", "key": self.key_name(key), "write": write }),
+                );
             }
             Observation::Started { op, kind, session, key, .. } => {
                 let client = TraceFormatter { config: self.config }.session(session);
-                self.started(now, op, kind, &client, key);
+                self.on_started(now, op, kind, &client, key);
             }
             Observation::Node { note: NodeEvent::Coordinated { op, version, context, .. }, .. } => {
-                let op = self.operation(*op);
+                let op = self.operation_id(*op);
                 let context = self.versions(context);
                 let known_versions = self.versions.len();
-                let write = self.version(version);
+                let write = self.version_id(version);
                 if self.versions.len() == known_versions {
                     // Two versions that the store cannot distinguish count as one write.
                     return;
                 }
-                self.line(&json!({ "at_ns": now.0, "event": "write", "op": op, "write": write, "context": context }));
+                self.write_event(
+                    &json!({ "at_ns": now.0, "event": "write", "op": op, "write": write, "context": context }),
+                );
             }
-            Observation::Finished(finished) => self.finished(finished),
+            Observation::Finished(finished) => self.on_finished(finished),
             _ => {}
         }
     }

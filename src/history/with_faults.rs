@@ -17,7 +17,11 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 ///
 /// # Errors
 /// Fails if the recorded history cannot be parsed.
-pub(crate) fn edn(recording: &Recording, config: &RunConfig, selected: &BTreeSet<u32>) -> Result<String, InputError> {
+pub(crate) fn export_edn(
+    recording: &Recording,
+    config: &RunConfig,
+    selected: &BTreeSet<u32>,
+) -> Result<String, InputError> {
     let names = TraceFormatter { config };
     let mut log = HistoryLog::new(config, Vec::new());
     {
@@ -32,7 +36,7 @@ pub(crate) fn edn(recording: &Recording, config: &RunConfig, selected: &BTreeSet
         selected.iter().map(|index| names.raw_key(recording.operations[*index as usize].key)).collect();
     history.operations.retain(|operation| keys.contains(&operation.key));
     history.void.retain(|operation| keys.contains(&operation.key));
-    let faults = recording.spans.iter().filter_map(|span| match span.what {
+    let faults = recording.spans.iter().filter_map(|span| match span.kind {
         SpanKind::Fault(step) => Some((span, names.action(&config.steps[step as usize].action))),
         _ => None,
     });

@@ -6,26 +6,26 @@ use core::time::Duration;
 use serde_json::json;
 
 use super::ImportOptions;
-use super::keyspace::Copies;
+use super::keyspace::Replication;
 use super::topology::Topology;
-use super::writer::{Writer, encoded, shown};
+use super::writer::{ScenarioWriter, format_value, to_json};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Store;
 
-const RATE: &str = "1000/s";
-const READS: f64 = 0.5;
-const VALUE_SIZE: &str = "1kB";
-pub(super) const KEYS: u32 = 10_000;
+const DEFAULT_RATE: &str = "1000/s";
+const DEFAULT_READ_FRACTION: f64 = 0.5;
+const DEFAULT_VALUE_SIZE: &str = "1kB";
+pub(super) const DEFAULT_KEY_COUNT: u32 = 10_000;
 
 pub(super) fn write(
     topology: &Topology<'_>,
-    replication: &Copies,
+    replication: &Replication,
     options: &ImportOptions,
-    writer: &mut Writer,
+    writer: &mut ScenarioWriter,
 ) -> Result<(), InputError> {
     // Under SimpleStrategy, a data centre may have too few replicas of a key for a local level.
-    let default_level = if matches!(replication, Copies::Simple(_)) { "quorum" } else { "local_quorum" };
+    let default_level = if matches!(replication, Replication::Simple(_)) { "quorum" } else { "local_quorum" };
     let read = options.level.as_deref().unwrap_or(default_level);
     let write = options.write_level.as_deref().unwrap_or(read);
     let write_option =
@@ -37,35 +37,52 @@ pub(super) fn write(
     for (subject, field, level, is_given, option) in levels {
         let level = level.to_lowercase();
         let path = format!("cluster.replication.{field}");
-        writer.change(&path, level.parse::<u32>().map_or(json!(level), |count| json!(count)));
-        writer.choose(is_given, subject, &path, level, option);
+        writer.set_unless_default(&path, level.parse::<u32>().map_or(json!(level), |count| json!(count)));
+        writer.report_given_or_assumed(is_given, subject, &path, level, option);
     }
-    let rate = options.rate.as_deref().unwrap_or(RATE);
+    let rate = options.rate.as_deref().unwrap_or(DEFAULT_RATE);
     let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
     writer.set("clients.0.arrival.open.rate", json!(rate));
-    writer.choose(options.rate.is_some(), "load", "clients.app.arrival.open.rate", format!("{rate} in all"), "--rate");
-    let reads = options.reads.unwrap_or(READS);
+    writer.report_given_or_assumed(
+        options.rate.is_some(),
+        "load",
+        "clients.app.arrival.open.rate",
+        format!("{rate} in all"),
+        "--rate",
+    );
+    let reads = options.reads.unwrap_or(DEFAULT_READ_FRACTION);
     if !(0.0..=1.0).contains(&reads) {
         return Err(InputError::new("not a fraction").field("--reads").got(reads.to_string()).allowed("0 to 1"));
     }
     writer.set(
         "clients.0.mix",
-        json!({ "get": encoded(&reads), "put": encoded(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
+        json!({ "get": to_json(&reads), "put": to_json(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
     );
-    writer.choose(options.reads.is_some(), "share of reads", "clients.app.mix", reads, "--reads");
-    let size = options.value_size.as_deref().unwrap_or(VALUE_SIZE);
-    writer.change("clients.0.value_size", json!(size));
-    writer.choose(options.value_size.is_some(), "value size", "clients.app.value_size", size, "--value-size");
-    writer.set("clients.0.keys", json!({ "uniform": { "count": KEYS } }));
-    writer.assume_field("keys", "clients.app.keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
+    writer.report_given_or_assumed(options.reads.is_some(), "share of reads", "clients.app.mix", reads, "--reads");
+    let size = options.value_size.as_deref().unwrap_or(DEFAULT_VALUE_SIZE);
+    writer.set_unless_default("clients.0.value_size", json!(size));
+    writer.report_given_or_assumed(
+        options.value_size.is_some(),
+        "value size",
+        "clients.app.value_size",
+        size,
+        "--value-size",
+    );
+    writer.set("clients.0.keys", json!({ "uniform": { "count": DEFAULT_KEY_COUNT } }));
+    writer.report_assumed_field(
+        "keys",
+        "clients.app.keys",
+        format!("{DEFAULT_KEY_COUNT}, all equally likely"),
+        "--set clients.app.keys=…",
+    );
     let timeout = if writer.store == Store::ScyllaDb6 { "12s, as in Java driver 3" } else { "2s, as in Java driver 4" };
-    writer.assume("client timeout", timeout, "--set clients.app.timeout=…");
-    if let Copies::Named(named) = replication
+    writer.report_assumed("client timeout", timeout, "--set clients.app.timeout=…");
+    if let Replication::Named(named) = replication
         && named.len() < topology.regions.len()
     {
-        let region = topology.region(&named[0].0);
+        let region = topology.region_name(&named[0].0);
         writer.set("clients.0.location", json!(format!("region:{region}")));
-        writer.assume_field(
+        writer.report_assumed_field(
             "clients",
             "clients.app.location",
             format!("in {region}, since not all regions have copies"),
@@ -81,23 +98,23 @@ struct RoundTrip {
     /// The name of the field within `network`.
     field: &'static str,
     option: &'static str,
-    usual: Duration,
+    default_time: Duration,
     sigma: f64,
 }
 
-const LOCAL: RoundTrip = RoundTrip {
+const LOCAL_ROUND_TRIP: RoundTrip = RoundTrip {
     subject: "round trip",
     field: "within_region",
     option: "--round-trip",
-    usual: Duration::from_micros(500),
+    default_time: Duration::from_micros(500),
     sigma: 0.4,
 };
 
-const REMOTE: RoundTrip = RoundTrip {
+const REMOTE_ROUND_TRIP: RoundTrip = RoundTrip {
     subject: "remote round trip",
     field: "between_regions",
     option: "--remote-round-trip",
-    usual: Duration::from_millis(60),
+    default_time: Duration::from_millis(60),
     sigma: 0.05,
 };
 
@@ -105,21 +122,21 @@ const REMOTE: RoundTrip = RoundTrip {
 pub(super) fn write_network(
     topology: &Topology<'_>,
     options: &ImportOptions,
-    writer: &mut Writer,
+    writer: &mut ScenarioWriter,
 ) -> Result<(), InputError> {
-    let mut trips = vec![(LOCAL, options.round_trip)];
+    let mut trips = vec![(LOCAL_ROUND_TRIP, options.round_trip)];
     if topology.regions.len() > 1 {
-        trips.push((REMOTE, options.remote_round_trip));
+        trips.push((REMOTE_ROUND_TRIP, options.remote_round_trip));
     } else if options.remote_round_trip.is_some() {
-        return Err(InputError::new("the files show only one data centre").field(REMOTE.option));
+        return Err(InputError::new("the files show only one data centre").field(REMOTE_ROUND_TRIP.option));
     }
-    for &(RoundTrip { subject, field, option, usual: default_time, sigma }, given) in &trips {
+    for &(RoundTrip { subject, field, option, default_time, sigma }, given) in &trips {
         let trip = Span(u64::try_from(given.unwrap_or(default_time).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
-        let delay = json!({ "lognormal": { "median": encoded(&Span(trip.0 / 2)), "sigma": sigma } });
+        let delay = json!({ "lognormal": { "median": to_json(&Span(trip.0 / 2)), "sigma": sigma } });
         let path = format!("network.{field}");
         // A delay that is left at its default would count as assumed.
         writer.set(&path, if trip.0 < 2 { json!("0s") } else { delay });
-        writer.choose(given.is_some(), subject, &path, shown(&encoded(&trip)), option);
+        writer.report_given_or_assumed(given.is_some(), subject, &path, format_value(&to_json(&trip)), option);
     }
     Ok(())
 }

@@ -9,12 +9,12 @@ use super::ImportOptions;
 use super::read::Contents;
 use super::read::schema::{Object, OptionValue, Statement, Verb};
 use super::topology::Topology;
-use super::writer::{Writer, listed, time};
+use super::writer::{ScenarioWriter, duration_json, format_list};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::errors::spelling_hint;
-use crate::scenario::files::nodetool::Subject;
-use crate::scenario::files::nodetool::from_percent;
+use crate::scenario::files::nodetool::HistogramKind;
+use crate::scenario::files::nodetool::percent_to_fraction;
 use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::parse_unambiguous_count;
@@ -22,7 +22,7 @@ use crate::scenario::scalars::parse_duration;
 
 /// The replication of a keyspace.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Copies {
+pub(super) enum Replication {
     /// SimpleStrategy.
     Simple(u32),
     /// NetworkTopologyStrategy with one factor for all data centres.
@@ -37,8 +37,8 @@ type Options<'a> = BTreeMap<&'a str, &'a (SourceLine, OptionValue)>;
 pub(super) struct Schema<'a> {
     pub keyspace: Option<&'a str>,
     pub table: Option<&'a str>,
-    of_keyspace: Options<'a>,
-    of_table: Options<'a>,
+    keyspace_options: Options<'a>,
+    table_options: Options<'a>,
     counter: Option<&'a SourceLine>,
 }
 
@@ -46,20 +46,21 @@ pub(super) struct Schema<'a> {
 struct Mention<'a> {
     keyspace: &'a str,
     table: Option<&'a str>,
-    place: &'a SourceLine,
+    location: &'a SourceLine,
 }
 
 /// Returns whether the store or its vendor's tools create this keyspace.
 fn is_internal(keyspace: &str) -> bool {
-    const OF_SYSTEM: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
+    const SYSTEM_SUFFIXES: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
                              replicated_keys cluster_metadata metrics accord";
-    let is_system = keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|name| name == rest));
+    let is_system =
+        keyspace.strip_prefix("system_").is_some_and(|rest| SYSTEM_SUFFIXES.split(' ').any(|name| name == rest));
     keyspace == "system" || is_system || keyspace.starts_with("dse_")
 }
 
 /// Returns the keyspaces that hold no application data: those of operator tools and load tests, and those that are
 /// replicated to every node or to only one.
-fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
+fn non_application_keyspaces(contents: &Contents) -> BTreeSet<&str> {
     const NAMES: &str = "OpsCenter reaper_db HiveMetaStore solr_admin cfs cfs_archive dsefs data_endpoint_auth \
                          stargate_system keyspace1 scylla_bench";
     // Match by table, since Reaper's keyspace may have any name, and an application's may be called `audit` like
@@ -83,21 +84,21 @@ fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
 
 /// Applies the statements about a keyspace or table. Returns the resulting options, and the location of a counter
 /// column.
-fn applied<'a>(
+fn apply_statements<'a>(
     statements: impl Iterator<Item = &'a Statement>,
-    writer: &mut Writer,
+    writer: &mut ScenarioWriter,
 ) -> (Options<'a>, Option<&'a SourceLine>) {
     let mut merged = Options::new();
     let mut counter = None;
     let mut created = None::<&SourceLine>;
-    for Statement { verb, options, has_counter, place: location, .. } in statements {
+    for Statement { verb, options, has_counter, location, .. } in statements {
         match (verb, created) {
             (Verb::CreateIfNotExists, Some(first)) => {
-                writer.leave_out("IF NOT EXISTS", format!("it does nothing after {first}"), location);
+                writer.report_not_simulated("IF NOT EXISTS", format!("it does nothing after {first}"), location);
                 continue;
             }
             (Verb::Create, Some(first)) => {
-                writer.leave_out("earlier CREATE", format!("{location} replaces it"), first);
+                writer.report_not_simulated("earlier CREATE", format!("{location} replaces it"), first);
                 merged = Options::new();
                 counter = None;
                 created = Some(location);
@@ -117,12 +118,12 @@ impl<'a> Schema<'a> {
     pub fn choose(
         contents: &'a Contents,
         options: &ImportOptions,
-        writer: &mut Writer,
+        writer: &mut ScenarioWriter,
     ) -> Result<Schema<'a>, InputError> {
         let mut mentions: Vec<Mention<'_>> = Vec::new();
         for table in contents.histograms.iter().filter(|table| table.read.is_some() || table.write.is_some()) {
-            if let Subject::Storage(Some((keyspace, name))) = &table.subject {
-                mentions.push(Mention { keyspace, table: Some(name), place: &table.place });
+            if let HistogramKind::Storage(Some((keyspace, name))) = &table.kind {
+                mentions.push(Mention { keyspace, table: Some(name), location: &table.location });
             }
         }
         let declared: Vec<Mention<'_>> = contents
@@ -130,8 +131,10 @@ impl<'a> Schema<'a> {
             .iter()
             .filter(|statement| statement.verb != Verb::Drop)
             .map(|statement| match &statement.object {
-                Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
-                Object::Table { keyspace, name } => Mention { keyspace, table: Some(name), place: &statement.place },
+                Object::Keyspace(name) => Mention { keyspace: name, table: None, location: &statement.location },
+                Object::Table { keyspace, name } => {
+                    Mention { keyspace, table: Some(name), location: &statement.location }
+                }
             })
             .collect::<Vec<_>>();
         // Latencies of a table that the schema does not have must not hide the schema.
@@ -148,21 +151,21 @@ impl<'a> Schema<'a> {
             .map(|mention| mention.keyspace)
             .collect();
         let mut keyspaces: Vec<(&str, &SourceLine)> =
-            mentions.iter().map(|mention| (mention.keyspace, mention.place)).collect();
+            mentions.iter().map(|mention| (mention.keyspace, mention.location)).collect();
         keyspaces.retain(|(name, _)| !name.is_empty() && (wanted_keyspace.is_some() || !is_internal(name)));
         if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| with_wanted_table.contains(name)) {
             keyspaces.retain(|(name, _)| with_wanted_table.contains(name));
         }
-        let tool_keyspaces = keyspaces_of_tools(contents);
+        let tool_keyspaces = non_application_keyspaces(contents);
         sort::by_key(&mut keyspaces, |(name, _)| tool_keyspaces.contains(name));
-        let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
+        let keyspace = select_name("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |name: &str| name.is_empty() || Some(name) == keyspace;
         let tables: Vec<(&str, &SourceLine)> = mentions
             .iter()
             .filter(|mention| is_inside(mention.keyspace))
-            .filter_map(|mention| Some((mention.table?, mention.place)))
+            .filter_map(|mention| Some((mention.table?, mention.location)))
             .collect();
-        let table = pick("table", &tables, wanted_table, writer)?;
+        let table = select_name("table", &tables, wanted_table, writer)?;
         let statements_about = |is_chosen: &dyn Fn(&Object) -> bool| {
             contents.statements.iter().filter(|statement| is_chosen(&statement.object)).collect::<Vec<_>>()
         };
@@ -171,21 +174,21 @@ impl<'a> Schema<'a> {
         let table_statements = statements_about(
             &|object| matches!(object, Object::Table { keyspace, name } if is_inside(keyspace) && Some(name.as_str()) == table),
         );
-        let (keyspace_options, _) = applied(keyspace_statements.into_iter(), writer);
-        let (table_options, counter) = applied(table_statements.into_iter(), writer);
-        Ok(Schema { keyspace, table, of_keyspace: keyspace_options, of_table: table_options, counter })
+        let (keyspace_options, _) = apply_statements(keyspace_statements.into_iter(), writer);
+        let (table_options, counter) = apply_statements(table_statements.into_iter(), writer);
+        Ok(Schema { keyspace, table, keyspace_options, table_options, counter })
     }
 
     /// Returns the replication from the first source that gives it: the option, the keyspace, or the nodes' ownership.
-    pub fn copies(
+    pub fn resolve_replication(
         &self,
         topology: &Topology<'_>,
         options: &ImportOptions,
-        writer: &mut Writer,
-    ) -> Result<Copies, InputError> {
-        let declared = match self.of_keyspace.get("replication") {
+        writer: &mut ScenarioWriter,
+    ) -> Result<Replication, InputError> {
+        let declared = match self.keyspace_options.get("replication") {
             Some((location, value)) => Some((
-                replication(value, topology, location, writer)
+                parse_replication(value, topology, location, writer)
                     .map_err(|error| location.locate(error.field("replication")))?,
                 location,
             )),
@@ -193,36 +196,36 @@ impl<'a> Schema<'a> {
         };
         if let Some(count) = options.copies {
             let resolved = match declared {
-                Some((Copies::Named(named), _)) => {
-                    Copies::Named(named.into_iter().map(|(name, _)| (name, count)).collect())
+                Some((Replication::Named(named), _)) => {
+                    Replication::Named(named.into_iter().map(|(name, _)| (name, count)).collect())
                 }
-                _ => Copies::PerDataCentre(count),
+                _ => Replication::PerDataCentre(count),
             };
-            writer.take("copies", resolved.text(), "--copies");
+            writer.report_taken("copies", resolved.describe(), "--copies");
             return Ok(resolved);
         }
         if let Some((resolved, location)) = declared {
-            writer.take("copies", resolved.text(), location);
+            writer.report_taken("copies", resolved.describe(), location);
             return Ok(resolved);
         }
-        if let Some((resolved, location)) = topology.copies_by_shares() {
+        if let Some((resolved, location)) = topology.infer_replication() {
             if topology.may_show_system_shares() {
-                let text = format!("{}, from the shares of nodes without data", resolved.text());
-                writer.assume_field("copies", "cluster.replication.n", text, "--copies, or the schema");
+                let text = format!("{}, from the shares of nodes without data", resolved.describe());
+                writer.report_assumed_field("copies", "cluster.replication.n", text, "--copies, or the schema");
             } else {
-                writer.take("copies", format!("{}, from the sum of the shares", resolved.text()), location);
+                writer.report_taken("copies", format!("{}, from the sum of the shares", resolved.describe()), location);
             }
             return Ok(resolved);
         }
-        let fewest = topology.fewest_members().or(options.nodes).unwrap_or(3);
-        let resolved = Copies::PerDataCentre(fewest.clamp(1, 3));
-        writer.assume_field("copies", "cluster.replication.n", resolved.text(), "--copies, or the schema");
+        let fewest = topology.min_member_count().or(options.nodes).unwrap_or(3);
+        let resolved = Replication::PerDataCentre(fewest.clamp(1, 3));
+        writer.report_assumed_field("copies", "cluster.replication.n", resolved.describe(), "--copies, or the schema");
         Ok(resolved)
     }
 
     /// Writes the options of the table.
-    pub fn write_table(&self, writer: &mut Writer) -> Result<(), InputError> {
-        for (name, (location, value)) in self.of_keyspace.iter().chain(&self.of_table) {
+    pub fn write_table(&self, writer: &mut ScenarioWriter) -> Result<(), InputError> {
+        for (name, (location, value)) in self.keyspace_options.iter().chain(&self.table_options) {
             let invalid = |allowed: &str| location.error("wrong value").field(*name).allowed(allowed);
             let text = match value {
                 OptionValue::Plain(text) => text.to_lowercase(),
@@ -233,50 +236,61 @@ impl<'a> Schema<'a> {
                 "gc_grace_seconds" => {
                     let seconds: u32 =
                         parse_unambiguous_count(&text).ok_or_else(|| invalid("a whole number of seconds"))?;
-                    let grace = time(Span(u64::from(seconds) * 1_000_000_000));
-                    writer.take_field("grace of tombstones", "cluster.deletes.tombstone.keep", grace.clone(), location);
+                    let grace = duration_json(Span(u64::from(seconds) * 1_000_000_000));
+                    writer.set_and_report(
+                        "grace of tombstones",
+                        "cluster.deletes.tombstone.keep",
+                        grace.clone(),
+                        location,
+                    );
                     // The grace period also limits the lifetime of hints.
                     if seconds == 0 {
                         writer.set("cluster.hints", json!("off"))
                     } else {
-                        writer.change("cluster.hints.ttl", grace)
+                        writer.set_unless_default("cluster.hints.ttl", grace)
                     }
                 }
                 "speculative_retry" => {
-                    let hedge = hedge(&text)
+                    let hedge = parse_hedge(&text)
                         .ok_or_else(|| invalid("99p, 10ms, MIN(99p,50ms), MAX(99p,5ms), ALWAYS or NEVER"))?;
-                    writer.take("speculative retry", &text, location);
-                    writer.change("cluster.reads.hedge", hedge);
+                    writer.report_taken("speculative retry", &text, location);
+                    writer.set_unless_default("cluster.reads.hedge", hedge);
                 }
-                "read_repair" if text == "blocking" => writer.take("read repair", text, location),
+                "read_repair" if text == "blocking" => writer.report_taken("read repair", text, location),
                 "read_repair" if text == "none" => {
-                    writer.take_field("read repair", "cluster.read_repair", json!("off"), location)
+                    writer.set_and_report("read repair", "cluster.read_repair", json!("off"), location)
                 }
                 "read_repair" => return Err(invalid("BLOCKING or NONE")),
                 "read_repair_chance" | "dclocal_read_repair_chance" if is_set => {
-                    writer.leave_out(
+                    writer.report_not_simulated(
                         name,
                         format!("{text} of the reads also repair replicas that the level does not need"),
                         location,
                     );
                 }
-                "default_time_to_live" if is_set => writer.leave_out(name, "values do not expire here", location),
-                "durable_writes" if text == "false" => writer.leave_out(name, "writes without a commit log", location),
-                "tablets" if !text.contains("enabled=false") => writer.leave_out(name, TABLETS, location),
+                "default_time_to_live" if is_set => {
+                    writer.report_not_simulated(name, "values do not expire here", location)
+                }
+                "durable_writes" if text == "false" => {
+                    writer.report_not_simulated(name, "writes without a commit log", location)
+                }
+                "tablets" if !text.contains("enabled=false") => {
+                    writer.report_not_simulated(name, TABLETS_NOTE, location)
+                }
                 "tombstone_gc" if !text.contains("mode=timeout") => {
-                    writer.leave_out(name, "tombstones are removed after the grace period here", location);
+                    writer.report_not_simulated(name, "tombstones are removed after the grace period here", location);
                 }
                 _ if ["replication", "gc_grace_seconds", "speculative_retry", "read_repair"].iter().any(|known| {
                     known.len().abs_diff(name.len()) <= 2 && (1..=2).contains(&strsim::osa_distance(known, name))
                 }) =>
                 {
-                    writer.leave_out("not understood", format!("the option {name}"), location);
+                    writer.report_not_simulated("not understood", format!("the option {name}"), location);
                 }
                 _ => {}
             }
         }
         if let Some(location) = self.counter {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "counter",
                 "last write wins does not describe counters; plain values are simulated",
                 location,
@@ -286,14 +300,14 @@ impl<'a> Schema<'a> {
     }
 }
 
-pub(super) const TABLETS: &str = "tablets do not follow the ring; copies are placed by tokens here";
+pub(super) const TABLETS_NOTE: &str = "tablets do not follow the ring; copies are placed by tokens here";
 
 /// Returns the requested name, or else the first candidate, and reports the choice.
-fn pick<'a>(
+fn select_name<'a>(
     kind: &str,
     candidates: &[(&'a str, &SourceLine)],
     wanted: Option<&str>,
-    writer: &mut Writer,
+    writer: &mut ScenarioWriter,
 ) -> Result<Option<&'a str>, InputError> {
     let option = format!("--{kind}");
     let mut seen = BTreeSet::new();
@@ -308,22 +322,24 @@ fn pick<'a>(
                 let reason = format!("the files have no {kind} {wanted:?}");
                 InputError::new(reason).field(&option).suggest(wanted, names.iter().copied())
             };
-            writer.take(kind, found.ok_or_else(unknown)?, &option);
+            writer.report_taken(kind, found.ok_or_else(unknown)?, &option);
             return Ok(found.copied());
         }
         (None, []) => {}
-        (None, [only]) => writer.take(kind, only, candidates[0].1),
-        (None, [first, others @ ..]) => writer.assume(kind, format!("{first}, and not {}", listed(others)), &option),
+        (None, [only]) => writer.report_taken(kind, only, candidates[0].1),
+        (None, [first, others @ ..]) => {
+            writer.report_assumed(kind, format!("{first}, and not {}", format_list(others)), &option)
+        }
     }
     Ok(names.first().copied())
 }
 
-fn replication(
+fn parse_replication(
     value: &OptionValue,
     topology: &Topology<'_>,
     location: &SourceLine,
-    writer: &mut Writer,
-) -> Result<Copies, InputError> {
+    writer: &mut ScenarioWriter,
+) -> Result<Replication, InputError> {
     let OptionValue::Map(entries) = value else { return Err(InputError::new("needs a map with 'class'")) };
     if entries.len() > 256 {
         return Err(InputError::new("more than 255 data centres"));
@@ -336,8 +352,8 @@ fn replication(
             let racks: BTreeSet<&str> = list.split(',').filter(|rack| !rack.is_empty()).collect();
             if !racks.is_empty() && racks != topology.racks(key) {
                 let text =
-                    format!("the copies of {key} are only in {}; here all of its racks hold data", listed(&racks));
-                writer.leave_out("list of racks", text, location);
+                    format!("the copies of {key} are only in {}; here all of its racks hold data", format_list(&racks));
+                writer.report_not_simulated("list of racks", text, location);
             }
             named.push((key.clone(), racks.len() as u32));
             continue;
@@ -346,7 +362,7 @@ fn replication(
         let count = parse_unambiguous_count::<u8>(total)
             .ok_or_else(|| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "transient replicas",
                 format!("all {count} replicas of {key} are full ones here"),
                 location,
@@ -359,8 +375,8 @@ fn replication(
         }
     }
     match (class, default_factor) {
-        (Some("SimpleStrategy"), Some(count)) => Ok(Copies::Simple(count)),
-        (Some("NetworkTopologyStrategy"), Some(count)) if named.is_empty() => Ok(Copies::PerDataCentre(count)),
+        (Some("SimpleStrategy"), Some(count)) => Ok(Replication::Simple(count)),
+        (Some("NetworkTopologyStrategy"), Some(count)) if named.is_empty() => Ok(Replication::PerDataCentre(count)),
         (Some("NetworkTopologyStrategy"), _) if !named.is_empty() => {
             let known = topology.data_centres();
             for name in known
@@ -374,12 +390,12 @@ fn replication(
                 && known.is_empty()
             {
                 let text = format!("{count} in every other data centre; add `nodetool status`, which names them");
-                writer.leave_out("replication_factor", text, location);
+                writer.report_not_simulated("replication_factor", text, location);
             }
             named.retain(|(_, count)| *count > 0);
             // Output that names no data centre belongs to the keyspace's only data centre.
             if let ([""], [(_, count)]) = (&known[..], &named[..]) {
-                return Ok(Copies::PerDataCentre(*count));
+                return Ok(Replication::PerDataCentre(*count));
             }
             match named.iter().find(|(name, _)| !known.is_empty() && !known.contains(&name.as_str())) {
                 Some((name, _)) => {
@@ -389,7 +405,7 @@ fn replication(
                     )))
                 }
                 None if named.is_empty() => Err(InputError::new("no data centre has a copy")),
-                None => Ok(Copies::Named(named)),
+                None => Ok(Replication::Named(named)),
             }
         }
         _ => Err(InputError::new(
@@ -399,49 +415,49 @@ fn replication(
     }
 }
 
-impl Copies {
-    fn text(&self) -> String {
+impl Replication {
+    fn describe(&self) -> String {
         match self {
-            Copies::Simple(count) => format!("{count} in all, whatever the racks and data centres"),
-            Copies::PerDataCentre(count) => format!("{count} in each data centre"),
-            Copies::Named(named) => listed(named.iter().map(|(name, count)| format!("{count} in {name}"))),
+            Replication::Simple(count) => format!("{count} in all, whatever the racks and data centres"),
+            Replication::PerDataCentre(count) => format!("{count} in each data centre"),
+            Replication::Named(named) => format_list(named.iter().map(|(name, count)| format!("{count} in {name}"))),
         }
     }
 
     /// Returns the largest number of replicas that a data centre may have to hold.
-    pub fn most(&self) -> u32 {
+    pub fn max_factor(&self) -> u32 {
         match self {
-            Copies::Simple(count) | Copies::PerDataCentre(count) => *count,
-            Copies::Named(named) => named.iter().map(|(_, count)| *count).max().unwrap_or(0),
+            Replication::Simple(count) | Replication::PerDataCentre(count) => *count,
+            Replication::Named(named) => named.iter().map(|(_, count)| *count).max().unwrap_or(0),
         }
     }
 }
 
 /// Converts a lowercase `speculative_retry` value into `cluster.reads.hedge`.
-fn hedge(text: &str) -> Option<Json> {
+fn parse_hedge(text: &str) -> Option<Json> {
     let text = text.replace(' ', "");
     match text.strip_suffix(')').and_then(|call| call.split_once('(')) {
         Some((function, arguments)) => {
             let bound = [("min", "at_most"), ("max", "at_least")].into_iter().find(|(name, _)| *name == function)?.1;
             let (left, right) = arguments.split_once(',')?;
-            let percentile = percentile(left).or(percentile(right))?;
-            let delay = delay(left).or(delay(right))?;
+            let percentile = parse_percentile(left).or(parse_percentile(right))?;
+            let delay = parse_delay(left).or(parse_delay(right))?;
             Some(json!({ "percentile": percentile, bound: delay }))
         }
         None if text == "none" || text == "never" => Some(json!("never")),
         None if text == "always" => Some(json!("always")),
-        None => percentile(&text).map(|percentile| json!({ "percentile": percentile })).or(delay(&text)),
+        None => parse_percentile(&text).map(|percentile| json!({ "percentile": percentile })).or(parse_delay(&text)),
     }
 }
 
-fn delay(text: &str) -> Option<Json> {
+fn parse_delay(text: &str) -> Option<Json> {
     if !text.ends_with("ms") {
         return None;
     }
-    parse_duration(text).ok().map(time)
+    parse_duration(text).ok().map(duration_json)
 }
 
-fn percentile(text: &str) -> Option<f64> {
+fn parse_percentile(text: &str) -> Option<f64> {
     let percent: f64 = text.strip_suffix("percentile").or(text.strip_suffix('p'))?.parse().ok()?;
-    if percent > 0.0 && percent < 100.0 { Some(from_percent(percent)) } else { None }
+    if percent > 0.0 && percent < 100.0 { Some(percent_to_fraction(percent)) } else { None }
 }

@@ -2,7 +2,7 @@
 
 use super::Finding;
 use crate::measure::humanize::pluralize;
-use crate::scenario::levels::Demands;
+use crate::scenario::levels::QuorumRequirements;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
@@ -14,9 +14,9 @@ pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
     }
 
     let names = NameTable::of(spec);
-    let holders: Vec<_> = names.regions.iter().map(|region| names.holders_in(region) as u32).collect();
+    let holders: Vec<_> = names.regions.iter().map(|region| names.data_nodes_in(region) as u32).collect();
     let total_holders: u32 = holders.iter().sum();
-    let demands = Demands::from_spec(spec, &names);
+    let demands = QuorumRequirements::from_spec(spec, &names);
     let mut warnings = Vec::new();
     for (subject, side) in [("read level", &demands.reads), ("write level", &demands.writes)] {
         'side: for demand in side {

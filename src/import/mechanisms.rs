@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::keyspace::TABLETS;
+use super::keyspace::TABLETS_NOTE;
 use super::read::Contents;
 use super::read::settings::{Setting, SettingValue};
-use super::writer::{Writer, encoded, listed, time};
+use super::writer::{ScenarioWriter, duration_json, format_list, to_json};
 use crate::measure::humanize::truncated_list;
 use crate::scenario::scalars::Throughput;
 use crate::scenario::stores::Store;
 
 /// Settings that map to one field each: the setting's name, its subject in the import report, and the field's path.
-const FIELDS: [(&str, &str, &str); 10] = [
+const SETTING_FIELDS: [(&str, &str, &str); 10] = [
     ("read_request_timeout", "read timeout", "cluster.coordination.timeout.get"),
     ("write_request_timeout", "write timeout", "cluster.coordination.timeout.put"),
     ("max_hint_window", "hint window", "cluster.hints.window"),
@@ -35,122 +35,130 @@ fn is_cassandra_only(name: &str) -> bool {
 }
 
 /// Returns a setting from the first file that has it.
-pub(super) fn setting<'a>(contents: &'a Contents, name: &str) -> Option<&'a Setting> {
+pub(super) fn find_setting<'a>(contents: &'a Contents, name: &str) -> Option<&'a Setting> {
     contents.settings.iter().find_map(|settings| settings.values.get(name))
 }
 
-pub(super) fn write(contents: &Contents, writer: &mut Writer) {
+pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
     let is_scylladb = writer.store == Store::ScyllaDb6;
-    let get = |name: &str| if is_scylladb && is_cassandra_only(name) { None } else { setting(contents, name) };
-    let is_off = |name: &str| get(name).filter(|setting| setting.value == SettingValue::Switch(false));
+    let get = |name: &str| if is_scylladb && is_cassandra_only(name) { None } else { find_setting(contents, name) };
+    let is_off = |name: &str| get(name).filter(|setting| setting.value == SettingValue::Bool(false));
     let is_word = |name: &str, word: &str| get(name).filter(|setting| setting.value == SettingValue::Word(word.into()));
     let simple_snitch = is_word("endpoint_snitch", "SimpleSnitch");
     if let Some(found) = is_off("hinted_handoff_enabled") {
-        writer.take_field("hints", "cluster.hints", json!("off"), &found.place);
+        writer.set_and_report("hints", "cluster.hints", json!("off"), &found.location);
     }
     if let Some(found) = is_off("auto_bootstrap") {
-        writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &found.place);
+        writer.set_and_report("joining nodes", "cluster.transfer.joins", json!("empty"), &found.location);
     }
     if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
         let text = "a node drops a failed disk, and answers without its data; here it stops";
-        writer.leave_out("best_effort", text, &policy.place);
+        writer.report_not_simulated("best_effort", text, &policy.location);
     }
     if let Some(found) = is_word("disk_failure_policy", "ignore") {
-        writer.take_field("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.place);
+        writer.set_and_report("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
     }
     if let Some(found) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
-        writer.take_field("order of replicas", "cluster.reads.order", json!(order), &found.place);
+        writer.set_and_report("order of replicas", "cluster.reads.order", json!(order), &found.location);
     } else if let Some(found) = simple_snitch {
         let text = "it ranks replicas in ring order; here a coordinator prefers itself and its rack";
-        writer.leave_out("SimpleSnitch", text, &found.place);
+        writer.report_not_simulated("SimpleSnitch", text, &found.location);
     }
-    for (name, subject, path) in FIELDS {
+    for (name, subject, path) in SETTING_FIELDS {
         if let Some(found) = get(name) {
-            writer.take_field(subject, path, value(found), &found.place);
+            writer.set_and_report(subject, path, setting_json(found), &found.location);
         }
     }
     if !is_scylladb {
         write_workers(contents, writer);
     }
     if writer.store == Store::Cassandra41 {
-        timeout_from_arrival(contents, writer);
+        write_admission_timeout(contents, writer);
     }
     if let Some(found) = get("hinted_handoff_throttle") {
-        let rate = throughput(found);
-        writer.take("hint throttle", super::writer::shown(&rate), &found.place);
-        writer.change("cluster.hints.throttle", if rate == "unlimited" { rate } else { json!({ "shared": rate }) });
+        let rate = throughput_json(found);
+        writer.report_taken("hint throttle", super::writer::format_value(&rate), &found.location);
+        writer.set_unless_default(
+            "cluster.hints.throttle",
+            if rate == "unlimited" { rate } else { json!({ "shared": rate }) },
+        );
     }
     if let Some(found) = get("stream_throughput_outbound") {
-        writer.take_field("streaming", "cluster.transfer.throttle", throughput(found), &found.place);
+        writer.set_and_report("streaming", "cluster.transfer.throttle", throughput_json(found), &found.location);
     }
     let group = is_word("commitlog_sync", "group");
     if let Some(found) = is_word("commitlog_sync", "batch").or(group) {
-        writer.take_field("commit log flush", "cluster.storage.flush", json!("before_ack"), &found.place);
+        writer.set_and_report("commit log flush", "cluster.storage.flush", json!("before_ack"), &found.location);
         if let Some(found) = group {
-            writer.leave_out("group commit", "its wait counts only if the storage times include it", &found.place);
+            writer.report_not_simulated(
+                "group commit",
+                "its wait counts only if the storage times include it",
+                &found.location,
+            );
         }
     } else if let Some(found) = get("commitlog_sync_period") {
-        writer.take_field("commit log flush", "cluster.storage.flush", value(found), &found.place);
+        writer.set_and_report("commit log flush", "cluster.storage.flush", setting_json(found), &found.location);
     }
     if let Some(found) = is_off("internode_timeout")
         && !is_scylladb
     {
-        writer.take_field(
+        writer.set_and_report(
             "deadlines at replicas",
             "cluster.coordination.propagates_deadline",
             json!(false),
-            &found.place,
+            &found.location,
         );
     }
     if let Some(found) = get("hinted_handoff_enabled").filter(|found| matches!(found.value, SettingValue::Word(_))) {
-        writer.leave_out(&found.key, "hints are on in all data centres here", &found.place);
+        writer.report_not_simulated(&found.key, "hints are on in all data centres here", &found.location);
     }
     let tablets = ["enable_tablets", "tablets_mode_for_new_keyspaces"].into_iter().find_map(get);
     if let Some(found) = tablets.filter(|found| is_off(&found.key).or(is_word(&found.key, "disabled")).is_none()) {
-        writer.leave_out("tablets", TABLETS, &found.place);
+        writer.report_not_simulated("tablets", TABLETS_NOTE, &found.location);
     }
     report_unused(contents, writer);
 }
 
 /// Writes the number of write workers. A scenario defaults to as many as for reads, whereas Cassandra's two settings
 /// are independent.
-fn write_workers(contents: &Contents, writer: &mut Writer) {
-    let default_workers = writer.default("cluster.storage.workers");
-    let [reads, writes] = ["concurrent_reads", "concurrent_writes"].map(|name| setting(contents, name));
-    let [read_workers, write_worker_count] = [reads, writes].map(|found| found.map_or(default_workers.clone(), value));
+fn write_workers(contents: &Contents, writer: &mut ScenarioWriter) {
+    let default_workers = writer.store_default("cluster.storage.workers");
+    let [reads, writes] = ["concurrent_reads", "concurrent_writes"].map(|name| find_setting(contents, name));
+    let [read_workers, write_worker_count] =
+        [reads, writes].map(|found| found.map_or(default_workers.clone(), setting_json));
     if let Some(found) = writes {
-        writer.take("write workers", &write_worker_count, &found.place);
+        writer.report_taken("write workers", &write_worker_count, &found.location);
     }
     if write_worker_count != read_workers {
-        writer.change("cluster.storage.write_workers", write_worker_count);
+        writer.set_unless_default("cluster.storage.write_workers", write_worker_count);
     }
 }
 
 /// Disables the admission timeout for old configuration files. `native_transport_timeout` was added in Cassandra 4.1.6,
 /// and a file with names from before 4.1 is most likely from a version without it.
-fn timeout_from_arrival(contents: &Contents, writer: &mut Writer) {
+fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     const PATH: &str = "cluster.coordination.admission.timeout";
-    if let Some(found) = setting(contents, "native_transport_timeout")
+    if let Some(found) = find_setting(contents, "native_transport_timeout")
         && writer.store == Store::Cassandra50
     {
-        writer.change("cluster.membership.drain_timeout", value(found));
+        writer.set_unless_default("cluster.membership.drain_timeout", setting_json(found));
     }
     let mut all_settings = contents.settings.iter().flat_map(|settings| &settings.values);
-    let old = if setting(contents, "native_transport_timeout").is_none() {
+    let old = if find_setting(contents, "native_transport_timeout").is_none() {
         all_settings.find(|(name, found)| found.key != **name)
     } else {
         None
     };
     if let Some((_, found)) = old {
-        writer.change(PATH, json!("never"));
+        writer.set_unless_default(PATH, json!("never"));
         let text = format!("none, as before Cassandra 4.1.6, since {} is an old name", found.key);
-        writer.assume_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
+        writer.report_assumed_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
     }
 }
 
 /// Reports the unused settings: those that the model has no mechanism for, and those that another file overrides.
-fn report_unused(contents: &Contents, writer: &mut Writer) {
+fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
     for settings in &contents.settings {
         let cassandra_only =
             settings.values.iter().filter(|(name, _)| writer.store == Store::ScyllaDb6 && is_cassandra_only(name));
@@ -158,40 +166,44 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
         if let Some(first) = cassandra_only.first() {
             let text = format!(
                 "the model of ScyllaDB has no use for {}",
-                listed(cassandra_only.iter().map(|setting| &setting.key))
+                format_list(cassandra_only.iter().map(|setting| &setting.key))
             );
-            writer.leave_out("Cassandra's settings", text, &first.place);
+            writer.report_not_simulated("Cassandra's settings", text, &first.location);
         }
         for (name, found) in &settings.values {
-            if let Some(first) = setting(contents, name).filter(|first| first.value != found.value) {
-                writer.leave_out(&found.key, format!("all nodes have the value of {} here", first.place), &found.place);
+            if let Some(first) = find_setting(contents, name).filter(|first| first.value != found.value) {
+                writer.report_not_simulated(
+                    &found.key,
+                    format!("all nodes have the value of {} here", first.location),
+                    &found.location,
+                );
             }
         }
     }
     let unsimulated = || contents.settings.iter().flat_map(|settings| &settings.unsimulated);
     if let Some((_, location)) = unsimulated().next() {
         let keys: BTreeSet<&str> = unsimulated().map(|(key, _)| key.as_str()).collect();
-        writer.leave_out("other settings", truncated_list(keys, 40), location);
+        writer.report_not_simulated("other settings", truncated_list(keys, 40), location);
     }
     if contents.settings.iter().all(|settings| settings.values.is_empty()) {
-        writer.assume("timeouts and hints", "the store's defaults", "cassandra.yaml");
+        writer.report_assumed("timeouts and hints", "the store's defaults", "cassandra.yaml");
     }
 }
 
-fn value(setting: &Setting) -> Json {
+fn setting_json(setting: &Setting) -> Json {
     match &setting.value {
-        SettingValue::Time(span) => time(*span),
+        SettingValue::Duration(span) => duration_json(*span),
         SettingValue::Count(count) => json!(count),
-        SettingValue::Number(number) => encoded(number),
-        SettingValue::Switch(switch) => json!(switch),
+        SettingValue::Number(number) => to_json(number),
+        SettingValue::Bool(switch) => json!(switch),
         SettingValue::Word(word) => json!(word),
     }
 }
 
 /// Converts a throughput setting, where 0 means unlimited, as in Cassandra.
-fn throughput(setting: &Setting) -> Json {
+fn throughput_json(setting: &Setting) -> Json {
     match setting.value {
-        SettingValue::Count(bytes @ 1..) => encoded(&Throughput(bytes)),
+        SettingValue::Count(bytes @ 1..) => to_json(&Throughput(bytes)),
         _ => json!("unlimited"),
     }
 }

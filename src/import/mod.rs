@@ -18,17 +18,17 @@ use core::time::Duration;
 use serde_json::json;
 
 use crate::scenario::errors::Errors;
-use crate::scenario::files::nodetool::Subject;
+use crate::scenario::files::nodetool::HistogramKind;
 use crate::scenario::input_error::InputError;
-use crate::scenario::rewrite::rewritten;
+use crate::scenario::rewrite::rewrite_with_overrides;
 use crate::scenario::source::Memory;
 use crate::scenario::stores::Store;
 use crate::scenario::{Loaded, layout, load};
 use keyspace::Schema;
 use read::Contents;
-use shares::Shares;
+use shares::Ownership;
 use topology::Topology;
-use writer::{Writer, listed};
+use writer::{ScenarioWriter, format_list};
 
 /// Facts about a cluster that its files do not supply. Each field is the option of `dynamo-sim import` of the same
 /// name.
@@ -91,7 +91,7 @@ pub struct Findings {
 
 /// An imported scenario with its report.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct ImportResult {
     /// The text of the scenario file.
     pub text: String,
     /// The report of what was taken, assumed and not simulated.
@@ -109,16 +109,16 @@ const STORES: [(&str, Store); 3] =
 ///
 /// # Errors
 /// Returns an error if the files contradict each other or the options, or describe no cluster that can be simulated.
-pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, InputError> {
-    contents.check()?;
+pub fn import(contents: &Contents, options: &ImportOptions) -> Result<ImportResult, InputError> {
+    contents.ensure_recognised()?;
     let mut findings = Findings::default();
-    let mut writer = Writer::new(store(contents, options, &mut findings)?, findings);
+    let mut writer = ScenarioWriter::new(detect_store(contents, options, &mut findings)?, findings);
     let schema = Schema::choose(contents, options, &mut writer)?;
     let mut topology = Topology::from_contents(contents, &mut writer)?;
-    let replication = schema.copies(&topology, options, &mut writer)?;
-    topology.complete(&replication, options, &mut writer)?;
-    topology.write(&replication, contents, &mut writer)?;
-    topology.write_data(&replication, &mut writer);
+    let replication = schema.resolve_replication(&topology, options, &mut writer)?;
+    topology.write_regions_and_nodes(&replication, options, &mut writer)?;
+    topology.write_placement(&replication, contents, &mut writer)?;
+    topology.write_data_size(&replication, &mut writer);
     clients::write(&topology, &replication, options, &mut writer)?;
     workload::write(&contents.workload, &mut writer)?;
     mechanisms::write(contents, &mut writer);
@@ -128,43 +128,43 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
 
     let (printed, location) = topology.printed_shares().unzip();
     let printed = printed.unwrap_or_default();
-    let loaded = written(&writer, options)?.1;
-    let mut shares = Shares::new(&loaded, &printed)?;
+    let loaded = render_and_load(&writer, options)?.1;
+    let mut shares = Ownership::new(&loaded, &printed)?;
     let sets_ring = options.set.iter().any(|(path, _)| path.to_lowercase().starts_with("cluster.ring"));
-    let fitted_ring = if sets_ring { None } else { shares.as_ref().and_then(Shares::tokens) };
+    let fitted_ring = if sets_ring { None } else { shares.as_ref().and_then(Ownership::fit_tokens) };
     if let Some(ring) = fitted_ring.clone() {
         writer.set("cluster.ring", ring);
-        shares = Shares::new(&written(&writer, options)?.1, &printed)?;
+        shares = Ownership::new(&render_and_load(&writer, options)?.1, &printed)?;
     }
     topology.report_token_positions(fitted_ring.is_some(), contents, &mut writer);
     if let Some((shares, location)) = shares.zip(location)
         && (topology.has_tokens || fitted_ring.is_some())
     {
-        shares.compare(fitted_ring.is_some(), location, &mut writer);
+        shares.report_comparison(fitted_ring.is_some(), location, &mut writer);
     }
     report_unused(contents, &mut writer);
     for (path, value) in &options.set {
-        writer.take(path, value, "--set");
+        writer.report_taken(path, value, "--set");
     }
     writer.retract_overridden(&options.set);
     let mut measured_files = Vec::new();
-    for table in contents.histograms.iter().filter(|table| table.subject == Subject::Requests) {
+    for table in contents.histograms.iter().filter(|table| table.kind == HistogramKind::Requests) {
         let text = "whole requests are not service times; `dynamo-sim fit` compares the model with them";
-        writer.leave_out("proxyhistograms", text, &table.place);
-        measured_files.push(table.place.file.clone());
+        writer.report_not_simulated("proxyhistograms", text, &table.location);
+        measured_files.push(table.location.file.clone());
     }
     measured_files.dedup();
-    let (text, loaded) = written(&writer, options)?;
+    let (text, loaded) = render_and_load(&writer, options)?;
     writer.findings.warnings = levels::warnings(&loaded.settings[0].spec);
     let assumed = loaded.settings[0].spec.assumed_delays();
     let unknown = ["network", "storage"].into_iter().filter(|name| assumed.iter().any(|path| path.contains(name)));
-    Ok(Imported { text, findings: writer.findings, measured_files, unknown_delays: unknown.collect() })
+    Ok(ImportResult { text, findings: writer.findings, measured_files, unknown_delays: unknown.collect() })
 }
 
 /// Applies the overrides, and returns the scenario both as text and in loaded form.
-fn written(writer: &Writer, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
-    let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
-    let text = rewritten(&source, &options.set, None).map_err(invalid_scenario)?;
+fn render_and_load(writer: &ScenarioWriter, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
+    let source = Memory::new("cluster.json", &layout::format_pretty(&writer.to_json()));
+    let text = rewrite_with_overrides(&source, &options.set, None).map_err(invalid_scenario)?;
     let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(invalid_scenario)?;
     Ok((text, loaded))
 }
@@ -176,30 +176,35 @@ fn invalid_scenario(errors: Errors) -> InputError {
 }
 
 /// Reports the content that the readers have skipped or not understood.
-fn report_unused(contents: &Contents, writer: &mut Writer) {
+fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
     if let Some((version, location)) = &contents.version {
-        writer.leave_out("release", format!("{version}; the rules are those of the store above"), location);
+        writer.report_not_simulated("release", format!("{version}; the rules are those of the store above"), location);
     }
-    for (subject, text, location) in &contents.left_out {
-        writer.leave_out(subject, text, location);
+    for (subject, text, location) in &contents.not_simulated {
+        writer.report_not_simulated(subject, text, location);
     }
-    for file in &contents.skipped {
-        writer.leave_out("skipped file", "nothing in it is recognised", file);
+    for file in &contents.skipped_files {
+        writer.report_not_simulated("skipped file", "nothing in it is recognised", file);
     }
-    for locations in contents.unread.chunk_by(|left, right| left.file == right.file) {
-        let lines = listed(locations.iter().map(|location| location.line).collect::<std::collections::BTreeSet<_>>());
-        writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &locations[0]);
+    for locations in contents.unrecognised_lines.chunk_by(|left, right| left.file == right.file) {
+        let lines =
+            format_list(locations.iter().map(|location| location.line).collect::<std::collections::BTreeSet<_>>());
+        writer.report_not_simulated(
+            "not understood",
+            format!("these lines may bear on the model: {lines}"),
+            &locations[0],
+        );
     }
 }
 
 /// Determines the store from `--store`, or else from clues in the files, and reports the choice.
-fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, InputError> {
+fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, InputError> {
     let schema_options = contents.statements.iter().flat_map(|statement| &statement.options);
     let mut in_schema = schema_options.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
     let scylladb_clue = in_settings.or_else(|| in_schema.next().map(|(_, (location, _))| location));
     // Only Cassandra has the new names, and ScyllaDB's own file has settings that Cassandra's lacks.
-    let complete_settings = contents.settings.iter().find(|settings| settings.is_whole);
+    let complete_settings = contents.settings.iter().find(|settings| settings.is_complete);
     // ScyllaDB also has a release 5, but its manifests already identify the store as ScyllaDB.
     let cassandra_5_clue = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
     let cassandra_5_clue = cassandra_5_clue
@@ -208,16 +213,16 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
     let (store, source, list) = match (&options.store, scylladb_clue, cassandra_5_clue, complete_settings) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();
-            let known = STORES.iter().find(|(word, store)| *word == lower || writer::encoded(store) == json!(lower));
+            let known = STORES.iter().find(|(word, store)| *word == lower || writer::to_json(store) == json!(lower));
             let unknown = || InputError::unknown("store", name, STORES.map(|(word, _)| word)).field("--store");
             (known.ok_or_else(unknown)?.1, "--store".into(), &mut findings.taken)
         }
         (None, Some(location), ..) => (Store::ScyllaDb6, location.to_string(), &mut findings.taken),
         (None, None, Some(location), _) => (Store::Cassandra50, location.to_string(), &mut findings.taken),
-        (None, None, None, Some(settings)) => (Store::Cassandra41, settings.place.to_string(), &mut findings.taken),
+        (None, None, None, Some(settings)) => (Store::Cassandra41, settings.location.to_string(), &mut findings.taken),
         (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };
-    let text = format!("the rules and defaults of {}", writer::shown(&writer::encoded(&store)));
+    let text = format!("the rules and defaults of {}", writer::format_value(&writer::to_json(&store)));
     list.push(Finding { subject: "store".into(), text, source });
     Ok(store)
 }

@@ -4,21 +4,21 @@ use serde_json::{Value as Json, json};
 
 use super::keyspace::Schema;
 use super::read::Contents;
-use super::writer::{Writer, encoded, listed, shown};
+use super::writer::{ScenarioWriter, format_list, format_value, to_json};
 use crate::kernel::math::{ln, pow};
 use crate::kernel::time::Span;
-use crate::scenario::files::nodetool::{Histograms, Percentiles, Subject};
+use crate::scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
 use crate::scenario::scalars::Size;
 use crate::scenario::spec::ValueOrigin;
 
 /// The measured maximum is assumed to occur once in this many accesses, since nodetool does not print their count.
-const RARITY_OF_MAX: f64 = 1e5;
+const ACCESSES_PER_MAX: f64 = 1e5;
 
 /// Writes the read and write service times, assuming typical values if none were measured.
-pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Writer) {
-    let name = |table: &'_ Histograms| match &table.subject {
-        Subject::Storage(name) => Some(name.clone()),
-        Subject::Requests => None,
+pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut ScenarioWriter) {
+    let name = |table: &'_ Histograms| match &table.kind {
+        HistogramKind::Storage(name) => Some(name.clone()),
+        HistogramKind::Requests => None,
     };
     let is_chosen =
         |(keyspace, table): (String, String)| schema.keyspace == Some(&keyspace) && schema.table == Some(&table);
@@ -28,9 +28,10 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
     let table = chosen_table
         .or(storage_tables.iter().find(|table| storage_tables.len() == 1 || name(table) == Some(None)))
         .copied();
-    if let Some(other) = storage_tables.iter().find(|other| table.is_none_or(|table| table.place != other.place)) {
+    if let Some(other) = storage_tables.iter().find(|other| table.is_none_or(|table| table.location != other.location))
+    {
         let text = "only the first one of the chosen table is used, for all nodes";
-        writer.leave_out("other tablehistograms", text, &other.place);
+        writer.report_not_simulated("other tablehistograms", text, &other.location);
     }
     let columns = [
         ("read", table.and_then(|table| table.read.as_ref()), "200us"),
@@ -41,47 +42,54 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
         let subject = format!("storage {access}");
         match table.zip(column) {
             Some((table, column)) => {
-                writer.set(&path, json!({ "quantiles": { "points": points(column) } }));
+                writer.set(&path, json!({ "quantiles": { "points": quantile_points(column) } }));
                 writer.set_origin(&path, ValueOrigin::Measured);
                 let ends = [column.points[0], column.points[column.points.len() - 1]];
                 let [first, last] = ends.map(|(fraction, value)| {
-                    format!("P{} {}", (fraction * 1e4).round() / 100.0, shown(&encoded(&value)))
+                    format!("P{} {}", (fraction * 1e4).round() / 100.0, format_value(&to_json(&value)))
                 });
                 let table_suffix =
                     name(table).flatten().map_or(String::new(), |(keyspace, table)| format!(", of {keyspace}.{table}"));
-                writer.take(&subject, format!("{first} to {last}{table_suffix}"), &table.place);
+                writer.report_taken(&subject, format!("{first} to {last}{table_suffix}"), &table.location);
             }
             None => {
                 writer.set(&path, json!({ "lognormal": { "median": typical, "sigma": 0.5 } }));
-                writer.assume_field(&subject, &path, format!("{typical} in the median"), "nodetool tablehistograms");
+                writer.report_assumed_field(
+                    &subject,
+                    &path,
+                    format!("{typical} in the median"),
+                    "nodetool tablehistograms",
+                );
             }
         }
     }
     if let Some(table) = table {
         if columns.iter().any(|(_, column, _)| column.is_some()) {
             let text = "a power law from the last percentile to Max, so P99.9 is not measured";
-            writer.assume("storage tail", text, "--set cluster.storage.read=… --set cluster.storage.write=…");
+            writer.report_assumed("storage tail", text, "--set cluster.storage.read=… --set cluster.storage.write=…");
         }
-        if !table.others.is_empty() {
-            writer.leave_out("other columns", listed(&table.others), &table.place);
+        if !table.other_columns.is_empty() {
+            writer.report_not_simulated("other columns", format_list(&table.other_columns), &table.location);
         }
         if let Some(bytes) = table.partition_bytes {
-            let text =
-                format!("{} in the median; a request may touch only a part of it", shown(&encoded(&Size(bytes))));
-            writer.leave_out("partition size", text, &table.place);
+            let text = format!(
+                "{} in the median; a request may touch only a part of it",
+                format_value(&to_json(&Size(bytes)))
+            );
+            writer.report_not_simulated("partition size", text, &table.location);
         }
     }
 }
 
 /// Returns the quantile points of a column, with a power law from the last percentile to the maximum. A straight line
 /// would make one access in a thousand almost as slow as the maximum.
-fn points(column: &Percentiles) -> Json {
+fn quantile_points(column: &Percentiles) -> Json {
     let first = column.points[0].1;
     let (last_fraction, last) = column.points[column.points.len() - 1];
     let max = column.max.unwrap_or(last);
     let tail = [0.99, 0.997, 0.999, 0.9999].into_iter().filter(|fraction| *fraction > last_fraction && max > last).map(
         |fraction| {
-            let exponent = ln((1.0 - last_fraction) / (1.0 - fraction)) / ln((1.0 - last_fraction) * RARITY_OF_MAX);
+            let exponent = ln((1.0 - last_fraction) / (1.0 - fraction)) / ln((1.0 - last_fraction) * ACCESSES_PER_MAX);
             let value = last.0 as f64 * pow(max.0 as f64 / last.0 as f64, exponent);
             (fraction, Span((value / 1e3).round() as u64 * 1_000).clamp(last, max))
         },
@@ -91,5 +99,5 @@ fn points(column: &Percentiles) -> Json {
         .chain(column.points.iter().copied())
         .chain(tail)
         .chain([(1.0, max)]);
-    quantiles.map(|(fraction, value)| json!([encoded(&fraction), encoded(&value)])).collect()
+    quantiles.map(|(fraction, value)| json!([to_json(&fraction), to_json(&value)])).collect()
 }

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json, json};
 
 use super::ImportOptions;
-use super::keyspace::Copies;
-use super::mechanisms::setting;
+use super::keyspace::Replication;
+use super::mechanisms::find_setting;
 use super::read::Contents;
 use super::read::nodes::{NodeRow, NodeTable, State};
 use super::read::settings::{Setting, SettingValue};
-use super::shares::ROUNDING;
-use super::writer::{Writer, encoded, listed, shown};
+use super::shares::ROUNDING_ERROR;
+use super::writer::{ScenarioWriter, format_list, format_value, to_json};
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, round_significant};
 use crate::scenario::files::paste::SourceLine;
@@ -40,28 +40,28 @@ pub(super) struct Topology<'a> {
     pub regions: Vec<(String, String)>,
 }
 
-const TOKEN_CHOICE: &str = "cluster.placement.tokens";
+const TOKEN_PLACEMENT_PATH: &str = "cluster.placement.tokens";
 
 /// The token allocation that the settings ask for.
 enum Allocation<'a> {
     /// No complete configuration file was given, so the store's default applies.
-    Preset,
-    Set(&'a Setting),
+    StoreDefault,
+    Configured(&'a Setting),
     /// The complete configuration file at this location does not ask for token allocation.
-    None(&'a SourceLine),
+    Disabled(&'a SourceLine),
 }
 
-fn allocation(contents: &Contents) -> Allocation<'_> {
+fn token_allocation(contents: &Contents) -> Allocation<'_> {
     let names = ["allocate_tokens_for_local_replication_factor", "allocate_tokens_for_keyspace"];
-    let complete_file = contents.settings.iter().find(|settings| settings.is_whole);
-    let absent = complete_file.map_or(Allocation::Preset, |settings| Allocation::None(&settings.place));
-    names.into_iter().find_map(|name| setting(contents, name)).map_or(absent, Allocation::Set)
+    let complete_file = contents.settings.iter().find(|settings| settings.is_complete);
+    let absent = complete_file.map_or(Allocation::StoreDefault, |settings| Allocation::Disabled(&settings.location));
+    names.into_iter().find_map(|name| find_setting(contents, name)).map_or(absent, Allocation::Configured)
 }
 
 impl<'a> Topology<'a> {
-    pub fn from_contents(contents: &'a Contents, writer: &mut Writer) -> Result<Topology<'a>, InputError> {
-        let ring_nodes = nodes(&contents.ring, true, writer)?;
-        let status_nodes = nodes(&contents.status, false, writer)?;
+    pub fn from_contents(contents: &'a Contents, writer: &mut ScenarioWriter) -> Result<Topology<'a>, InputError> {
+        let ring_nodes = collect_nodes(&contents.ring, true, writer)?;
+        let status_nodes = collect_nodes(&contents.status, false, writer)?;
         let token_counts: Vec<u32> = status_nodes.iter().filter_map(|node| node.row.token_count).collect();
         let tokens = |nodes: &[Node<'_>]| nodes.iter().map(|node| node.tokens.len()).sum::<usize>();
         let is_truncated = |table: &NodeTable| {
@@ -73,24 +73,30 @@ impl<'a> Topology<'a> {
         if let Some(table) = contents.ring.first()
             && !is_complete
         {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "tokens",
                 "the ring lacks rows, so its tokens are not used; paste all of it",
-                &table.place,
+                &table.location,
             );
         }
         let uses_ring = !ring_nodes.is_empty() && (is_complete || status_nodes.is_empty());
         let mut nodes = if uses_ring { ring_nodes } else { status_nodes };
-        sort::by_key(&mut nodes, |node| (&node.row.data_centre, numeric_order(&node.row.address)));
-        match contents.declared.first() {
-            Some(_) if nodes.is_empty() => nodes = self::nodes(&contents.declared, false, writer)?,
-            Some(table) => {
-                writer.leave_out("nodes of the manifest", "those that nodetool shows are used", &table.place)
-            }
+        sort::by_key(&mut nodes, |node| (&node.row.data_centre, natural_sort_key(&node.row.address)));
+        match contents.manifest_nodes.first() {
+            Some(_) if nodes.is_empty() => nodes = self::collect_nodes(&contents.manifest_nodes, false, writer)?,
+            Some(table) => writer.report_not_simulated(
+                "nodes of the manifest",
+                "those that nodetool shows are used",
+                &table.location,
+            ),
             None => {}
         }
         if let Some(node) = nodes.iter().find(|node| node.table.has_gap) {
-            writer.leave_out("missing rows", "only the nodes that are shown are simulated", &node.table.place);
+            writer.report_not_simulated(
+                "missing rows",
+                "only the nodes that are shown are simulated",
+                &node.table.location,
+            );
         }
         let has_tokens =
             !nodes.is_empty() && (is_complete || !uses_ring) && nodes.iter().all(|node| !node.tokens.is_empty());
@@ -114,32 +120,35 @@ impl<'a> Topology<'a> {
     }
 
     /// Returns the number of members in the smallest data centre.
-    pub fn fewest_members(&self) -> Option<u32> {
+    pub fn min_member_count(&self) -> Option<u32> {
         let count = |name: &str| self.members().filter(|node| node.row.data_centre == name).count() as u32;
         self.data_centres().into_iter().map(count).min()
     }
 
     /// Infers the replication factor from effective ownership, which sums to it in each data centre, or across the
     /// cluster under SimpleStrategy.
-    pub fn copies_by_shares(&self) -> Option<(Copies, &'a SourceLine)> {
+    pub fn infer_replication(&self) -> Option<(Replication, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
         // Unless ownership is effective, it sums to one replica whatever the keyspace.
-        let total = self.copies_in(None).filter(|factor| *factor > 1 || *factor == 1 && table.is_effective)?;
-        let named = self.data_centres().into_iter().map(|name| Some((name.to_string(), self.copies_in(Some(name))?)));
+        let total = self.infer_factor(None).filter(|factor| *factor > 1 || *factor == 1 && table.is_effective)?;
+        let named =
+            self.data_centres().into_iter().map(|name| Some((name.to_string(), self.infer_factor(Some(name))?)));
         let replication = match named.collect::<Option<Vec<_>>>() {
-            Some(named) if named.iter().all(|(_, count)| *count == named[0].1) => Copies::PerDataCentre(named[0].1),
-            Some(named) => Copies::Named(named.into_iter().filter(|(_, count)| *count > 0).collect()),
-            None => Copies::Simple(total),
+            Some(named) if named.iter().all(|(_, count)| *count == named[0].1) => {
+                Replication::PerDataCentre(named[0].1)
+            }
+            Some(named) => Replication::Named(named.into_iter().filter(|(_, count)| *count > 0).collect()),
+            None => Replication::Simple(total),
         };
-        Some((replication, &table.place))
+        Some((replication, &table.location))
     }
 
-    fn copies_in(&self, name: Option<&str>) -> Option<u32> {
+    fn infer_factor(&self, name: Option<&str>) -> Option<u32> {
         let nodes = self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
         let shares: Vec<f64> = nodes.map(|node| node.row.owns).collect::<Option<_>>()?;
         let sum: f64 = shares.iter().sum();
         let factor = (sum / 100.0).round();
-        if (sum - 100.0 * factor).abs() <= ROUNDING * shares.len() as f64 { Some(factor as u32) } else { None }
+        if (sum - 100.0 * factor).abs() <= ROUNDING_ERROR * shares.len() as f64 { Some(factor as u32) } else { None }
     }
 
     /// Returns whether the ownership may be that of `system_traces`. If there is no user keyspace, nodetool shows that
@@ -150,31 +159,33 @@ impl<'a> Topology<'a> {
     }
 
     /// Names the regions, and assumes nodes if the files show none.
-    pub fn complete(
+    pub fn write_regions_and_nodes(
         &mut self,
-        replication: &Copies,
+        replication: &Replication,
         options: &ImportOptions,
-        writer: &mut Writer,
+        writer: &mut ScenarioWriter,
     ) -> Result<(), InputError> {
         let names = match replication {
-            Copies::Named(named) if self.nodes.is_empty() => named.iter().map(|(name, _)| name.as_str()).collect(),
+            Replication::Named(named) if self.nodes.is_empty() => named.iter().map(|(name, _)| name.as_str()).collect(),
             _ => self.data_centres(),
         };
         let mut taken = BTreeSet::new();
-        self.regions = names.iter().map(|name| (name.to_string(), self.name(name, "dc", &mut taken))).collect();
+        self.regions = names.iter().map(|name| (name.to_string(), self.unique_name(name, "dc", &mut taken))).collect();
         if self.regions.iter().any(|(name, _)| !name.is_empty()) {
             writer.set("cluster.regions", self.regions.iter().map(|(_, region)| region.as_str()).collect());
         }
         match (self.nodes.first(), options.nodes) {
             (Some(node), Some(_)) => {
-                return Err(InputError::new(format!("{} already gives the nodes", node.table.place)).field("--nodes"));
+                return Err(
+                    InputError::new(format!("{} already gives the nodes", node.table.location)).field("--nodes")
+                );
             }
             (Some(_), None) => self.write_nodes(writer),
             (None, given) => {
-                let per_data_centre = given.unwrap_or(replication.most().max(3));
+                let per_data_centre = given.unwrap_or(replication.max_factor().max(3));
                 writer.set("cluster.nodes", json!(u64::from(per_data_centre) * self.regions.len().max(1) as u64));
                 let option = if given.is_some() { "--nodes" } else { "--nodes, or nodetool status" };
-                writer.choose(
+                writer.report_given_or_assumed(
                     given.is_some(),
                     "nodes",
                     "cluster.nodes",
@@ -187,7 +198,7 @@ impl<'a> Topology<'a> {
     }
 
     /// Derives a name that is valid in scenarios, is not yet taken, and is not an address.
-    fn name(&self, given: &str, kind: &str, taken: &mut BTreeSet<String>) -> String {
+    fn unique_name(&self, given: &str, kind: &str, taken: &mut BTreeSet<String>) -> String {
         let numbers = given.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).count();
         let is_address =
             numbers >= 4 || given.contains("::") || self.nodes.iter().any(|node| node.row.address == given);
@@ -195,18 +206,18 @@ impl<'a> Topology<'a> {
         let base: String = given.chars().map(sanitize).collect();
         let base = match base.trim_matches('-') {
             base if is_address || base.is_empty() => kind.to_string(),
-            base if base.starts_with(|first: char| first.is_ascii_alphabetic()) => shortened(base),
-            base => shortened(&format!("{kind}-{base}")),
+            base if base.starts_with(|first: char| first.is_ascii_alphabetic()) => shorten_name(base),
+            base => shorten_name(&format!("{kind}-{base}")),
         };
         let numbered = (2..).map(|number| format!("{base}-{number}"));
         std::iter::once(base.clone()).chain(numbered).find(|name| taken.insert(name.clone())).unwrap_or_default()
     }
 
-    pub fn region(&self, data_centre: &str) -> &str {
+    pub fn region_name(&self, data_centre: &str) -> &str {
         self.regions.iter().find(|(name, _)| name == data_centre).map_or("", |(_, region)| region)
     }
 
-    fn write_nodes(&self, writer: &mut Writer) {
+    fn write_nodes(&self, writer: &mut ScenarioWriter) {
         let racks: BTreeSet<(&str, &str)> =
             self.nodes.iter().map(|node| (&*node.row.data_centre, &*node.row.rack)).collect();
         // A rack's name is only unique within its data centre, but `rack:a` would select all racks of that name.
@@ -214,13 +225,17 @@ impl<'a> Topology<'a> {
         let mut taken = BTreeSet::new();
         let mut names = BTreeMap::new();
         for &(data_centre, rack) in &racks {
-            let rack_name = self.name(rack, "rack", &mut if is_shared { BTreeSet::new() } else { taken.clone() });
+            let rack_name =
+                self.unique_name(rack, "rack", &mut if is_shared { BTreeSet::new() } else { taken.clone() });
             let short = match rack_name.strip_prefix("rack-") {
                 Some(rest) if !rack.starts_with("rack-") => rest,
                 _ => &rack_name,
             };
-            let wanted =
-                if is_shared { shortened(&format!("{}-{short}", self.region(data_centre))) } else { rack_name.clone() };
+            let wanted = if is_shared {
+                shorten_name(&format!("{}-{short}", self.region_name(data_centre)))
+            } else {
+                rack_name.clone()
+            };
             let numbered = (2..).map(|number| format!("{wanted}-{number}"));
             let name = std::iter::once(wanted.clone()).chain(numbered).find(|name| taken.insert(name.clone()));
             names.insert((data_centre, rack), name.unwrap_or_default());
@@ -229,7 +244,7 @@ impl<'a> Topology<'a> {
             let NodeRow { data_centre, rack, state, .. } = node.row;
             let mut entry = json!({ "name": node_name(index) });
             if self.regions.len() > 1 {
-                entry["region"] = json!(self.region(data_centre));
+                entry["region"] = json!(self.region_name(data_centre));
             }
             entry["rack"] = json!(names[&(data_centre.as_str(), rack.as_str())]);
             if *state == State::Joining {
@@ -247,13 +262,14 @@ impl<'a> Topology<'a> {
         for (data_centre, region) in &self.regions {
             let members: Vec<usize> =
                 (0..self.nodes.len()).filter(|index| self.nodes[*index].row.data_centre == *data_centre).collect();
-            let racks = listed(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
+            let racks =
+                format_list(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
             let nodes = pluralize(members.len(), "node");
             let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(members[0]));
-            writer.take(&format!("region {region}"), text, &self.nodes[members[0]].table.place);
+            writer.report_taken(&format!("region {region}"), text, &self.nodes[members[0]].table.location);
         }
-        type Test = fn(&NodeRow) -> bool;
-        let states: [(&str, &str, Test); 3] = [
+        type RowPredicate = fn(&NodeRow) -> bool;
+        let states: [(&str, &str, RowPredicate); 3] = [
             ("down", "up here; a `crash` step takes a node down", |row| row.is_down),
             ("joining", "no member here; a `join` step adds a node", |row| row.state == State::Joining),
             ("leaving or moving", "a normal member here", |row| matches!(row.state, State::Leaving | State::Moving)),
@@ -261,29 +277,34 @@ impl<'a> Topology<'a> {
         for (state, remark, has_state) in states {
             let members: Vec<usize> = (0..self.nodes.len()).filter(|index| has_state(self.nodes[*index].row)).collect();
             if let Some(Node { row, table, .. }) = members.first().map(|first| &self.nodes[*first]) {
-                let text = format!("{}: {remark}", listed(members.iter().map(|index| node_name(*index))));
-                writer.leave_out(state, text, SourceLine { line: row.line, ..table.place.clone() });
+                let text = format!("{}: {remark}", format_list(members.iter().map(|index| node_name(*index))));
+                writer.report_not_simulated(state, text, SourceLine { line: row.line, ..table.location.clone() });
             }
         }
     }
 
     /// Writes the replication factor, the partitioner and the tokens.
-    pub fn write(&self, replication: &Copies, contents: &Contents, writer: &mut Writer) -> Result<(), InputError> {
+    pub fn write_placement(
+        &self,
+        replication: &Replication,
+        contents: &Contents,
+        writer: &mut ScenarioWriter,
+    ) -> Result<(), InputError> {
         let n = match replication {
-            Copies::Simple(count) => json!(count),
-            Copies::Named(named)
+            Replication::Simple(count) => json!(count),
+            Replication::Named(named)
                 if named.len() < self.regions.len() || named.iter().any(|(_, count)| *count != named[0].1) =>
             {
-                json!({ "per_region": Map::from_iter(named.iter().map(|(name, count)| (self.region(name).into(), json!(count)))) })
+                json!({ "per_region": Map::from_iter(named.iter().map(|(name, count)| (self.region_name(name).into(), json!(count)))) })
             }
-            Copies::Named(_) | Copies::PerDataCentre(_) => json!({ "per_region": replication.most() }),
+            Replication::Named(_) | Replication::PerDataCentre(_) => json!({ "per_region": replication.max_factor() }),
         };
-        writer.change("cluster.replication.n", n);
-        if let Copies::Simple(_) = replication {
-            writer.change("cluster.placement.spread", json!("nodes"));
+        writer.set_unless_default("cluster.replication.n", n);
+        if let Replication::Simple(_) = replication {
+            writer.set_unless_default("cluster.placement.spread", json!("nodes"));
         }
         let mut is_random = self.nodes.iter().flat_map(|node| &node.tokens).any(|token| *token > i128::from(i64::MAX));
-        match setting(contents, "partitioner").map(|setting| (&setting.value, &setting.place)) {
+        match find_setting(contents, "partitioner").map(|setting| (&setting.value, &setting.location)) {
             Some((SettingValue::Word(name), location)) if name == "Murmur3Partitioner" && is_random => {
                 let error = location.error("the tokens of the ring are too large for it").field("partitioner");
                 return Err(error.hint("are the files of one cluster?"));
@@ -292,15 +313,15 @@ impl<'a> Topology<'a> {
                 if name == "Murmur3Partitioner" || name == "RandomPartitioner" =>
             {
                 is_random = name == "RandomPartitioner";
-                writer.take("partitioner", name, location);
+                writer.report_taken("partitioner", name, location);
             }
             Some((_, location)) => {
-                writer.leave_out("partitioner", "keys are hashed here, so they spread evenly", location)
+                writer.report_not_simulated("partitioner", "keys are hashed here, so they spread evenly", location)
             }
             None => {}
         }
         if is_random {
-            writer.change("cluster.placement.hash", json!("md5"));
+            writer.set_unless_default("cluster.placement.hash", json!("md5"));
         }
         if self.has_tokens {
             self.write_tokens(is_random, writer)
@@ -310,7 +331,7 @@ impl<'a> Topology<'a> {
         Ok(())
     }
 
-    fn write_tokens(&self, is_random: bool, writer: &mut Writer) {
+    fn write_tokens(&self, is_random: bool, writer: &mut ScenarioWriter) {
         // RandomPartitioner's token range is half as long as the simulator's.
         let position = |token: &i128| {
             if is_random { json!(format!("0x{:032x}", (*token as u128) << 1)) } else { json!(*token as i64) }
@@ -320,97 +341,104 @@ impl<'a> Topology<'a> {
         writer.set("cluster.ring", json!({ "tokens": Map::from_iter(self.nodes.iter().enumerate().map(entry)) }));
         let count: usize = self.nodes.iter().map(|node| node.tokens.len()).sum();
         let scaled = if is_random { ", scaled from the range of RandomPartitioner" } else { "" };
-        writer.take("tokens", format!("all {count} of the ring{scaled}"), &self.nodes[0].table.place);
+        writer.report_taken("tokens", format!("all {count} of the ring{scaled}"), &self.nodes[0].table.location);
     }
 
-    fn write_token_count(&self, contents: &Contents, writer: &mut Writer) {
+    fn write_token_count(&self, contents: &Contents, writer: &mut ScenarioWriter) {
         const PATH: &str = "cluster.ring.random_tokens.per_node";
         Self::write_allocation(contents, writer);
         let from_settings =
-            ["num_tokens", "initial_token"].into_iter().find_map(|name| match setting(contents, name)? {
-                found @ Setting { value: SettingValue::Count(count), .. } => Some((*count, &found.place)),
+            ["num_tokens", "initial_token"].into_iter().find_map(|name| match find_setting(contents, name)? {
+                found @ Setting { value: SettingValue::Count(count), .. } => Some((*count, &found.location)),
                 _ => None,
             });
-        let implicit = contents.settings.iter().find(|settings| settings.is_whole).map(|settings| (1, &settings.place));
+        let implicit =
+            contents.settings.iter().find(|settings| settings.is_complete).map(|settings| (1, &settings.location));
         let from_status = self
             .token_counts
             .iter()
             .max()
             .zip(self.nodes.first())
-            .map(|(max_count, node)| (u64::from(*max_count), &node.table.place));
+            .map(|(max_count, node)| (u64::from(*max_count), &node.table.location));
         match from_status.or(from_settings).or(implicit) {
             Some((count, location)) => {
-                writer.take("tokens", format!("{count} for each node"), location);
-                writer.change(PATH, json!(count));
+                writer.report_taken("tokens", format!("{count} for each node"), location);
+                writer.set_unless_default(PATH, json!(count));
                 if self.token_counts.iter().any(|tokens| u64::from(*tokens) != count) {
-                    writer.leave_out(
+                    writer.report_not_simulated(
                         "unequal tokens",
                         "all nodes get the largest number; add `nodetool ring`",
                         location,
                     );
                 }
             }
-            None => writer.assume("tokens", format!("{} for each node", writer.default(PATH)), "nodetool ring"),
+            None => writer.report_assumed(
+                "tokens",
+                format!("{} for each node", writer.store_default(PATH)),
+                "nodetool ring",
+            ),
         }
     }
 
     /// Reports how tokens are positioned when `nodetool ring` has not supplied them.
-    pub fn report_token_positions(&self, are_fitted: bool, contents: &Contents, writer: &mut Writer) {
+    pub fn report_token_positions(&self, are_fitted: bool, contents: &Contents, writer: &mut ScenarioWriter) {
         if self.has_tokens {
             return;
         }
-        let is_allocated = matches!(allocation(contents), Allocation::Preset | Allocation::Set(_));
+        let is_allocated = matches!(token_allocation(contents), Allocation::StoreDefault | Allocation::Configured(_));
         let description = if are_fitted {
             "made up to give the printed shares"
-        } else if is_allocated && writer.default(TOKEN_CHOICE) == "allocated" {
+        } else if is_allocated && writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" {
             "allocated for 3 copies"
         } else {
             "random"
         };
-        writer.assume_field("positions of tokens", "cluster.ring", description, "nodetool ring");
-        let unsupported = match allocation(contents) {
-            Allocation::Set(found) if !matches!(found.value, SettingValue::Count(3)) => Some(found),
-            Allocation::Set(_) if writer.default(TOKEN_CHOICE) == "allocated" => None,
-            Allocation::Set(found) => Some(found),
-            Allocation::Preset | Allocation::None(_) => setting(contents, "initial_token"),
+        writer.report_assumed_field("positions of tokens", "cluster.ring", description, "nodetool ring");
+        let unsupported = match token_allocation(contents) {
+            Allocation::Configured(found) if !matches!(found.value, SettingValue::Count(3)) => Some(found),
+            Allocation::Configured(_) if writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" => None,
+            Allocation::Configured(found) => Some(found),
+            Allocation::StoreDefault | Allocation::Disabled(_) => find_setting(contents, "initial_token"),
         };
         if let Some(found) = unsupported
             && !are_fitted
         {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "token allocation",
                 "the real tokens may be more even or less; add `nodetool ring`",
-                &found.place,
+                &found.location,
             );
         }
     }
 
     /// Writes the token allocation. Cassandra allocates tokens only if its settings ask for it, as the shipped ones do.
-    fn write_allocation(contents: &Contents, writer: &mut Writer) {
-        match allocation(contents) {
-            _ if writer.default(TOKEN_CHOICE) != "allocated" => {}
-            Allocation::None(location) => {
-                writer.take("token allocation", "none", location);
-                writer.set(TOKEN_CHOICE, json!("random"));
+    fn write_allocation(contents: &Contents, writer: &mut ScenarioWriter) {
+        match token_allocation(contents) {
+            _ if writer.store_default(TOKEN_PLACEMENT_PATH) != "allocated" => {}
+            Allocation::Disabled(location) => {
+                writer.report_taken("token allocation", "none", location);
+                writer.set(TOKEN_PLACEMENT_PATH, json!("random"));
             }
-            Allocation::Set(found @ Setting { value: SettingValue::Count(3), .. }) => {
-                writer.take("token allocation", "for 3 copies", &found.place)
+            Allocation::Configured(found @ Setting { value: SettingValue::Count(3), .. }) => {
+                writer.report_taken("token allocation", "for 3 copies", &found.location)
             }
-            Allocation::Set(_) | Allocation::Preset => {}
+            Allocation::Configured(_) | Allocation::StoreDefault => {}
         }
     }
 
     /// Returns each member's printed ownership in per cent, and the table's location; `None` unless all are printed.
     pub fn printed_shares(&self) -> Option<(Vec<f64>, &'a SourceLine)> {
-        Some((self.members().map(|node| node.row.owns).collect::<Option<_>>()?, &self.nodes.first()?.table.place))
+        Some((self.members().map(|node| node.row.owns).collect::<Option<_>>()?, &self.nodes.first()?.table.location))
     }
 
     /// Writes the size of one copy of the data. A node whose load is not shown counts as the mean of its data centre.
-    pub fn write_data(&self, replication: &Copies, writer: &mut Writer) {
+    pub fn write_data_size(&self, replication: &Replication, writer: &mut ScenarioWriter) {
         let groups: Vec<(Option<&str>, u32)> = match replication {
-            Copies::Simple(count) => vec![(None, *count)],
-            Copies::PerDataCentre(count) => self.data_centres().into_iter().map(|name| (Some(name), *count)).collect(),
-            Copies::Named(named) => named.iter().map(|(name, count)| (Some(name.as_str()), *count)).collect(),
+            Replication::Simple(count) => vec![(None, *count)],
+            Replication::PerDataCentre(count) => {
+                self.data_centres().into_iter().map(|name| (Some(name), *count)).collect()
+            }
+            Replication::Named(named) => named.iter().map(|(name, count)| (Some(name.as_str()), *count)).collect(),
         };
         let mut bytes = 0.0;
         let mut copy_count = 0;
@@ -423,24 +451,24 @@ impl<'a> Topology<'a> {
             }
         }
         if copy_count > 0 && bytes >= copy_count as f64 {
-            let size = encoded(&Size(round_significant(bytes / copy_count as f64, 3) as u64));
-            let text = format!("{} in each copy, from the Load of all keyspaces", shown(&size));
-            writer.take("data", text, &self.nodes[0].table.place);
+            let size = to_json(&Size(round_significant(bytes / copy_count as f64, 3) as u64));
+            let text = format!("{} in each copy, from the Load of all keyspaces", format_value(&size));
+            writer.report_taken("data", text, &self.nodes[0].table.location);
             writer.set("cluster.data", size);
         }
     }
 }
 
-const NODES_MAX: usize = 4_096;
-const REGIONS_MAX: usize = 256;
+const MAX_NODES: usize = 4_096;
+const MAX_REGIONS: usize = 256;
 
 /// Shortens a name to leave room for a numeric suffix. Long names tend to differ at their ends, so the middle is cut.
-fn shortened(name: &str) -> String {
+fn shorten_name(name: &str) -> String {
     if name.len() <= 58 { name.into() } else { format!("{}-{}", &name[..16], &name[name.len() - 41..]) }
 }
 
 /// Returns a sort key by which `10.0.0.9` comes before `10.0.0.10`.
-fn numeric_order(address: &str) -> Vec<(usize, &[u8])> {
+fn natural_sort_key(address: &str) -> Vec<(usize, &[u8])> {
     let runs = address.as_bytes().chunk_by(|left, right| left.is_ascii_digit() == right.is_ascii_digit());
     runs.map(|run| (if run[0].is_ascii_digit() { run.len() } else { 0 }, run)).collect()
 }
@@ -450,7 +478,11 @@ fn node_name(index: usize) -> String {
 }
 
 /// Collects the nodes of `tables`. If a data centre appears more than once, its first table is used.
-fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Result<Vec<Node<'a>>, InputError> {
+fn collect_nodes<'a>(
+    tables: &'a [NodeTable],
+    is_ring: bool,
+    writer: &mut ScenarioWriter,
+) -> Result<Vec<Node<'a>>, InputError> {
     let mut nodes: Vec<Node<'a>> = Vec::new();
     let mut first_tables = BTreeMap::new();
     let mut by_address = BTreeMap::new();
@@ -461,30 +493,30 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
             .iter()
             .partition(|row| *first_tables.entry(&row.data_centre).or_insert(table_index) == table_index);
         if !repeated.is_empty() {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "repeated output",
                 "this data centre was shown before; the first table is used",
-                &table.place,
+                &table.location,
             );
         }
         if let Some(row) = fresh.iter().find(|row| row.has_remark) {
-            writer.leave_out(
+            writer.report_not_simulated(
                 "remarks",
                 "words after a rack are no part of its name",
-                SourceLine { line: row.line, ..table.place.clone() },
+                SourceLine { line: row.line, ..table.location.clone() },
             );
         }
         for row in fresh {
             if row.token_count == Some(0) {
-                let location = SourceLine { line: row.line, ..table.place.clone() };
-                writer.leave_out("node without tokens", "it holds no data, and gets no name", location);
+                let location = SourceLine { line: row.line, ..table.location.clone() };
+                writer.report_not_simulated("node without tokens", "it holds no data, and gets no name", location);
                 continue;
             }
             // In `status` each row is a node, even if all addresses were replaced by one word.
             let known = *by_address.entry((&row.data_centre, &row.address)).or_insert(nodes.len());
             let index = if is_ring { known } else { nodes.len() };
-            if index == NODES_MAX || first_tables.len() > REGIONS_MAX {
-                return Err(table.place.error(format!("more than {NODES_MAX} nodes or {REGIONS_MAX} data centres")));
+            if index == MAX_NODES || first_tables.len() > MAX_REGIONS {
+                return Err(table.location.error(format!("more than {MAX_NODES} nodes or {MAX_REGIONS} data centres")));
             }
             if index == nodes.len() {
                 nodes.push(Node { row, table, tokens: Vec::new() });
@@ -494,7 +526,7 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
                 None => nodes[index].tokens.push(token),
                 Some(owner) if owner == index => {}
                 Some(_) => {
-                    let location = SourceLine { line: row.line, ..table.place.clone() };
+                    let location = SourceLine { line: row.line, ..table.location.clone() };
                     return Err(location.error("another node has this token too").field("Token"));
                 }
             }

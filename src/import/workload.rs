@@ -6,37 +6,37 @@ use std::ops::RangeInclusive;
 
 use serde_json::{Value as Json, json};
 
-use super::clients::KEYS;
+use super::clients::DEFAULT_KEY_COUNT;
 use super::read::ycsb::Property;
-use super::writer::{Writer, encoded, shown};
+use super::writer::{ScenarioWriter, format_value, to_json};
 use crate::measure::humanize::{self, pluralize, precise_percent};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::parse_unambiguous_count;
-use crate::scenario::rules::SESSIONS;
+use crate::scenario::rules::MAX_SESSIONS;
 use crate::scenario::scalars::Size;
 use crate::scenario::text::excerpt;
 
 /// More records would take gigabytes, and a run touches only a few of them.
-const RECORDS_MAX: u64 = 10_000_000;
+const MAX_RECORDS: u64 = 10_000_000;
 /// The maximum number of a file's unused properties that the report names.
-const LISTED_MAX: usize = 100;
+const MAX_LISTED: usize = 100;
 /// YCSB divides proportions by their sum, so percentages work too.
-const PROPORTION_MAX: f64 = 100.0;
+const MAX_PROPORTION: f64 = 100.0;
 const DISTRIBUTIONS: [&str; 5] = ["uniform", "zipfian", "latest", "hotspot", "sequential"];
 
 /// Replaces the assumptions about clients with the workload's properties. Each property is either used, listed in the
 /// report, or an error.
-pub(super) fn write(properties: &[Property], writer: &mut Writer) -> Result<(), InputError> {
+pub(super) fn write(properties: &[Property], writer: &mut ScenarioWriter) -> Result<(), InputError> {
     if properties.is_empty() {
         return Ok(());
     }
     // As in YCSB, the last value of a property wins.
     let by_name = properties.iter().map(|property| (property.name.as_str(), property)).collect();
-    let mut workload = Workload { by_name, used: BTreeSet::new(), writer };
+    let mut workload = WorkloadImporter { by_name, used: BTreeSet::new(), writer };
     workload.check_class()?;
     workload.write_mix()?;
     workload.write_keys()?;
-    workload.write_size()?;
+    workload.write_value_size()?;
     workload.write_load()?;
     workload.write_levels();
     workload.report_unused_properties(properties);
@@ -45,52 +45,52 @@ pub(super) fn write(properties: &[Property], writer: &mut Writer) -> Result<(), 
 
 impl Property {
     fn error(&self, reason: &str) -> InputError {
-        self.place.locate(InputError::new(reason).field(&self.name).got(excerpt(&self.value)))
+        self.location.locate(InputError::new(reason).field(&self.name).got(excerpt(&self.value)))
     }
 }
 
-struct Workload<'a> {
+struct WorkloadImporter<'a> {
     by_name: BTreeMap<&'a str, &'a Property>,
     /// The properties that the import has looked up. The others are reported as unused.
     used: BTreeSet<&'a str>,
-    writer: &'a mut Writer,
+    writer: &'a mut ScenarioWriter,
 }
 
-impl<'a> Workload<'a> {
+impl<'a> WorkloadImporter<'a> {
     fn get(&mut self, name: &str) -> Option<&'a Property> {
         let property = *self.by_name.get(name)?;
         self.used.insert(&property.name);
         Some(property)
     }
 
-    fn has(&mut self, name: &str, value: &str) -> Option<bool> {
+    fn value_equals(&mut self, name: &str, value: &str) -> Option<bool> {
         self.get(name).map(|property| property.value.eq_ignore_ascii_case(value))
     }
 
     /// Returns the file and line of the first of these properties that is set.
     fn source(&self, names: &[&str]) -> String {
         let given = names.iter().find_map(|name| self.by_name.get(name));
-        given.map_or("YCSB's default".into(), |property| property.place.to_string())
+        given.map_or("YCSB's default".into(), |property| property.location.to_string())
     }
 
-    fn count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
+    fn get_count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
         let Some(property) = self.get(name) else { return Ok(None) };
         let error = || property.error("not a count in range").allowed(format!("{} to {}", range.start(), range.end()));
         parse_unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
     }
 
-    fn number(&mut self, name: &str, default: f64, max: f64) -> Result<f64, InputError> {
+    fn get_number(&mut self, name: &str, default: f64, max: f64) -> Result<f64, InputError> {
         let Some(property) = self.get(name) else { return Ok(default) };
         let number = property.value.parse().ok().filter(|number| (0.0..=max).contains(number));
         number.ok_or_else(|| property.error("not a number in range").allowed(format!("0 to {max}")))
     }
 
-    fn leave_out(&mut self, subject: &str, text: &str, names: &[&str]) {
-        self.writer.leave_out(subject, text, self.source(names));
+    fn report_not_simulated(&mut self, subject: &str, text: &str, names: &[&str]) {
+        self.writer.report_not_simulated(subject, text, self.source(names));
     }
 
-    fn take(&mut self, subject: &str, text: String, names: &[&str]) {
-        self.writer.take(subject, text, self.source(names));
+    fn report_taken(&mut self, subject: &str, text: String, names: &[&str]) {
+        self.writer.report_taken(subject, text, self.source(names));
     }
 
     fn check_class(&mut self) -> Result<(), InputError> {
@@ -104,16 +104,16 @@ impl<'a> Workload<'a> {
     fn write_mix(&mut self) -> Result<(), InputError> {
         const NAMES: [&str; 4] =
             ["readproportion", "updateproportion", "insertproportion", "readmodifywriteproportion"];
-        if self.number("scanproportion", 0.0, PROPORTION_MAX)? > 0.0 {
+        if self.get_number("scanproportion", 0.0, MAX_PROPORTION)? > 0.0 {
             let error = self.by_name["scanproportion"].error("scans are not simulated");
             return Err(error.hint("set it to 0; a group's `fan_out` reads several keys, but not a range"));
         }
-        if !self.writer.retract("share of reads", "clients.app.mix") {
+        if !self.writer.retract_assumption("share of reads", "clients.app.mix") {
             return Ok(());
         }
         let mut weights = [0.95, 0.05, 0.0, 0.0];
         for (weight, name) in weights.iter_mut().zip(NAMES) {
-            *weight = self.number(name, *weight, PROPORTION_MAX)?;
+            *weight = self.get_number(name, *weight, MAX_PROPORTION)?;
         }
         let [read, update, insert, read_modify_write] = weights;
         let total = weights.iter().sum::<f64>();
@@ -124,51 +124,55 @@ impl<'a> Workload<'a> {
         let mix = [("get", read), ("put", update + insert), ("update", read_modify_write)];
         let mix = mix.iter().filter(|(_, weight)| *weight > 0.0);
         let mix = mix.map(|(op, weight)| (*op, (weight / total * 1e9).round() / 1e9));
-        self.writer.set("clients.0.mix", mix.clone().map(|(op, fraction)| (op, encoded(&fraction))).collect());
-        self.take(
+        self.writer.set("clients.0.mix", mix.clone().map(|(op, fraction)| (op, to_json(&fraction))).collect());
+        self.report_taken(
             "mix",
             mix.map(|(op, fraction)| format!("{} {op}s", precise_percent(fraction))).collect::<Vec<_>>().join(", "),
             &NAMES,
         );
-        let is_latest = self.has("requestdistribution", "latest") == Some(true);
+        let is_latest = self.value_equals("requestdistribution", "latest") == Some(true);
         if insert > 0.0 {
             let text = if is_latest {
                 "an insert overwrites the oldest key, which reads may choose before it is acknowledged"
             } else {
                 "an insert is a put of an existing key, so keys are written more often than in YCSB"
             };
-            self.leave_out("new records", text, &["insertproportion"]);
+            self.report_not_simulated("new records", text, &["insertproportion"]);
         }
         if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
             let text = "YCSB updates the newest keys; here each write takes the oldest and makes it the newest";
-            self.leave_out("keys of updates", text, &["requestdistribution"]);
+            self.report_not_simulated("keys of updates", text, &["requestdistribution"]);
         }
-        if self.has("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
-            self.leave_out("partial writes", "YCSB updates one field; a put writes all", &["writeallfields"]);
+        if self.value_equals("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
+            self.report_not_simulated(
+                "partial writes",
+                "YCSB updates one field; a put writes all",
+                &["writeallfields"],
+            );
         }
-        if self.has("readallfields", "true") == Some(false) {
-            self.leave_out("partial reads", "YCSB reads one field; a get reads all", &["readallfields"]);
+        if self.value_equals("readallfields", "true") == Some(false) {
+            self.report_not_simulated("partial reads", "YCSB reads one field; a get reads all", &["readallfields"]);
         }
         Ok(())
     }
 
     fn write_keys(&mut self) -> Result<(), InputError> {
-        self.writer.retract("keys", "clients.app.keys");
+        self.writer.retract_assumption("keys", "clients.app.keys");
         let distribution = self.get("requestdistribution");
         let name = distribution.map_or("uniform", |property| &property.value);
         let records = self.requested_records(name)?;
-        let count = records.map_or(KEYS.into(), |count| count.min(RECORDS_MAX));
+        let count = records.map_or(DEFAULT_KEY_COUNT.into(), |count| count.min(MAX_RECORDS));
         if records.is_none() {
-            self.writer.assume_field("number of keys", "clients.app.keys", count, "recordcount");
+            self.writer.report_assumed_field("number of keys", "clients.app.keys", count, "recordcount");
         } else if records != Some(count) {
-            self.leave_out(
+            self.report_not_simulated(
                 "further records",
                 &format!("only {} are simulated", pluralize(count, "key")),
                 &["recordcount", "insertcount"],
             );
         }
         // Only an insert changes which record is the latest.
-        let is_fixed = name == "latest" && self.number("insertproportion", 0.0, PROPORTION_MAX)? == 0.0;
+        let is_fixed = name == "latest" && self.get_number("insertproportion", 0.0, MAX_PROPORTION)? == 0.0;
         let keys = match name {
             _ if is_fixed || name == "zipfian" => json!({ "zipf": { "count": count } }),
             "hotspot" => self.hot_keys(count)?,
@@ -184,39 +188,47 @@ impl<'a> Workload<'a> {
             self.writer.set("clients.0.scrambled", json!(true));
         }
         let remark = if is_fixed { ", which is zipf without inserts" } else { "" };
-        self.take("keys", format!("{count}, {name}{remark}"), &["requestdistribution", "insertcount", "recordcount"]);
+        self.report_taken(
+            "keys",
+            format!("{count}, {name}{remark}"),
+            &["requestdistribution", "insertcount", "recordcount"],
+        );
         Ok(())
     }
 
     /// Returns the number of records that requests choose from, as in `CoreWorkload.init`.
     fn requested_records(&mut self, distribution: &str) -> Result<Option<u64>, InputError> {
-        let record_count = self.count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
+        let record_count = self.get_count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
         if distribution == "latest" {
             return Ok(record_count);
         }
         let end = record_count.unwrap_or(i64::MAX as u64);
-        let start = self.count("insertstart", 0..=end - 1)?.unwrap_or(0);
-        Ok(self.count("insertcount", 1..=end - start)?.or(record_count.map(|record_count| record_count - start)))
+        let start = self.get_count("insertstart", 0..=end - 1)?.unwrap_or(0);
+        Ok(self.get_count("insertcount", 1..=end - start)?.or(record_count.map(|record_count| record_count - start)))
     }
 
     fn hot_keys(&mut self, count: u64) -> Result<Json, InputError> {
-        let hot = (self.number("hotspotdatafraction", 0.2, 1.0)? * count as f64) as u64;
-        let share = self.number("hotspotopnfraction", 0.8, 1.0)?;
-        Ok(json!({ "hot": { "count": count, "hot": hot.max(1), "share": encoded(&share) } }))
+        let hot = (self.get_number("hotspotdatafraction", 0.2, 1.0)? * count as f64) as u64;
+        let share = self.get_number("hotspotopnfraction", 0.8, 1.0)?;
+        Ok(json!({ "hot": { "count": count, "hot": hot.max(1), "share": to_json(&share) } }))
     }
 
-    fn write_size(&mut self) -> Result<(), InputError> {
-        if !self.writer.retract("value size", "clients.app.value_size") {
+    fn write_value_size(&mut self) -> Result<(), InputError> {
+        if !self.writer.retract_assumption("value size", "clients.app.value_size") {
             return Ok(());
         }
-        let fields = self.count("fieldcount", 1..=i32::MAX as u64)?.unwrap_or(10);
-        let length = self.count("fieldlength", 1..=i32::MAX as u64)?.unwrap_or(100);
-        let size = encoded(&Size(fields * length));
-        let text = format!("{}: {} of {}", shown(&size), pluralize(fields, "field"), pluralize(length, "byte"));
-        self.take("value size", text, &["fieldlength", "fieldcount"]);
-        self.writer.change("clients.0.value_size", size);
-        if self.has("fieldlengthdistribution", "constant") == Some(false) {
-            self.leave_out("field lengths", "every field has the full `fieldlength`", &["fieldlengthdistribution"]);
+        let fields = self.get_count("fieldcount", 1..=i32::MAX as u64)?.unwrap_or(10);
+        let length = self.get_count("fieldlength", 1..=i32::MAX as u64)?.unwrap_or(100);
+        let size = to_json(&Size(fields * length));
+        let text = format!("{}: {} of {}", format_value(&size), pluralize(fields, "field"), pluralize(length, "byte"));
+        self.report_taken("value size", text, &["fieldlength", "fieldcount"]);
+        self.writer.set_unless_default("clients.0.value_size", size);
+        if self.value_equals("fieldlengthdistribution", "constant") == Some(false) {
+            self.report_not_simulated(
+                "field lengths",
+                "every field has the full `fieldlength`",
+                &["fieldlengthdistribution"],
+            );
         }
         Ok(())
     }
@@ -224,23 +236,23 @@ impl<'a> Workload<'a> {
     /// Writes the sessions and the load. Threads and target are usually given on YCSB's command line. Without either,
     /// the assumed rate is kept.
     fn write_load(&mut self) -> Result<(), InputError> {
-        let threads = self.count("threadcount", 1..=SESSIONS.into())?;
+        let threads = self.get_count("threadcount", 1..=MAX_SESSIONS.into())?;
         if let Some(threads) = threads {
             self.writer.set("clients.0.count", json!(threads));
-            self.take("sessions", threads.to_string(), &["threadcount"]);
+            self.report_taken("sessions", threads.to_string(), &["threadcount"]);
         }
         let is_unlimited = self.get("target").is_some_and(|target| matches!(target.value.parse::<f64>(), Ok(..=0.0)));
-        let target = if is_unlimited { None } else { self.count("target", 0..=i32::MAX as u64)? };
-        if threads.or(target).is_none() || !self.writer.retract("load", "clients.app.arrival.open.rate") {
+        let target = if is_unlimited { None } else { self.get_count("target", 0..=i32::MAX as u64)? };
+        if threads.or(target).is_none() || !self.writer.retract_assumption("load", "clients.app.arrival.open.rate") {
             self.used.remove("target");
         } else if let Some(target) = target {
             self.writer.set("clients.0.arrival.open.rate", json!(format!("{target}/s")));
-            self.take("load", format!("{target}/s in all"), &["target"]);
+            self.report_taken("load", format!("{target}/s in all"), &["target"]);
             let text = "YCSB's threads fall behind a slow store; these clients keep the rate, with random gaps";
-            self.leave_out("pacing", text, &["target"]);
+            self.report_not_simulated("pacing", text, &["target"]);
         } else {
             self.writer.set("clients.0.arrival", json!("closed"));
-            self.take("load", "each session sends when it has its last response".into(), &["threadcount"]);
+            self.report_taken("load", "each session sends when it has its last response".into(), &["threadcount"]);
         }
         Ok(())
     }
@@ -250,7 +262,7 @@ impl<'a> Workload<'a> {
         let (default_level, reason) = match self.get("scylla.local_dc").filter(|name| !name.value.is_empty()) {
             Some(_) => {
                 let text = "it only chooses the default levels; `clients.app.location` places the clients";
-                self.leave_out("local data centre", text, &["scylla.local_dc"]);
+                self.report_not_simulated("local data centre", text, &["scylla.local_dc"]);
                 ("local_quorum", "as in YCSB with scylla.local_dc")
             }
             None => ("quorum", "as on YCSB's main branch; 0.17.0 uses one"),
@@ -258,16 +270,16 @@ impl<'a> Workload<'a> {
         for (side, field, option) in [("read", "r", "--level"), ("write", "w", "--write-level")] {
             let subject = format!("{side} level");
             let path = format!("cluster.replication.{field}");
-            if !self.writer.retract(&subject, &path) {
+            if !self.writer.retract_assumption(&subject, &path) {
                 continue;
             }
             let names = ["cassandra", "scylla"].map(|binding| format!("{binding}.{side}consistencylevel"));
             if let Some(level) = names.iter().find_map(|name| self.get(name)) {
                 self.writer.set(&path, json!(level.value.to_lowercase()));
-                self.writer.take(&subject, level.value.to_lowercase(), &level.place);
+                self.writer.report_taken(&subject, level.value.to_lowercase(), &level.location);
             } else {
                 self.writer.set(&path, json!(default_level));
-                self.writer.assume_field(&subject, &path, format!("{default_level}, {reason}"), option);
+                self.writer.report_assumed_field(&subject, &path, format!("{default_level}, {reason}"), option);
             }
         }
     }
@@ -276,18 +288,18 @@ impl<'a> Workload<'a> {
     fn report_unused_properties(&mut self, properties: &[Property]) {
         for name in ["operationcount", "maxexecutiontime"] {
             if self.get(name).is_some() {
-                self.leave_out(name, "a run lasts the scenario's `duration`", &[name]);
+                self.report_not_simulated(name, "a run lasts the scenario's `duration`", &[name]);
             }
         }
         let is_replaced = |property: &&Property| self.by_name[property.name.as_str()].value != property.value;
-        for file_properties in properties.chunk_by(|left, right| left.place.file == right.place.file) {
+        for file_properties in properties.chunk_by(|left, right| left.location.file == right.location.file) {
             let (replaced, mut unused): (Vec<_>, Vec<_>) = file_properties.iter().partition(is_replaced);
             unused.retain(|property| !self.used.contains(property.name.as_str()));
             for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
                     let names =
-                        humanize::truncated_list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
-                    self.writer.leave_out(subject, names, &first.place);
+                        humanize::truncated_list(list.iter().map(|property| property.name.as_str()), MAX_LISTED);
+                    self.writer.report_not_simulated(subject, names, &first.location);
                 }
             }
         }

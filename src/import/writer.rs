@@ -12,20 +12,20 @@ use crate::scenario::errors::Errors;
 use crate::scenario::json::{Node, Origin};
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::{Spec, ValueOrigin};
-use crate::scenario::stores::{Store, expanded};
+use crate::scenario::stores::{Store, apply_store_defaults};
 
-pub(super) struct Writer {
+pub(super) struct ScenarioWriter {
     pub store: Store,
     pub findings: Findings,
     tree: Json,
 }
 
-impl Writer {
-    pub fn new(store: Store, findings: Findings) -> Writer {
-        Writer { store, findings, tree: skeleton(store) }
+impl ScenarioWriter {
+    pub fn new(store: Store, findings: Findings) -> ScenarioWriter {
+        ScenarioWriter { store, findings, tree: skeleton(store) }
     }
 
-    pub fn scenario(&self) -> Json {
+    pub fn to_json(&self) -> Json {
         let mut tree = self.tree.clone();
         if let Json::Object(fields) = &mut tree {
             fields.retain(|_, value| *value != json!({}));
@@ -39,11 +39,11 @@ impl Writer {
     }
 
     /// Sets a field unless the scenario means the same without it.
-    pub fn change(&mut self, path: &str, value: Json) {
+    pub fn set_unless_default(&mut self, path: &str, value: Json) {
         let baseline = skeleton(self.store);
         let mut modified = skeleton(self.store);
         insert(&mut modified, path, value.clone());
-        if understood(&modified).is_none_or(|modified| Some(modified) != understood(&baseline)) {
+        if decode_spec(&modified).is_none_or(|modified| Some(modified) != decode_spec(&baseline)) {
             self.set(path, value);
         }
     }
@@ -54,14 +54,14 @@ impl Writer {
     }
 
     /// Reports an assumption, and records it as the origin of the value at a path.
-    pub fn assume_field(&mut self, subject: &str, path: &str, text: impl Display, option: &str) {
+    pub fn report_assumed_field(&mut self, subject: &str, path: &str, text: impl Display, option: &str) {
         self.set_origin(path, ValueOrigin::Assumed);
-        self.assume(subject, text, option);
+        self.report_assumed(subject, text, option);
     }
 
     /// Withdraws an assumption because a file supplies the value. Returns `false` if there was no assumption, because
     /// an option gave the value.
-    pub fn retract(&mut self, subject: &str, path: &str) -> bool {
+    pub fn retract_assumption(&mut self, subject: &str, path: &str) -> bool {
         self.findings.assumed.retain(|finding| finding.subject != subject);
         self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
     }
@@ -76,35 +76,46 @@ impl Writer {
     }
 
     /// Returns the store's default for a cluster field.
-    pub fn default(&self, path: &str) -> Json {
+    pub fn store_default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()
     }
 
     /// Sets a field unless the value is its default, and reports the source.
-    pub fn take_field(&mut self, subject: &str, path: &str, value: Json, source: impl Display) {
-        self.take(subject, shown(&value), source);
-        self.change(path, value);
+    pub fn set_and_report(&mut self, subject: &str, path: &str, value: Json, source: impl Display) {
+        self.report_taken(subject, format_value(&value), source);
+        self.set_unless_default(path, value);
     }
 
-    pub fn take(&mut self, subject: &str, text: impl Display, source: impl Display) {
-        self.findings.taken.push(finding(subject, text, source));
+    pub fn report_taken(&mut self, subject: &str, text: impl Display, source: impl Display) {
+        self.findings.taken.push(new_finding(subject, text, source));
     }
 
-    pub fn assume(&mut self, subject: &str, text: impl Display, option: &str) {
-        self.findings.assumed.push(finding(subject, text, option));
+    pub fn report_assumed(&mut self, subject: &str, text: impl Display, option: &str) {
+        self.findings.assumed.push(new_finding(subject, text, option));
     }
 
     /// Reports a value as taken from an option if `is_given`, and otherwise as assumed.
-    pub fn choose(&mut self, is_given: bool, subject: &str, path: &str, text: impl Display, option: &str) {
-        if is_given { self.take(subject, text, option) } else { self.assume_field(subject, path, text, option) }
+    pub fn report_given_or_assumed(
+        &mut self,
+        is_given: bool,
+        subject: &str,
+        path: &str,
+        text: impl Display,
+        option: &str,
+    ) {
+        if is_given {
+            self.report_taken(subject, text, option)
+        } else {
+            self.report_assumed_field(subject, path, text, option)
+        }
     }
 
-    pub fn leave_out(&mut self, subject: &str, text: impl Display, source: impl Display) {
-        self.findings.not_simulated.push(finding(subject, text, source));
+    pub fn report_not_simulated(&mut self, subject: &str, text: impl Display, source: impl Display) {
+        self.findings.not_simulated.push(new_finding(subject, text, source));
     }
 }
 
-fn finding(subject: &str, text: impl Display, source: impl Display) -> Finding {
+fn new_finding(subject: &str, text: impl Display, source: impl Display) -> Finding {
     Finding { subject: subject.into(), text: text.to_string(), source: source.to_string() }
 }
 
@@ -138,21 +149,21 @@ fn insert(tree: &mut Json, path: &str, value: Json) {
 }
 
 /// Decodes a scenario with its store's defaults filled in; `None` if it is invalid.
-fn understood(tree: &Json) -> Option<Spec> {
-    Spec::decode(&expanded(&Node::from_json(tree, &Origin::Nowhere))?, &mut Errors::default())
+fn decode_spec(tree: &Json) -> Option<Spec> {
+    Spec::decode(&apply_store_defaults(&Node::from_json(tree, &Origin::Nowhere))?, &mut Errors::default())
 }
 
-pub(super) fn encoded(value: &impl Decode) -> Json {
+pub(super) fn to_json(value: &impl Decode) -> Json {
     value.encode()
 }
 
 /// Formats a value, without quotes if it is a string.
-pub(super) fn shown(value: &Json) -> String {
+pub(super) fn format_value(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), String::from)
 }
 
 /// Formats a duration in the largest unit that divides it evenly.
-pub(super) fn time(span: Span) -> Json {
+pub(super) fn duration_json(span: Span) -> Json {
     const MINUTE: u64 = 60_000_000_000;
     let units = [(1_440 * MINUTE, "d"), (60 * MINUTE, "h"), (MINUTE, "min")];
     let whole = units.iter().find(|(unit, _)| span.0 > 0 && span.0.is_multiple_of(*unit));
@@ -160,8 +171,8 @@ pub(super) fn time(span: Span) -> Json {
 }
 
 /// Formats the first few names, followed by a count of the rest.
-pub(super) fn listed(names: impl IntoIterator<Item: Display>) -> String {
-    const SHOWN: usize = 8;
+pub(super) fn format_list(names: impl IntoIterator<Item: Display>) -> String {
+    const MAX_SHOWN: usize = 8;
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
-    truncated_list(names.iter().map(String::as_str), SHOWN)
+    truncated_list(names.iter().map(String::as_str), MAX_SHOWN)
 }

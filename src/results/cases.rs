@@ -9,9 +9,9 @@ pub use assumptions::CaseAssumptions;
 use std::cmp::Ordering;
 use std::io;
 
-use super::summary::with_six_decimals;
+use super::summary::round_to_six_decimals;
 use crate::campaign::advice::axes::Contender;
-use crate::campaign::advice::cases::candidates;
+use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::campaign::runs::region_timeline::RegionTimeline;
@@ -27,8 +27,8 @@ use crate::scenario::spec::{Action, Select, Selector, Spec};
 use crate::scenario::{Loaded, Setting};
 
 /// The minimum number of reads or hints for a meaningful rate or duration, at full load and in a sampled run.
-const READS_FEW: u64 = 100;
-const SAMPLED_FEW: u64 = 1_000;
+const MIN_READS: u64 = 100;
+const MIN_SAMPLED_EVENTS: u64 = 1_000;
 
 record! {
     /// The results of all cases, such as drills, for one configuration.
@@ -66,9 +66,9 @@ record! {
         pub sample: u64,
         pub failed: u64,
         /// The failed operations summed over all regions. This and the next field exist since format 14.
-        pub failed_in_all_regions: u64 [Later],
+        pub failed_in_all_regions: u64 [Defaulted],
         /// The number of regions with clients.
-        pub regions: usize [Later],
+        pub regions: usize [Defaulted],
         /// The fraction of operations that failed during the outage.
         pub failed_fraction: f64 [Rounded],
         pub outage_s: f64,
@@ -132,19 +132,23 @@ impl StaleReads {
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggregate) -> io::Result<Vec<CaseTable>> {
+pub(super) fn build_tables(
+    loaded: &Loaded,
+    contenders: &[Contender],
+    aggregate: &Aggregate,
+) -> io::Result<Vec<CaseTable>> {
     let mut tables = Vec::new();
     if !loaded.base.has_cases() {
         return Ok(tables);
     }
-    for indices in candidates(contenders) {
+    for indices in group_by_candidate(contenders) {
         let settings: Vec<&Setting> = indices.iter().map(|index| &loaded.settings[*index]).collect();
         let mut rows = Vec::new();
         for setting in &settings {
             let case = contenders[setting.number as usize].case.clone().unwrap_or_default();
             rows.push(CaseRow::from_runs(setting, &case.label, aggregate)?);
         }
-        mark_the_worst(&mut rows);
+        mark_worst_cases(&mut rows);
 
         let candidate = contenders[indices[0]].case.clone().unwrap_or_default().name;
         let assumptions = CaseAssumptions::from_cases(&settings, aggregate)?;
@@ -153,19 +157,23 @@ pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggr
     Ok(tables)
 }
 
-fn seconds(ns: u64) -> f64 {
+fn ns_to_secs(ns: u64) -> f64 {
     ns as f64 / 1e9
 }
 
 /// Returns the name part of a case label, which is `NAME` or `NAME:TARGET`.
-pub(super) fn name(label: &str) -> &str {
+pub(super) fn case_name(label: &str) -> &str {
     label.split_once(':').map_or(label, |(name, _)| name)
 }
 
 /// Returns the maximum of each metric over a setting's runs.
-fn greatest<const N: usize>(aggregate: &Aggregate, setting: u32, metrics: [Metric; N]) -> io::Result<[Option<f64>; N]> {
+fn max_over_runs<const N: usize>(
+    aggregate: &Aggregate,
+    setting: u32,
+    metrics: [Metric; N],
+) -> io::Result<[Option<f64>; N]> {
     let mut maxima = [None; N];
-    for run in aggregate.runs_of(setting) {
+    for run in aggregate.setting_runs(setting) {
         let row = aggregate.row(run)?;
         for (max, metric) in maxima.iter_mut().zip(&metrics) {
             *max = max.iter().copied().chain(row.number(metric)).reduce(f64::max);
@@ -174,7 +182,7 @@ fn greatest<const N: usize>(aggregate: &Aggregate, setting: u32, metrics: [Metri
     Ok(maxima)
 }
 
-fn mark_the_worst(rows: &mut [CaseRow]) {
+fn mark_worst_cases(rows: &mut [CaseRow]) {
     for index in 0..rows.len() {
         let same_name = || (0..rows.len()).filter(|other| rows[*other].name == rows[index].name);
         // On a tie, take the first row.
@@ -191,7 +199,7 @@ impl CaseRow {
     }
 
     /// Returns the failed operations of all clients. Older formats count only the worst region.
-    pub(crate) fn failures(&self) -> u64 {
+    pub(crate) fn total_failures(&self) -> u64 {
         self.failed_in_all_regions.max(self.failed)
     }
 
@@ -201,23 +209,23 @@ impl CaseRow {
         let first_fault = step_index.map(|step_index| &spec.script[step_index]);
         let mut row = CaseRow {
             setting: setting.number as usize,
-            name: name(label).into(),
-            target: first_fault.and_then(|step| target(&step.action)).unwrap_or_default(),
+            name: case_name(label).into(),
+            target: first_fault.and_then(|step| describe_target(&step.action)).unwrap_or_default(),
             lasts_s: step_index
-                .and_then(|index| Timeline::of(spec, &NameTable::of(spec)).lasts(index))
+                .and_then(|index| Timeline::new(spec, &NameTable::of(spec)).max_duration(index))
                 .map(|length| length.as_secs()),
             in_turn: first_fault.is_some_and(|step| step.in_turn.is_some()),
             sample: 1,
             ..CaseRow::default()
         };
-        for run in aggregate.runs_of(setting.number) {
+        for run in aggregate.setting_runs(setting.number) {
             let run_row = aggregate.row(run)?;
             row.seeds += 1;
-            row.sample = row.sample.max(run_row.sample());
+            row.sample = row.sample.max(run_row.sample_factor());
             row.may_converge |=
                 run_row.number(&Metric::DivergentKeysEnd) > run_row.number(&Metric::DivergentKeysLasting);
             if let Some(timeline) = &run_row.course {
-                row.add(timeline);
+                row.add_timeline(timeline);
             }
         }
 
@@ -231,27 +239,27 @@ impl CaseRow {
             Metric::HintsPastWindow,
         ];
         let [bytes, movement, recovered, hints, divergent, lost, unhinted] =
-            greatest(aggregate, setting.number, metrics)?;
+            max_over_runs(aggregate, setting.number, metrics)?;
         let [hints, divergent, lost, unhinted] =
             [hints, divergent, lost, unhinted].map(|count| count.unwrap_or(0.0) as u64);
 
         row.moved_bytes = bytes;
-        row.movement_ms = movement.filter(|ms| ms.is_finite()).map(with_six_decimals);
+        row.movement_ms = movement.filter(|ms| ms.is_finite()).map(round_to_six_decimals);
         row.still_moving = movement == Some(f64::INFINITY);
-        row.recovered_ms = recovered.filter(|ms| ms.is_finite()).map(with_six_decimals);
+        row.recovered_ms = recovered.filter(|ms| ms.is_finite()).map(round_to_six_decimals);
         row.not_recovered = recovered == Some(f64::INFINITY);
-        row.recovered_is_rough |= row.sample > 1 && hints < SAMPLED_FEW * row.sample;
+        row.recovered_is_rough |= row.sample > 1 && hints < MIN_SAMPLED_EVENTS * row.sample;
         if spec.after_recovery.is_none() {
             row.waited_s = None;
         }
         row.divergent_keys = divergent;
         row.lost_writes = lost;
-        row.add_repair(spec, unhinted);
+        row.add_repair_deadline(spec, unhinted);
         Ok(row)
     }
 
     /// Adds one run's timeline to the row.
-    fn add(&mut self, timeline: &RegionTimeline) {
+    fn add_timeline(&mut self, timeline: &RegionTimeline) {
         self.recovered_is_rough |=
             timeline.typed_notices().iter().any(|notice| notice.kind == NoticeKind::RoughRecovery);
         let outage = timeline.outage();
@@ -261,14 +269,14 @@ impl CaseRow {
         self.regions = self.regions.max(timeline.regions.len());
         if outage.failed > self.failed {
             self.failed = outage.failed;
-            self.failed_fraction = outage.share;
-            self.outage_s = seconds(outage.buckets.saturating_mul(timeline.bucket));
+            self.failed_fraction = outage.failure_rate;
+            self.outage_s = ns_to_secs(outage.buckets.saturating_mul(timeline.bucket));
         }
 
         let starts = timeline.faults.iter().chain(&timeline.recoveries).map(|span| span.0);
         let first_start = starts.clone().min().unwrap_or(0);
         let last_start = starts.max().unwrap_or(0);
-        self.waited_s = Some(seconds(timeline.load_ends.saturating_sub(last_start)));
+        self.waited_s = Some(ns_to_secs(timeline.load_ends.saturating_sub(last_start)));
         let first_bucket = (first_start / timeline.bucket.max(1)) as usize;
         for region in &timeline.regions {
             self.stale_total += region.stale.iter().skip(first_bucket).sum::<u64>();
@@ -281,15 +289,15 @@ impl CaseRow {
     fn add_phases(&mut self, timeline: &RegionTimeline) {
         let is_fault_free = timeline.faults.is_empty();
         let fault_window = if is_fault_free { "all" } else { "during" };
-        let min_reads = if self.sample > 1 { SAMPLED_FEW } else { READS_FEW };
+        let min_reads = if self.sample > 1 { MIN_SAMPLED_EVENTS } else { MIN_READS };
         for phase in timeline.windows() {
             if !is_fault_free && ["all", "before"].contains(&phase.window.as_str()) {
                 continue;
             }
-            if phase.operations >= READS_FEW || phase.window == "during" {
+            if phase.operations >= MIN_READS || phase.window == "during" {
                 for (max, ns) in [(&mut self.read_p99_ms, phase.read_p99), (&mut self.write_p99_ms, phase.write_p99)] {
                     let Some(ns) = ns else { continue };
-                    let ms = with_six_decimals(ns as f64 / 1e6);
+                    let ms = round_to_six_decimals(ns as f64 / 1e6);
                     *max = Some(max.map_or(ms, |max| max.max(ms)));
                 }
             }
@@ -309,7 +317,7 @@ impl CaseRow {
     }
 
     /// Records the unhinted writes, and how soon a repair must run to keep deletes among them from being undone.
-    fn add_repair(&mut self, spec: &Spec, unhinted: u64) {
+    fn add_repair_deadline(&mut self, spec: &Spec, unhinted: u64) {
         // If the node is replaced or leaves, the new owner receives the unhinted writes with the ranges.
         let has_new_owner = spec.script.iter().any(|step| matches!(step.action, Action::Replace(_) | Action::Leave(_)));
         if unhinted == 0 || has_new_owner {
@@ -318,9 +326,12 @@ impl CaseRow {
         self.unhinted_writes = unhinted;
         if let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes {
             let name_table = NameTable::of(spec);
-            let timeline = Timeline::of(spec, &name_table);
-            let outage =
-                (0..spec.script.len()).filter_map(|index| timeline.lasts(index)).max().unwrap_or_default().as_secs();
+            let timeline = Timeline::new(spec, &name_table);
+            let outage = (0..spec.script.len())
+                .filter_map(|index| timeline.max_duration(index))
+                .max()
+                .unwrap_or_default()
+                .as_secs();
             self.tombstones_last_s = Some(keep.as_secs());
             self.repair_within_s = Some((keep.as_secs() - outage).max(0.0));
         }
@@ -335,11 +346,11 @@ fn harm_rank(row: &CaseRow) -> (u64, f64, f64) {
     let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
     let [stale, p99] =
         [stale, [row.read_p99_ms, row.write_p99_ms]].map(|pair| pair.into_iter().flatten().fold(0.0, f64::max));
-    (row.failures().saturating_mul(row.sample), stale, p99)
+    (row.total_failures().saturating_mul(row.sample), stale, p99)
 }
 
 /// Describes the nodes, racks or regions that a fault targets.
-fn target(action: &Action) -> Option<String> {
+fn describe_target(action: &Action) -> Option<String> {
     let Selector(parts) = match action {
         Action::Crash(crash) => &crash.nodes,
         Action::Pause(pause) => &pause.nodes,

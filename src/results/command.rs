@@ -10,26 +10,28 @@ use crate::scenario::sweep::describe;
 /// Returns the command that reproduces what `check` found with `seed`.
 pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     match additions {
-        Additions::Expectation => check_of_seed(file, additions, set, seed),
-        Additions::Chaos => format!("dynamo-sim run{} --chaos --seed {seed}{}", argument(file), assignments(set)),
+        Additions::Expectation => check_command(file, additions, set, seed),
+        Additions::Chaos => {
+            format!("dynamo-sim run{} --chaos --seed {seed}{}", scenario_argument(file), assignments(set))
+        }
     }
 }
 
 /// Returns the command that checks one seed. Unlike `run`, it shows every harm and cannot be blocked by existing
 /// results.
-pub(crate) fn check_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+pub(crate) fn check_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let as_is = if additions == Additions::Expectation { " --as-is" } else { "" };
-    format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", argument(file), assignments(set))
+    format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", scenario_argument(file), assignments(set))
 }
 
 /// Returns the command that shrinks the failure `check` found with `seed`.
-pub(crate) fn shrink_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+pub(crate) fn shrink_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let chaos = if additions == Additions::Chaos { " --chaos" } else { "" };
-    format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", argument(file), assignments(set))
+    format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", scenario_argument(file), assignments(set))
 }
 
 /// Returns the command that replays a stored run. The policy file is a placeholder, since results record only hashes.
-pub(crate) fn replay(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
+pub(crate) fn replay_command(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
     let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
     let setting = setting.map_or(String::new(), |setting| format!(" --setting {setting}"));
     // The trailing slash distinguishes a directory from an example of the same name.
@@ -37,7 +39,7 @@ pub(crate) fn replay(directory: &Path, manifest: &ManifestFile, setting: Option<
     format!("dynamo-sim{policies} replay {}{setting} --seed {seed}", quoted(&directory.to_string_lossy()))
 }
 
-fn argument(file: &str) -> String {
+fn scenario_argument(file: &str) -> String {
     if file == BUILT_IN { String::new() } else { format!(" {}", quoted(file)) }
 }
 
@@ -52,12 +54,12 @@ pub fn quoted(word: &str) -> String {
     if word.starts_with('-') && word != "-" {
         return quoted(&format!("./{word}"));
     }
-    if cfg!(windows) { quoted_for_windows(word) } else { quoted_for_unix(word) }
+    if cfg!(windows) { quote_for_windows(word) } else { quote_for_unix(word) }
 }
 
 /// Uses double quotes, the only kind `cmd` supports. Text that a shell would expand inside them gets PowerShell's
 /// single quotes.
-fn quoted_for_windows(word: &str) -> String {
+fn quote_for_windows(word: &str) -> String {
     if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:+".contains(c)) {
         return word.to_string();
     }
@@ -80,7 +82,7 @@ fn quoted_for_windows(word: &str) -> String {
     text + "'"
 }
 
-fn quoted_for_unix(word: &str) -> String {
+fn quote_for_unix(word: &str) -> String {
     if word.contains(|c: char| c.is_control() && !c.is_ascii_whitespace()) {
         let escaped =
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\{byte:03o}") };
@@ -111,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn on_windows_a_path_has_double_quotes_unless_a_shell_would_expand_it() {
+    fn windows_uses_double_quotes_unless_shell_would_expand() {
         for (word, argument) in [
             ("a.json", "a.json"),
             (r"results\my cart\run-1", r#""results\my cart\run-1""#),
@@ -120,7 +122,7 @@ mod tests {
             ("ann's $HOME", "'ann''s $HOME'"),
             (r#"chaos=["crash"]"#, r#"'chaos=["crash"]'"#),
         ] {
-            assert_eq!(quoted_for_windows(word), argument);
+            assert_eq!(quote_for_windows(word), argument);
         }
     }
 }

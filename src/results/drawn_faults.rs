@@ -30,12 +30,12 @@ const NOUNS: [(&str, &str, &str); 14] = [
     ("burst", "node down in a burst", "nodes down in bursts"),
 ];
 
-pub(super) fn is_random(spec: &Spec) -> bool {
+pub(super) fn has_random_faults(spec: &Spec) -> bool {
     spec.duration.is_some() && (spec.chaos.is_some() || spec.failures.is_some())
 }
 
 /// Returns the [`NOUNS`] key of a generated step. Steps from `failures` are named after their cause.
-fn kind(step: &Step, is_chaos: bool) -> Option<&str> {
+fn fault_kind(step: &Step, is_chaos: bool) -> Option<&str> {
     match &step.action {
         Built::Fault(fault) if is_chaos => Some(fault.name()),
         Built::Fault(_) if step.turn.is_none() => Some(step.name.as_ref()?.rsplit_once('-')?.0),
@@ -47,14 +47,14 @@ fn kind(step: &Step, is_chaos: bool) -> Option<&str> {
 
 /// Formats a line such as `random faults per run: 0–2 crashes (in 1 of 3 seeds), …`. Enabled classes are listed even
 /// if they produced no faults.
-pub(super) fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
-    let spec = *specs.iter().find(|spec| is_random(spec))?;
+pub(super) fn describe_random_faults(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
+    let spec = *specs.iter().find(|spec| has_random_faults(spec))?;
     let counted_seeds = &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)];
-    let counts = drawn_counts(spec, counted_seeds, files)?;
+    let counts = count_faults_by_seed(spec, counted_seeds, files)?;
     let mut faults = Vec::new();
     for (kind, singular, plural) in NOUNS {
         if let Some(by_seed) = counts.get(kind) {
-            faults.extend(count_words(by_seed, singular, plural));
+            faults.extend(format_count_range(by_seed, singular, plural));
         }
     }
     if faults.is_empty() {
@@ -68,7 +68,7 @@ pub(super) fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<Str
     if counted_seeds.len() < seeds.len() {
         subject += &format!(" in the first {COUNTED_SEEDS_MAX} seeds");
     }
-    if !specs.iter().all(|other| draw_alike(spec, other)) {
+    if !specs.iter().all(|other| has_same_fault_model(spec, other)) {
         subject += ", of the first setting that has any";
     }
     let mut text = format!("{subject}: {}", faults.join(", "));
@@ -85,7 +85,7 @@ fn reached_limits(specs: &[&Spec], seeds: &[u64], files: &Files) -> BTreeSet<u32
     let mut checked: Vec<&Spec> = Vec::new();
     for spec in specs {
         let Some(chaos) = &spec.chaos else { continue };
-        if limits.contains(&chaos.down_at_once) || checked.iter().any(|other| draw_alike(spec, other)) {
+        if limits.contains(&chaos.down_at_once) || checked.iter().any(|other| has_same_fault_model(spec, other)) {
             continue;
         }
         checked.push(spec);
@@ -97,13 +97,13 @@ fn reached_limits(specs: &[&Spec], seeds: &[u64], files: &Files) -> BTreeSet<u32
 }
 
 /// Counts the generated faults by kind and seed.
-fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<String, Vec<u64>>> {
+fn count_faults_by_seed(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<String, Vec<u64>>> {
     let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
     let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), vec![0; seeds.len()])));
     for (index, seed) in seeds.iter().enumerate() {
         let built = run_config(spec, *seed, files).ok()?;
         for (step_index, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
-            if let Some(kind) = kind(step, step_index >= built.script_steps as usize) {
+            if let Some(kind) = fault_kind(step, step_index >= built.script_steps as usize) {
                 counts.entry(kind.into()).or_insert_with(|| vec![0; seeds.len()])[index] += 1;
             }
         }
@@ -112,7 +112,7 @@ fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<St
 }
 
 /// Formats a range of counts, such as `0–3 crashes (in 4 of 10 seeds)`.
-fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
+fn format_count_range(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
     let min = *by_seed.iter().min()?;
     let max = *by_seed.iter().max()?;
     let affected_seeds = by_seed.iter().filter(|count| **count > 0).count();
@@ -125,7 +125,7 @@ fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> 
     })
 }
 
-fn draw_alike(spec: &Spec, other: &Spec) -> bool {
+fn has_same_fault_model(spec: &Spec, other: &Spec) -> bool {
     spec.chaos == other.chaos
         && spec.failures == other.failures
         && spec.duration == other.duration

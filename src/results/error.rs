@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::manifest::{FORMAT, MANIFEST};
 use super::provenance::Build;
-use crate::encoding::Mismatch;
+use crate::encoding::SchemaMismatch;
 
 /// An error in a stored file or directory.
 #[derive(Debug)]
@@ -19,23 +19,23 @@ pub(crate) struct StoredError {
 /// The kinds of [`StoredError`].
 #[derive(Debug)]
 pub(crate) enum Cause {
-    System(std::io::Error),
+    Io(std::io::Error),
     Json(serde_json::Error),
     Csv(csv::Error),
-    Mismatch(Mismatch),
-    NoNumber {
+    Mismatch(SchemaMismatch),
+    NotANumber {
         column: String,
         cell: String,
     },
-    NoColumn(&'static str),
+    MissingColumn(&'static str),
     Missing,
-    NoFileName(String),
+    InvalidFileName(String),
     /// The file's hash does not match the one in the manifest.
-    Edited,
+    HashMismatch,
     /// The manifest does not match its own hash.
-    Unsealed,
+    ManifestHashMismatch,
     Overwritten,
-    LaterResults {
+    UnsupportedResultsFormat {
         build: Build,
         format: u64,
     },
@@ -46,8 +46,8 @@ pub(crate) enum Cause {
     NoManifest,
     Unreadable(std::io::Error),
     TooManyDirectories(usize),
-    NoJournal,
-    LaterJournal {
+    NotAJournal,
+    UnsupportedJournalFormat {
         program: String,
         format: u64,
     },
@@ -58,10 +58,10 @@ pub(crate) enum Cause {
     DamagedAt {
         byte: u64,
     },
-    ChangedMeanwhile,
+    ConcurrentlyModified,
     DuplicateRun,
     /// The journal belongs to different runs. The string describes the difference.
-    OtherRuns(String),
+    ProvenanceMismatch(String),
     DrillsWithoutJournal,
     /// The two sides of a comparison share no setting. Each string describes one side's settings.
     NoCommonSetting {
@@ -78,24 +78,24 @@ pub(crate) enum Cause {
     },
     MissingRuns {
         missing: usize,
-        all: usize,
+        total: usize,
     },
-    OtherBuild {
+    BuildMismatch {
         found: Build,
         first: PathBuf,
-        of_first: Build,
+        first_build: Build,
     },
-    OtherDivision {
+    ShardCountMismatch {
         found: u32,
         first: u32,
     },
-    SameShard {
-        as_at: PathBuf,
+    DuplicateShard {
+        other_path: PathBuf,
     },
     /// The shards `numbers`, out of `total`, are in none of the directories.
     MissingShards {
         numbers: Vec<u32>,
-        of: u32,
+        total: u32,
     },
     NoDirectory,
 }
@@ -111,8 +111,8 @@ impl Cause {
 }
 
 /// Returns a `map_err` closure that attaches `path` to an I/O error.
-pub(crate) fn system(path: &Path) -> impl Fn(std::io::Error) -> StoredError {
-    move |error| Cause::System(error).at(path)
+pub(crate) fn io_error(path: &Path) -> impl Fn(std::io::Error) -> StoredError {
+    move |error| Cause::Io(error).at(path)
 }
 
 impl fmt::Display for StoredError {
@@ -145,18 +145,18 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const AGAIN: &str = "run the scenario again";
         match self {
-            Cause::System(error) => error.fmt(f),
+            Cause::Io(error) => error.fmt(f),
             Cause::Json(error) => error.fmt(f),
             Cause::Csv(error) => error.fmt(f),
             Cause::Mismatch(mismatch) => write!(f, "{mismatch}; {AGAIN}"),
-            Cause::NoNumber { column, cell } => write!(f, "{column} is not a number (got {cell:?})"),
-            Cause::NoColumn(column) => write!(f, "there is no column `{column}`; {AGAIN}"),
+            Cause::NotANumber { column, cell } => write!(f, "{column} is not a number (got {cell:?})"),
+            Cause::MissingColumn(column) => write!(f, "there is no column `{column}`; {AGAIN}"),
             Cause::Missing => f.write_str("is missing"),
-            Cause::NoFileName(name) => write!(f, "{name:?} is not a file name; results name only their own files"),
-            Cause::Edited => write!(f, "was damaged or edited: its hash does not match {MANIFEST} – {AGAIN}"),
-            Cause::Unsealed => write!(f, "was damaged or edited: its own hash does not match – {AGAIN}"),
+            Cause::InvalidFileName(name) => write!(f, "{name:?} is not a file name; results name only their own files"),
+            Cause::HashMismatch => write!(f, "was damaged or edited: its hash does not match {MANIFEST} – {AGAIN}"),
+            Cause::ManifestHashMismatch => write!(f, "was damaged or edited: its own hash does not match – {AGAIN}"),
             Cause::Overwritten => f.write_str("has been overwritten with other results"),
-            Cause::LaterResults { build, format } => {
+            Cause::UnsupportedResultsFormat { build, format } => {
                 write!(f, "results of {build} in format {format}; this program reads formats 1 to {FORMAT}")
             }
             Cause::NoResults => f.write_str("holds no results of a run or a sweep"),
@@ -171,8 +171,8 @@ impl fmt::Display for Cause {
             Cause::TooManyDirectories(limit) => {
                 write!(f, "has more than {limit} directories; name that of the results")
             }
-            Cause::NoJournal => f.write_str("is not the journal of a sweep"),
-            Cause::LaterJournal { program, format } => {
+            Cause::NotAJournal => f.write_str("is not the journal of a sweep"),
+            Cause::UnsupportedJournalFormat { program, format } => {
                 write!(f, "is a journal of format {format}, which this program cannot read; use {program} or later")
             }
             Cause::UnknownMetrics { program } => {
@@ -180,9 +180,9 @@ impl fmt::Display for Cause {
             }
             Cause::DamagedLine => f.write_str("the line is damaged"),
             Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is damaged"),
-            Cause::ChangedMeanwhile => f.write_str("was changed while it was read"),
+            Cause::ConcurrentlyModified => f.write_str("was changed while it was read"),
             Cause::DuplicateRun => f.write_str("the run is a duplicate"),
-            Cause::OtherRuns(reason) => f.write_str(reason),
+            Cause::ProvenanceMismatch(reason) => f.write_str(reason),
             Cause::DrillsWithoutJournal => {
                 f.write_str("drills are compared by journal.jsonl, which these lack; run them again")
             }
@@ -196,17 +196,17 @@ impl fmt::Display for Cause {
             ),
             Cause::NoFinishedRun => f.write_str("holds no finished run"),
             Cause::InvalidSeeds { from, to } => write!(f, "has the seeds {from}..{to}, which is not a valid range"),
-            Cause::MissingRuns { missing, all: total } => write!(f, "{missing} of {total} runs are missing"),
-            Cause::OtherBuild { found, first, of_first: first_build } => write!(
+            Cause::MissingRuns { missing, total } => write!(f, "{missing} of {total} runs are missing"),
+            Cause::BuildMismatch { found, first, first_build } => write!(
                 f,
                 "it was written by {found}, and {} by {first_build}; runs of different builds cannot be joined",
                 first.display()
             ),
-            Cause::OtherDivision { found, first } => {
+            Cause::ShardCountMismatch { found, first } => {
                 write!(f, "it is one of {found} shards, but the first is one of {first}")
             }
-            Cause::SameShard { as_at: other_path } => write!(f, "the same shard as {}", other_path.display()),
-            Cause::MissingShards { numbers, of: total } => {
+            Cause::DuplicateShard { other_path } => write!(f, "the same shard as {}", other_path.display()),
+            Cause::MissingShards { numbers, total } => {
                 let shards: Vec<String> = numbers.iter().map(|number| format!("{number}/{total}")).collect();
                 write!(f, "shards are missing: {}", shards.join(", "))
             }

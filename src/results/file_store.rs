@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::error::{Cause, StoredError, system};
+use super::error::{Cause, StoredError, io_error};
 use super::run_dir::{MANIFEST, StoredResults};
 use super::{line_ends, untrusted};
 use crate::encoding::Encoded;
@@ -32,50 +32,51 @@ impl Store {
     }
 
     /// Returns the path to show for a file in error messages.
-    pub fn path_of(&self, name: &str) -> PathBuf {
+    pub fn file_path(&self, name: &str) -> PathBuf {
         self.path().unwrap_or(Path::new("")).join(name)
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub fn contains(&self, name: &str) -> bool {
         match self {
             Store::Memory(files) => files.contains_key(name),
-            Store::Directory(stored) => stored.declared.files.get(name).is_some() && self.path_of(name).exists(),
+            Store::Directory(stored) => stored.decoded.files.get(name).is_some() && self.file_path(name).exists(),
         }
     }
 
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, StoredError> {
-        let path = self.path_of(name);
+        let path = self.file_path(name);
         Ok(match self {
             Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| Cause::Missing.at(path))?[..]),
             Store::Directory(stored) => {
-                let original_end = if name == MANIFEST { None } else { stored.original_line_end(name)? };
-                let file = untrusted::reader(&path).map_err(system(&path))?;
+                let original_end = if name == MANIFEST { None } else { stored.original_line_ending(name)? };
+                let file = untrusted::reader(&path).map_err(io_error(&path))?;
                 let Some(end) = original_end else { return Ok(Box::new(file)) };
-                Box::new(io::Cursor::new(line_ends::restored(&io::read_to_string(file).map_err(system(&path))?, end)))
+                Box::new(io::Cursor::new(line_ends::convert(&io::read_to_string(file).map_err(io_error(&path))?, end)))
             }
         })
     }
 
-    pub fn bytes(&self, name: &str) -> Result<Vec<u8>, StoredError> {
+    pub fn read_bytes(&self, name: &str) -> Result<Vec<u8>, StoredError> {
         let mut bytes = Vec::new();
-        self.reader(name)?.read_to_end(&mut bytes).map_err(system(&self.path_of(name)))?;
+        self.reader(name)?.read_to_end(&mut bytes).map_err(io_error(&self.file_path(name)))?;
         Ok(bytes)
     }
 
-    pub fn text(&self, name: &str) -> Result<String, StoredError> {
-        io::read_to_string(self.reader(name)?).map_err(system(&self.path_of(name)))
+    pub fn read_text(&self, name: &str) -> Result<String, StoredError> {
+        io::read_to_string(self.reader(name)?).map_err(io_error(&self.file_path(name)))
     }
 
-    pub fn json(&self, name: &str) -> Result<Json, StoredError> {
-        dynamo_sim_data::json_text::parse(&self.bytes(name)?).map_err(|error| Cause::Json(error).at(self.path_of(name)))
+    pub fn read_json(&self, name: &str) -> Result<Json, StoredError> {
+        dynamo_sim_data::json_text::parse(&self.read_bytes(name)?)
+            .map_err(|error| Cause::Json(error).at(self.file_path(name)))
     }
 
     /// Decodes `json`, attributing any error to the file `name`.
-    pub fn decoded<T: Encoded>(&self, name: &str, json: &Json) -> Result<T, StoredError> {
-        T::decode(json).map_err(|mismatch| Cause::Mismatch(mismatch).at(self.path_of(name)))
+    pub fn decode_json<T: Encoded>(&self, name: &str, json: &Json) -> Result<T, StoredError> {
+        T::decode(json).map_err(|mismatch| Cause::Mismatch(mismatch).at(self.file_path(name)))
     }
 
-    pub fn value<T: Encoded>(&self, name: &str) -> Result<T, StoredError> {
-        self.decoded(name, &self.json(name)?)
+    pub fn read_value<T: Encoded>(&self, name: &str) -> Result<T, StoredError> {
+        self.decode_json(name, &self.read_json(name)?)
     }
 }

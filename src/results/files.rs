@@ -32,7 +32,7 @@ impl std::error::Error for OutputError {}
 /// # Errors
 /// Fails if the file cannot be written.
 pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
-    if is_stream(path) { fs::write(path, bytes).map_err(failed(path)) } else { replace(path, bytes) }
+    if is_stream(path) { fs::write(path, bytes).map_err(output_error(path)) } else { replace(path, bytes) }
 }
 
 fn is_stream(path: &Path) -> bool {
@@ -43,13 +43,13 @@ fn is_stream(path: &Path) -> bool {
 }
 
 /// Returns a `map_err` closure that attaches `path` to an I/O error.
-pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> OutputError {
+pub(crate) fn output_error(path: &Path) -> impl Fn(io::Error) -> OutputError {
     move |error| OutputError { path: path.into(), reason: error.to_string() }
 }
 
 /// Writes a file whose name the program chose. Unlike [`write_new`], this also replaces a pipe or device.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
-    publish(&partial(path), path, stage(path, bytes))
+    publish(&partial_path(path), path, stage(path, bytes))
 }
 
 /// A file waiting to be written.
@@ -60,42 +60,45 @@ pub(crate) struct NewFile {
 
 /// Writes a group of files. None is published until all are on disk, so a full disk leaves no file that would block
 /// the next attempt.
-pub(crate) fn write_together(files: &[NewFile]) -> Result<(), OutputError> {
+pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
     let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
     let staged: Result<Vec<_>, _> =
-        files.iter().map(|file| stage(&file.path, &file.bytes).map_err(failed(&file.path))).collect();
-    let staged = staged.inspect_err(|_| files.iter().for_each(|file| drop(remove(&partial(&file.path)))))?;
-    files.iter().zip(staged).try_for_each(|(file, staged)| publish(&partial(&file.path), &file.path, Ok(staged)))?;
-    files.iter().try_for_each(|file| remove(&mark_of(&file.path)).map_err(failed(&file.path)))?;
+        files.iter().map(|file| stage(&file.path, &file.bytes).map_err(output_error(&file.path))).collect();
+    let staged = staged.inspect_err(|_| files.iter().for_each(|file| drop(remove(&partial_path(&file.path)))))?;
+    files
+        .iter()
+        .zip(staged)
+        .try_for_each(|(file, staged)| publish(&partial_path(&file.path), &file.path, Ok(staged)))?;
+    files.iter().try_for_each(|file| remove(&provisional_marker_path(&file.path)).map_err(output_error(&file.path)))?;
     streams.iter().try_for_each(|stream| write_new(&stream.path, &stream.bytes))
 }
 
 /// Marks a file as the best result so far of an interrupted search, by storing a copy under a `.partial` name. The next
 /// write of the file removes the mark, and any edit invalidates it.
 pub(crate) fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
-    if is_stream(&file.path) { Ok(()) } else { replace(&mark_of(&file.path), &file.bytes) }
+    if is_stream(&file.path) { Ok(()) } else { replace(&provisional_marker_path(&file.path), &file.bytes) }
 }
 
-fn mark_of(path: &Path) -> PathBuf {
+fn provisional_marker_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".best");
-    partial(name.as_ref())
+    partial_path(name.as_ref())
 }
 
 pub(crate) fn is_provisional(path: &Path) -> bool {
-    untrusted::read_description(&mark_of(path))
+    untrusted::read_metadata_file(&provisional_marker_path(path))
         .is_ok_and(|copy| untrusted::read(path, copy.len()).is_ok_and(|bytes| bytes == copy))
 }
 
 /// Returns the temporary path used while `path` is being written.
-fn partial(path: &Path) -> PathBuf {
+fn partial_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(PARTIAL);
     name.into()
 }
 
 fn stage(path: &Path, bytes: &[u8]) -> io::Result<fs::File> {
-    create(&partial(path)).and_then(|mut file| file.write_all(bytes).map(|()| file))
+    create(&partial_path(path)).and_then(|mut file| file.write_all(bytes).map(|()| file))
 }
 
 /// Creates an empty file, removing any file or link of that name first.
@@ -105,7 +108,7 @@ pub(super) fn create(path: &Path) -> io::Result<fs::File> {
 
 /// Opens an existing file for appending.
 pub(super) fn reopen(path: &Path) -> io::Result<fs::File> {
-    let mut file = untrusted::check(path).and_then(|()| fs::File::options().write(true).open(path))?;
+    let mut file = untrusted::ensure_regular_file(path).and_then(|()| fs::File::options().write(true).open(path))?;
     file.seek(SeekFrom::End(0)).map(|_| file)
 }
 
@@ -134,7 +137,7 @@ pub(super) fn publish(partial: &Path, path: &Path, written: std::io::Result<fs::
 
 /// Returns whether a directory containing this entry still counts as empty. This holds for unfinished files, and for
 /// those that file managers or git leave in any directory.
-pub(crate) fn is_negligible(name: &str) -> bool {
+pub(crate) fn is_ignorable(name: &str) -> bool {
     name.ends_with(PARTIAL)
         || [".DS_Store", ".directory", ".gitignore", ".gitkeep", "Thumbs.db", "desktop.ini"].contains(&name)
 }
@@ -158,16 +161,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_provisional_until_it_is_edited_or_written_again() {
+    fn file_is_provisional_until_edited_or_rewritten() {
         let directory = tempfile::tempdir().unwrap();
         let files = [NewFile { path: directory.path().join("a"), bytes: b"best".into() }];
         let path = &files[0].path;
-        write_together(&files).and_then(|()| mark_provisional(&files[0])).unwrap();
+        write_batch(&files).and_then(|()| mark_provisional(&files[0])).unwrap();
         let failing = [path.clone(), path.join("below")].map(|path| NewFile { path, bytes: Vec::new() });
-        assert!(write_together(&failing).is_err() && is_provisional(path));
+        assert!(write_batch(&failing).is_err() && is_provisional(path));
         fs::write(path, "mine").unwrap();
         assert!(!is_provisional(path));
-        write_together(&files).unwrap();
+        write_batch(&files).unwrap();
         assert_eq!(sorted_entries(directory.path()).unwrap(), ["a"]);
     }
 }

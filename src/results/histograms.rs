@@ -4,7 +4,7 @@
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
 use super::reader::Table;
-use super::tables::{csv, texts};
+use super::tables::{to_csv, to_strings};
 use crate::campaign::aggregate::Aggregate;
 use crate::measure::histogram::Histogram;
 use crate::measure::metrics::{MetricOp, OpClass};
@@ -12,14 +12,14 @@ use crate::measure::number::decimal;
 use crate::scenario::Loaded;
 use crate::scenario::files::histogram_log::buckets_by_tag;
 
-pub(super) const OF_SWEEP: &str = "histograms.csv";
-pub(super) const OF_RUN: &str = "latency.hlog";
+pub(super) const SWEEP_FILE: &str = "histograms.csv";
+pub(super) const RUN_FILE: &str = "latency.hlog";
 const COLUMNS: [&str; 5] = ["setting", "op", "from_ms", "to_ms", "count"];
 
 /// Merges the non-empty cells of a histogram, given as (nanoseconds, count), into bins. A bin ends once it has a tenth
 /// of the remaining operations, or before its width exceeds a fifth of its latency. This preserves tails and gaps in
 /// about a hundred bins instead of thousands of cells.
-fn rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
+fn bin_rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
     let mut remaining: u64 = cells.iter().map(|(_, count)| count).sum();
     let mut rows = Vec::new();
     let mut cells = cells.iter().peekable();
@@ -39,27 +39,27 @@ fn rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
 }
 
 /// Builds `histograms.csv`, pooling the operations of all seeds.
-pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec<u8>) {
-    let mut table = vec![texts(&COLUMNS)];
+pub(super) fn build_file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec<u8>) {
+    let mut table = vec![to_strings(&COLUMNS)];
     for setting in loaded.settings.iter().map(|setting| setting.number) {
         for (&(kind, outcome), histogram) in
             aggregate.distributions(setting).into_iter().flat_map(|pooled| &pooled.latency)
         {
             if outcome == 0 && OpClass::ALL[kind] != MetricOp::Ops.into() {
                 let cells = histogram.cells.iter().map(|(cell, count)| (Histogram::<11>::least(*cell), *count));
-                table.extend(rows(setting, OpClass::ALL[kind].as_str(), &cells.collect::<Vec<_>>()));
+                table.extend(bin_rows(setting, OpClass::ALL[kind].as_str(), &cells.collect::<Vec<_>>()));
             }
         }
     }
-    (OF_SWEEP, csv(table))
+    (SWEEP_FILE, to_csv(table))
 }
 
 /// Builds the table of `histograms.csv` for a single run, from the run's stored histograms.
-pub(super) fn of_run(store: &Store) -> Result<Table, StoredError> {
-    let path = store.path_of(OF_RUN);
-    let mut table = vec![texts(&COLUMNS)];
-    for (tag, cells) in buckets_by_tag(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&path))? {
-        table.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
+pub(super) fn read_run_table(store: &Store) -> Result<Table, StoredError> {
+    let path = store.file_path(RUN_FILE);
+    let mut table = vec![to_strings(&COLUMNS)];
+    for (tag, cells) in buckets_by_tag(&store.read_text(RUN_FILE)?).ok_or_else(|| Cause::HashMismatch.at(&path))? {
+        table.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| bin_rows(0, op, &cells)));
     }
-    Table::parse(&path, &csv(table), |_| true)
+    Table::parse(&path, &to_csv(table), |_| true)
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use super::summary::SettingOfSweep;
+use super::summary::SettingSummary;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::Notice;
 use crate::scenario::Loaded;
@@ -13,14 +13,18 @@ use crate::scenario::Loaded;
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep]) -> io::Result<Vec<Notice>> {
+pub(super) fn ineffective_axis_notices(
+    loaded: &Loaded,
+    aggregate: &Aggregate,
+    settings: &[SettingSummary],
+) -> io::Result<Vec<Notice>> {
     let mut notices = Vec::new();
     // The axes of a failure model change its risks, which no run measures.
     if loaded.base.failures.is_some() {
         return Ok(notices);
     }
     for (index, axis) in loaded.base.sweep.axes.iter().enumerate() {
-        if is_idle(loaded, aggregate, settings, index)? {
+        if is_ineffective(loaded, aggregate, settings, index)? {
             notices.push(format!("the axis {} changes no run with the seeds that ran", axis.name.0).into());
         }
     }
@@ -28,13 +32,18 @@ pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[Settin
 }
 
 /// Returns whether some runs differ only on this axis, and all such runs are identical.
-fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], axis: usize) -> io::Result<bool> {
+fn is_ineffective(
+    loaded: &Loaded,
+    aggregate: &Aggregate,
+    settings: &[SettingSummary],
+    axis: usize,
+) -> io::Result<bool> {
     let mut first_runs = BTreeMap::new();
     let mut pairs = Vec::new();
     for setting in &loaded.settings {
         let others = setting.values.iter().enumerate().filter(|(index, _)| *index != axis);
         let others: Vec<_> = others.map(|(_, value)| value.value.label()).collect();
-        for run in aggregate.runs_of(setting.number) {
+        for run in aggregate.setting_runs(setting.number) {
             let first = *first_runs.entry((others.clone(), run.seed)).or_insert(run);
             if first.digest != run.digest || run.failed.is_some() {
                 return Ok(false);
@@ -51,8 +60,9 @@ fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], 
         let [first_steps, other_steps] = indices.map(|setting_index| &settings[setting_index].script);
         let [first_expected, other_expected] =
             indices.map(|setting_index| loaded.settings[setting_index].spec.script.iter().map(|step| &step.expect));
-        let steps_differ =
-            first_steps != other_steps || first.broken_step != other.broken_step || first_expected.ne(other_expected);
+        let steps_differ = first_steps != other_steps
+            || first.violated_step != other.violated_step
+            || first_expected.ne(other_expected);
         if steps_differ || aggregate.whole_row(first)? != aggregate.whole_row(other)? {
             return Ok(false);
         }

@@ -27,14 +27,14 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::aggregate::Record;
 use crate::kernel::sort;
-use crate::results::error::{Cause, StoredError, system};
+use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::{self, OutputError};
 use crate::results::line_ends::restore_line;
 use crate::results::provenance::{Build, Header, Provenance};
 use crate::results::untrusted;
 pub use codec::Codec;
 pub(crate) use finished::FinishedJournal;
-use head::{Format, Head, Schema};
+use head::{Format, HeaderLine, Schema};
 pub use shelf::Shelf;
 
 /// The journal's file name while the sweep is running. No finished result has this name.
@@ -47,7 +47,7 @@ pub const COMPLETE: &str = "runs.jsonl";
 pub(crate) const FINISHED: &str = "journal.jsonl";
 
 /// The maximum length of the first line in bytes. A file without a newline by then is not a journal.
-const HEAD_LEN_MAX: u64 = 1 << 22;
+const HEADER_LEN_MAX: u64 = 1 << 22;
 
 /// A chained checksum, which covers a line and the checksum of the previous line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -57,7 +57,7 @@ struct Checksum(u64);
 const TRAILER_LEN: usize = r#","xxh3":"0123456789abcdef"}"#.len() + 1;
 
 impl Checksum {
-    fn chained(self, content: &[u8]) -> Checksum {
+    fn chain(self, content: &[u8]) -> Checksum {
         let mut hash = Xxh3::new();
         hash.update(&self.0.to_le_bytes());
         hash.update(content);
@@ -66,8 +66,8 @@ impl Checksum {
 
     /// Appends the trailer with the next checksum to `content`, a JSON object without its closing brace, and advances
     /// the chain.
-    fn line(&mut self, mut content: Vec<u8>) -> Vec<u8> {
-        *self = self.chained(&content);
+    fn seal_line(&mut self, mut content: Vec<u8>) -> Vec<u8> {
+        *self = self.chain(&content);
         content.extend(format!(",\"xxh3\":\"{:016x}\"}}\n", self.0).bytes());
         content
     }
@@ -76,7 +76,7 @@ impl Checksum {
     fn verify_next(&mut self, line: &[u8]) -> bool {
         let content = &line[..line.len().saturating_sub(TRAILER_LEN)];
         let mut checksum = *self;
-        if checksum.line(content.to_vec()) != line {
+        if checksum.seal_line(content.to_vec()) != line {
             return false;
         }
         *self = checksum;
@@ -84,7 +84,7 @@ impl Checksum {
     }
 
     /// Parses the checksum in a line's trailer.
-    fn read(trailer: &[u8]) -> Option<Checksum> {
+    fn parse(trailer: &[u8]) -> Option<Checksum> {
         let digits = std::str::from_utf8(trailer).ok()?.strip_prefix(r#","xxh3":""#)?.strip_suffix("\"}\n")?;
         u64::from_str_radix(digits, 16).ok().map(Checksum)
     }
@@ -104,10 +104,10 @@ pub struct Lines {
     /// The setting, seed, byte offset and byte length of each line, in the order in which the runs finished.
     pub runs: Vec<(u32, u64, u64, usize)>,
     /// The offset at which the last complete line ends.
-    whole: u64,
+    end_offset: u64,
     checksum: Checksum,
     /// The raw first line.
-    first: Vec<u8>,
+    header_line: Vec<u8>,
     build: Build,
     damaged_line: Option<usize>,
 }
@@ -120,9 +120,9 @@ impl Lines {
         Lines {
             header,
             runs: Vec::new(),
-            whole: end_offset,
+            end_offset,
             checksum: Checksum::default(),
-            first: header_line,
+            header_line,
             build,
             damaged_line: None,
         }
@@ -136,11 +136,11 @@ impl Lines {
 
 /// How to handle a damaged line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Damage {
+pub(crate) enum DamagePolicy {
     /// Reject the whole journal.
-    Refuse,
+    Reject,
     /// Drop the line and all that follow.
-    Drop,
+    Truncate,
 }
 
 /// Reads the header of a journal.
@@ -148,45 +148,45 @@ pub(crate) enum Damage {
 /// # Errors
 /// Fails if the file cannot be read or is not a journal.
 pub fn header(path: &Path) -> Result<Header, String> {
-    Ok(provenance(path)?.header)
+    Ok(read_provenance(path)?.header)
 }
 
 /// Reads the provenance of a journal's runs.
 ///
 /// # Errors
 /// Fails if the file cannot be read or is not a journal.
-pub(crate) fn provenance(path: &Path) -> Result<Provenance, StoredError> {
-    Ok(open(path)?.ok_or_else(|| Cause::NoJournal.at(path))?.head.provenance)
+pub(crate) fn read_provenance(path: &Path) -> Result<Provenance, StoredError> {
+    Ok(open(path)?.ok_or_else(|| Cause::NotAJournal.at(path))?.head.provenance)
 }
 
 /// A journal reader positioned after the first line.
-struct Opened {
+struct JournalReader {
     reader: BufReader<File>,
-    first: Vec<u8>,
-    head: Head,
+    header_line: Vec<u8>,
+    head: HeaderLine,
 }
 
-fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
+fn read_first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
     let mut reader = BufReader::new(untrusted::open(path)?);
     let mut line = Vec::new();
-    reader.by_ref().take(HEAD_LEN_MAX).read_until(b'\n', &mut line)?;
+    reader.by_ref().take(HEADER_LEN_MAX).read_until(b'\n', &mut line)?;
     Ok((reader, line))
 }
 
 /// Opens a journal, or returns `None` if its first line is incomplete.
-fn open(path: &Path) -> Result<Option<Opened>, StoredError> {
-    let (reader, first) = first_line(path).map_err(system(path))?;
-    if (first.len() as u64) < HEAD_LEN_MAX && !first.ends_with(b"\n") {
+fn open(path: &Path) -> Result<Option<JournalReader>, StoredError> {
+    let (reader, first) = read_first_line(path).map_err(io_error(path))?;
+    if (first.len() as u64) < HEADER_LEN_MAX && !first.ends_with(b"\n") {
         return Ok(None);
     }
     let json = serde_json::from_slice::<Json>(&first).unwrap_or_default();
-    let head = Head::parse(&json).map_err(|cause| cause.at_line(path, 1))?;
-    Ok(Some(Opened { reader, first, head }))
+    let head = HeaderLine::parse(&json).map_err(|cause| cause.at_line(path, 1))?;
+    Ok(Some(JournalReader { reader, header_line: first, head }))
 }
 
 /// Returns whether the first line contains zero bytes, which a machine crash leaves where a page never reached disk.
 pub(super) fn has_zeroed_header(path: &Path) -> bool {
-    first_line(path).is_ok_and(|(_, line)| line.contains(&0))
+    read_first_line(path).is_ok_and(|(_, line)| line.contains(&0))
 }
 
 /// Reads a journal and passes each run and its offset to `on_record`, which returns false for a duplicate. `differs`
@@ -197,23 +197,25 @@ pub(super) fn has_zeroed_header(path: &Path) -> bool {
 pub(crate) fn read_with(
     path: &Path,
     differs: impl FnOnce(&Provenance) -> Option<String>,
-    damage: Damage,
+    damage: DamagePolicy,
     codec: &mut Codec,
     mut on_record: impl FnMut(Record, u64) -> bool,
 ) -> Result<Option<Lines>, StoredError> {
-    let Some(Opened { mut reader, mut first, head: Head { provenance, schema } }) = open(path)? else {
+    let Some(JournalReader { mut reader, header_line: mut first, head: HeaderLine { provenance, schema } }) =
+        open(path)?
+    else {
         return Ok(None);
     };
     if let Some(reason) = differs(&provenance) {
-        return Err(Cause::OtherRuns(reason).at(path));
+        return Err(Cause::ProvenanceMismatch(reason).at(path));
     }
     let has_checksums = schema.format != Format::One;
     // Restore line endings only in finished journals, since a resumable one must have its original bytes.
     let is_finished = !path.to_string_lossy().ends_with(untrusted::PARTIAL);
     let stripped_bytes = if is_finished { restore_line(&mut first) } else { 0 };
     let mut lines = Lines::new(&provenance, first);
-    lines.whole += stripped_bytes;
-    if has_checksums && !lines.checksum.verify_next(&lines.first) {
+    lines.end_offset += stripped_bytes;
+    if has_checksums && !lines.checksum.verify_next(&lines.header_line) {
         return Err(Cause::DamagedLine.at_line(path, 1));
     }
 
@@ -221,14 +223,14 @@ pub(crate) fn read_with(
     let mut line = Vec::new();
     loop {
         line.clear();
-        let length = reader.read_until(b'\n', &mut line).map_err(system(path))?;
+        let length = reader.read_until(b'\n', &mut line).map_err(io_error(path))?;
         if is_finished {
             restore_line(&mut line);
         }
         let line_number = lines.runs.len() + 2;
         if !line.ends_with(b"\n") {
             // A truncated last line is normal for a killed sweep, but zero bytes may hide many lost runs.
-            if damage == Damage::Drop && line.contains(&0) {
+            if damage == DamagePolicy::Truncate && line.contains(&0) {
                 lines.damaged_line = Some(line_number);
             }
             return Ok(Some(lines));
@@ -238,17 +240,17 @@ pub(crate) fn read_with(
         let record = if is_intact { codec.decode(&line, &layout) } else { None };
         let Some(record) = record else {
             return match damage {
-                Damage::Refuse => Err(Cause::DamagedLine.at_line(path, line_number as u64)),
-                Damage::Drop => Ok(Some(Lines { damaged_line: Some(line_number), ..lines })),
+                DamagePolicy::Reject => Err(Cause::DamagedLine.at_line(path, line_number as u64)),
+                DamagePolicy::Truncate => Ok(Some(Lines { damaged_line: Some(line_number), ..lines })),
             };
         };
-        let setting = record.kept.setting;
-        let seed = record.kept.seed;
-        if !on_record(record, lines.whole) {
+        let setting = record.summary.setting;
+        let seed = record.summary.seed;
+        if !on_record(record, lines.end_offset) {
             return Err(Cause::DuplicateRun.at_line(path, line_number as u64));
         }
-        lines.runs.push((setting, seed, lines.whole, length));
-        lines.whole += length as u64;
+        lines.runs.push((setting, seed, lines.end_offset, length));
+        lines.end_offset += length as u64;
         lines.checksum = checksum;
     }
 }
@@ -259,7 +261,7 @@ pub fn has_runs(path: &Path) -> bool {
         return path.exists();
     }
     // The journal has runs if anything follows its first line.
-    !first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
+    !read_first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
 }
 
 /// Writes a complete journal from encoded runs.
@@ -272,10 +274,11 @@ pub(crate) fn write(
     codec: &Codec,
     texts: impl Iterator<Item = std::io::Result<String>>,
 ) -> std::io::Result<()> {
-    let head = Head { provenance: runs.clone(), schema: codec.current.schema.clone() }.json().to_string();
+    let head =
+        HeaderLine { provenance: runs.clone(), schema: codec.current_layout.schema.clone() }.to_json().to_string();
     let mut checksum = Checksum::default();
     std::iter::once(Ok(head)).chain(texts).try_for_each(|text| {
-        let line = checksum.line(text?.strip_suffix('}').expect("a line is an object").into());
+        let line = checksum.seal_line(text?.strip_suffix('}').expect("a line is an object").into());
         out.write_all(&line)
     })
 }
@@ -294,23 +297,23 @@ impl Journal {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn begin(path: &Path, header: &Header) -> Result<Journal, OutputError> {
-        Journal::create(path, &Head { provenance: header.clone().into(), schema: Schema::current(None) })
+        Journal::create(path, &HeaderLine { provenance: header.clone().into(), schema: Schema::current(None) })
     }
 
     /// Creates an empty journal for the runs that `codec` encodes.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub(crate) fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
-        Journal::create(path, &Head { provenance: runs.clone(), schema: codec.current.schema.clone() })
+    pub(crate) fn create_with_codec(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
+        Journal::create(path, &HeaderLine { provenance: runs.clone(), schema: codec.current_layout.schema.clone() })
     }
 
-    fn create(path: &Path, head: &Head) -> Result<Journal, OutputError> {
+    fn create(path: &Path, head: &HeaderLine) -> Result<Journal, OutputError> {
         let mut checksum = Checksum::default();
-        let first = checksum.line(line_content(&head.json()));
+        let first = checksum.seal_line(line_content(&head.to_json()));
         let lines = Lines { checksum, ..Lines::new(&head.provenance, first) };
-        let mut journal = Journal::opened(path, files::create(path), lines)?;
-        journal.file.write_all(&journal.lines.first).map_err(|error| journal.failed(error))?;
+        let mut journal = Journal::from_file(path, files::create(path), lines)?;
+        journal.file.write_all(&journal.lines.header_line).map_err(|error| journal.to_output_error(error))?;
         Ok(journal)
     }
 
@@ -323,9 +326,10 @@ impl Journal {
             let reason = format!("it was written by {}, and this is {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });
         }
-        let mut journal = Journal::opened(path, files::reopen(path), lines)?;
-        let truncated = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
-        truncated.map_err(|error| journal.failed(error))?;
+        let mut journal = Journal::from_file(path, files::reopen(path), lines)?;
+        let truncated =
+            journal.file.set_len(journal.lines.end_offset).and_then(|()| journal.file.seek(SeekFrom::End(0)));
+        truncated.map_err(|error| journal.to_output_error(error))?;
         Ok(journal)
     }
 
@@ -334,19 +338,19 @@ impl Journal {
         &self.lines
     }
 
-    fn opened(path: &Path, file: std::io::Result<File>, lines: Lines) -> Result<Journal, OutputError> {
-        Ok(Journal { path: path.to_path_buf(), file: file.map_err(files::failed(path))?, lines })
+    fn from_file(path: &Path, file: std::io::Result<File>, lines: Lines) -> Result<Journal, OutputError> {
+        Ok(Journal { path: path.to_path_buf(), file: file.map_err(files::output_error(path))?, lines })
     }
 
-    fn failed(&self, error: std::io::Error) -> OutputError {
+    fn to_output_error(&self, error: std::io::Error) -> OutputError {
         OutputError { path: self.path.clone(), reason: error.to_string() }
     }
 
     /// Writes a line in a single call, so that a killed process leaves at most one truncated line.
     fn write(&mut self, content: Vec<u8>) -> Result<(), OutputError> {
-        let line = self.lines.checksum.line(content);
-        self.file.write_all(&line).map_err(|error| self.failed(error))?;
-        self.lines.whole += line.len() as u64;
+        let line = self.lines.checksum.seal_line(content);
+        self.file.write_all(&line).map_err(|error| self.to_output_error(error))?;
+        self.lines.end_offset += line.len() as u64;
         Ok(())
     }
 
@@ -355,9 +359,9 @@ impl Journal {
     /// # Errors
     /// Fails if the file cannot be written.
     pub(crate) fn append(&mut self, setting: u32, seed: u64, text: &str) -> Result<u64, OutputError> {
-        let offset = self.lines.whole;
+        let offset = self.lines.end_offset;
         self.write(text.strip_suffix('}').expect("a run is an object").into())?;
-        self.lines.runs.push((setting, seed, offset, (self.lines.whole - offset) as usize));
+        self.lines.runs.push((setting, seed, offset, (self.lines.end_offset - offset) as usize));
         Ok(offset)
     }
 
@@ -372,17 +376,17 @@ impl Journal {
         let mut file = untrusted::open(&self.path)?;
         // Reordering changes the checksum chain, so each line is verified and then gets a new checksum.
         let mut checksum = Checksum::default();
-        let first = &self.lines.first;
-        out.write_all(&checksum.line(first[..first.len() - TRAILER_LEN].to_vec()))?;
+        let first = &self.lines.header_line;
+        out.write_all(&checksum.seal_line(first[..first.len() - TRAILER_LEN].to_vec()))?;
         for (_, _, offset, length) in runs {
             let mut bytes = vec![0; TRAILER_LEN + length];
             file.seek(SeekFrom::Start(offset - TRAILER_LEN as u64))?;
             file.read_exact(&mut bytes)?;
             let (before, line) = bytes.split_at(TRAILER_LEN);
-            if !Checksum::read(before).is_some_and(|mut before| before.verify_next(line)) {
+            if !Checksum::parse(before).is_some_and(|mut before| before.verify_next(line)) {
                 return Err(Cause::DamagedAt { byte: offset }.at(&self.path).into());
             }
-            out.write_all(&checksum.line(line[..length - TRAILER_LEN].to_vec()))?;
+            out.write_all(&checksum.seal_line(line[..length - TRAILER_LEN].to_vec()))?;
         }
         Ok(())
     }
@@ -393,7 +397,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_damaged_line_gets_no_new_checksum() {
+    fn sorting_rejects_damaged_lines() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join(NAME);
         let mut journal = Journal::begin(&path, &Header::new("00ff".into(), (1, 3), None)).expect("it can be written");

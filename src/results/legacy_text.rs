@@ -1,8 +1,8 @@
 //! Recovers structured data that older formats stored only as sentences. The phrases must match stored files, so they
 //! must not change when current messages are reworded.
 
-use super::summary::expectation_words::ExpectationWords;
-use super::summary::{SummaryOfRun, SummaryOfSweep};
+use super::summary::expectation_words::ExpectationText;
+use super::summary::{SingleRunSummary, SweepSummary};
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
@@ -75,7 +75,7 @@ fn subject_from_legacy_text(text: &str) -> Option<NoticeSubject> {
 }
 
 /// Fills in the fields that run summaries before format 15 have only as text.
-pub(super) fn add_run_fields_from_legacy_text(run: &mut SummaryOfRun) {
+pub(super) fn add_run_fields_from_legacy_text(run: &mut SingleRunSummary) {
     add_subjects_from_legacy_text(&mut run.notice_kinds, &run.notices);
     for expectation in &mut run.expect {
         expectation.short_reason = short_reason_from_legacy_text(&expectation.because, None);
@@ -84,7 +84,7 @@ pub(super) fn add_run_fields_from_legacy_text(run: &mut SummaryOfRun) {
 }
 
 /// Fills in the fields that sweep summaries before format 15 have only as text.
-pub(super) fn add_sweep_fields_from_legacy_text(sweep: &mut SummaryOfSweep) {
+pub(super) fn add_sweep_fields_from_legacy_text(sweep: &mut SweepSummary) {
     let setting_notices = sweep.settings.iter().flat_map(|setting| &setting.notices);
     add_subjects_from_legacy_text(&mut sweep.notice_kinds, sweep.notices.iter().chain(setting_notices));
     for expectation in &mut sweep.expect {
@@ -102,7 +102,7 @@ fn short_reason_from_legacy_text(because: &str, property: Option<&str>) -> Optio
     if value.contains(' ') { None } else { Some(String::new()) }
 }
 
-fn add_query_from_legacy_text(words: &mut ExpectationWords) {
+fn add_query_from_legacy_text(words: &mut ExpectationText) {
     words.query = words.measure.split(", ").next().unwrap_or_default().into();
 }
 
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notices_of_earlier_formats_get_their_kinds() {
+    fn legacy_notices_are_classified() {
         for (text, kind) in [
             ("in 2 of 5 runs the load ends before the cluster has recovered from `a`", NoticeKind::Unrecovered),
             ("the disk of n1 was in use 93% of the time: latencies are those of its queue", NoticeKind::Saturated),

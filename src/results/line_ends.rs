@@ -8,12 +8,12 @@ use xxhash_rust::xxh3::Xxh3;
 use super::untrusted;
 
 /// Returns the line ending with which the file matches `hash`.
-pub(super) fn original(path: &Path, hash: &str) -> Option<&'static str> {
-    ["\n", "\r\n"].into_iter().find(|end| hash_with(path, end).is_ok_and(|found| found == hash))
+pub(super) fn detect_original(path: &Path, hash: &str) -> Option<&'static str> {
+    ["\n", "\r\n"].into_iter().find(|end| hash_with_line_ending(path, end).is_ok_and(|found| found == hash))
 }
 
 /// Converts all line endings in `text` to `end`.
-pub(super) fn restored(text: &str, end: &str) -> String {
+pub(super) fn convert(text: &str, end: &str) -> String {
     text.replace("\r\n", "\n").replace('\n', end)
 }
 
@@ -26,12 +26,12 @@ pub(super) fn restore_line(line: &mut Vec<u8>) -> u64 {
     is_converted.into()
 }
 
-fn hash_with(path: &Path, end: &str) -> io::Result<String> {
+fn hash_with_line_ending(path: &Path, end: &str) -> io::Result<String> {
     let mut file = BufReader::new(untrusted::reader(path)?);
     let mut hash = Xxh3::new();
     let mut line = String::new();
     while file.read_line(&mut line)? > 0 {
-        hash.update(restored(&line, end).as_bytes());
+        hash.update(convert(&line, end).as_bytes());
         line.clear();
     }
     Ok(format!("{:032x}", hash.digest128()))

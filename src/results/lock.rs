@@ -11,7 +11,7 @@ const LOCK_FILE: &str = "lock.partial";
 /// An exclusive lock on a directory. The operating system releases it even if the process is killed.
 #[derive(Debug)]
 pub(super) struct DirectoryLock {
-    locked: Option<File>,
+    handle: Option<File>,
     lock_file: Option<PathBuf>,
 }
 
@@ -20,18 +20,18 @@ impl DirectoryLock {
     /// without locks.
     pub(super) fn acquire(directory: &Path) -> Option<DirectoryLock> {
         match lock(File::open(directory)) {
-            Ok(locked) => Some(DirectoryLock { locked: Some(locked), lock_file: None }),
+            Ok(locked) => Some(DirectoryLock { handle: Some(locked), lock_file: None }),
             Err(TryLockError::WouldBlock) => None,
             // Some systems, such as Windows, can lock only files.
-            Err(TryLockError::Error(_)) => DirectoryLock::by_file(directory),
+            Err(TryLockError::Error(_)) => DirectoryLock::acquire_with_lock_file(directory),
         }
     }
 
-    fn by_file(directory: &Path) -> Option<DirectoryLock> {
+    fn acquire_with_lock_file(directory: &Path) -> Option<DirectoryLock> {
         let path = directory.join(LOCK_FILE);
         match lock(File::create_new(&path).or_else(|_| reopen(&path))) {
             Err(TryLockError::WouldBlock) => None,
-            locked => Some(DirectoryLock { locked: locked.ok(), lock_file: Some(path) }),
+            locked => Some(DirectoryLock { handle: locked.ok(), lock_file: Some(path) }),
         }
     }
 }
@@ -48,7 +48,7 @@ impl Drop for DirectoryLock {
             let _ = fs::remove_file(path);
         }
         // Closing is not enough: a child process that another thread is spawning holds a copy of the descriptor.
-        if let Some(file) = &self.locked {
+        if let Some(file) = &self.handle {
             let _ = file.unlock();
         }
     }
@@ -59,8 +59,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_kinds_of_lock_exclude_a_second_writer_and_leave_no_file() {
-        for acquire in [DirectoryLock::acquire, DirectoryLock::by_file] {
+    fn locks_are_exclusive_and_leave_no_file() {
+        for acquire in [DirectoryLock::acquire, DirectoryLock::acquire_with_lock_file] {
             let directory = tempfile::tempdir().unwrap();
             let first = acquire(directory.path());
             assert!(first.is_some() && acquire(directory.path()).is_none());

@@ -3,7 +3,7 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::provenance::{
-    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, described,
+    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
 };
 use serde_json::Value as Json;
 
@@ -16,13 +16,13 @@ use crate::scenario::policies::HASH_PREFIX;
 pub(super) const FORMAT: u64 = 15;
 
 /// All fields of format 1.
-const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
+const FORMAT_1_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
 
 /// Returns whether a manifest is in format 1, which has no hash of itself. Any field unknown to format 1 rules this
 /// out, so corrupting the name of the hash field cannot disable the check.
-pub(super) fn is_of_format_1(manifest: &Json) -> bool {
+pub(super) fn is_format_1(manifest: &Json) -> bool {
     manifest.as_object().is_some_and(|fields| {
-        fields.contains_key("files") && fields.keys().all(|field| FIRST_FIELDS.contains(&field.as_str()))
+        fields.contains_key("files") && fields.keys().all(|field| FORMAT_1_FIELDS.contains(&field.as_str()))
     })
 }
 
@@ -124,7 +124,7 @@ impl SamplingRule {
         }
     }
 
-    pub(super) fn sampling(rule: Option<&SamplingRule>) -> Sampling {
+    pub(super) fn decode_sampling(rule: Option<&SamplingRule>) -> Sampling {
         match rule {
             Some(SamplingRule { rule: RuleName::Choice, .. }) => Sampling::Choice,
             Some(&SamplingRule { target: Some(target), first: Some(first), .. }) => {
@@ -148,18 +148,18 @@ impl ManifestFile {
 
     /// Returns whether these stored results prevent `runs` from being written to their directory.
     #[cfg(feature = "cli")]
-    pub(crate) fn is_in_the_way_of(&self, runs: &Provenance) -> bool {
-        self.other_runs(runs).is_some() && !self.is_superseded_by(runs)
+    pub(crate) fn conflicts_with(&self, runs: &Provenance) -> bool {
+        self.describe_mismatch(runs).is_some() && !self.is_superseded_by(runs)
     }
 
     /// Returns whether the manifest belongs to a sweep, rather than a single run or a shard.
-    pub(crate) fn is_of_a_sweep(&self) -> bool {
+    pub(crate) fn is_sweep(&self) -> bool {
         self.files.get("runs.csv").is_some()
     }
 
     /// Returns whether `choose` produced these results.
     pub(crate) fn is_choice(&self) -> bool {
-        SamplingRule::sampling(self.sampling.as_ref()) == Sampling::Choice
+        SamplingRule::decode_sampling(self.sampling.as_ref()) == Sampling::Choice
     }
 
     /// Returns the build that simulated the runs.
@@ -182,7 +182,7 @@ impl ManifestFile {
     }
 
     /// Returns the hashes of the data files and policies, or `None` if they were not recorded.
-    fn inputs(&self) -> Option<DataHashes> {
+    fn input_hashes(&self) -> Option<DataHashes> {
         let mut data = self.data.clone().unwrap_or_else(|| (self.format() >= 3).then(DataHashes::new))?;
         data.extend(self.policies.iter().map(|(name, hash)| (format!("{HASH_PREFIX}{name}"), hash.clone())));
         Some(data)
@@ -191,15 +191,15 @@ impl ManifestFile {
     /// Returns the provenance of the runs.
     pub(crate) fn provenance(&self) -> Provenance {
         let Build { program, mark } = self.build();
-        let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seeds_run());
+        let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seed_range());
         let scenario_hash = self.scenario_hash.clone();
         let seeds = planned.unwrap_or_default();
         Provenance {
             header: Header { scenario_hash, program, seeds, shard: self.shard },
             mark,
-            data: self.inputs(),
+            data: self.input_hashes(),
             partial: self.partial.as_ref().map(|partial| (partial.runs, partial.of)),
-            sampling: SamplingRule::sampling(self.sampling.as_ref()),
+            sampling: SamplingRule::decode_sampling(self.sampling.as_ref()),
             aliases: Vec::new(),
             recorded: self.recorded.clone(),
             options: self.request.clone().unwrap_or_default(),
@@ -207,12 +207,12 @@ impl ManifestFile {
     }
 
     /// Returns the first and last seed that ran in any setting.
-    pub(crate) fn seeds_run(&self) -> Option<(u64, u64)> {
+    pub(crate) fn seed_range(&self) -> Option<(u64, u64)> {
         Some((*self.seeds.first()?, *self.seeds.last()?))
     }
 
     /// Stores the provenance of `runs` in the manifest.
-    pub(super) fn record(&mut self, runs: &Provenance) {
+    pub(super) fn set_provenance(&mut self, runs: &Provenance) {
         self.program = runs.header.program.clone();
         self.build = Some(runs.mark.clone());
         self.merged_by = if runs.build() != Build::current() { Some(Build::current().to_string()) } else { None };
@@ -242,7 +242,7 @@ impl ManifestFile {
     }
 
     /// Describes how the stored results differ from `runs`, or returns `None` if they are the same runs.
-    pub(super) fn other_runs(&self, runs: &Provenance) -> Option<String> {
+    pub(super) fn describe_mismatch(&self, runs: &Provenance) -> Option<String> {
         let provenance = self.provenance();
         let has_more_runs = match (provenance.partial, runs.partial) {
             (Some((stored, _)), Some((new, _))) => stored > new,
@@ -256,7 +256,7 @@ impl ManifestFile {
         } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
             format!("results that were run with {files}")
         } else if provenance.sampling != runs.sampling {
-            format!("results of {}", described(provenance.sampling))
+            format!("results of {}", describe_sampling(provenance.sampling))
         } else if provenance.header.seeds != runs.header.seeds {
             "results of other seeds".into()
         } else if provenance.header.shard != runs.header.shard {

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::error::{Cause, StoredError};
-use super::journal::{self, Codec, Damage};
+use super::journal::{self, Codec, DamagePolicy};
 use super::ongoing;
-use super::provenance::{Build, Provenance, printable};
+use super::provenance::{Build, Provenance, sanitize_for_terminal};
 use super::run_dir::StoredResults;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
@@ -52,13 +52,13 @@ struct ShardJournal<'a> {
 ///
 /// # Errors
 /// Fails if a journal is missing or damaged, or differs from the others in scenario, data, seeds or build.
-pub(crate) fn join(
+pub(crate) fn merge_journals(
     campaign: &mut Campaign,
     directories: &[PathBuf],
     coverage: Coverage,
 ) -> Result<MergedRuns, StoredError> {
     let parts: Result<Vec<ShardJournal<'_>>, StoredError> =
-        directories.iter().map(|directory| part(directory, coverage)).collect();
+        directories.iter().map(|directory| open_shard_journal(directory, coverage)).collect();
     let parts = parts?;
     let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
     let (from, to) = first.provenance.header.seeds;
@@ -70,12 +70,12 @@ pub(crate) fn join(
     // Evaluate the existing runs as a fixed-seed sweep, whichever sampling rule added them.
     campaign.seeds = (from, to);
     campaign.sampling = Sampling::Fixed;
-    let mut provenance = Provenance::of(campaign, None);
+    let mut provenance = Provenance::from_campaign(campaign, None);
     let build = common_build(&parts)?;
     provenance.header.program = build.program;
     provenance.mark = build.mark;
     // Histograms are optional: without one, a metric still has its median over the runs.
-    let optional = campaign.loaded.shown.histograms();
+    let optional = campaign.loaded.show_config.histogram_names();
     provenance
         .recorded
         .retain(|name| !optional.contains(name) || parts.iter().all(|part| part.provenance.recorded.contains(name)));
@@ -109,17 +109,17 @@ pub(crate) fn join(
         notices
             .push("the journals do not record their data files, so a mix of different data cannot be ruled out".into());
     }
-    notices.extend(unknown(&codec, &aggregate));
-    codec.assert_only_what_was_checked(campaign);
+    notices.extend(unknown_name_notices(&codec, &aggregate));
+    codec.restrict_to_checked_properties(campaign);
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
 /// Returns the build that simulated a shard or an interrupted sweep, if its journal is readable.
-pub(crate) fn build_of_shard(directory: &Path) -> Option<Build> {
-    Some(part(directory, Coverage::Partial).ok()?.provenance.build())
+pub(crate) fn read_shard_build(directory: &Path) -> Option<Build> {
+    Some(open_shard_journal(directory, Coverage::Partial).ok()?.provenance.build())
 }
 
-fn part(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, StoredError> {
+fn open_shard_journal(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, StoredError> {
     let complete = directory.join(journal::COMPLETE);
     let interrupted = directory.join(journal::NAME);
     let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
@@ -132,9 +132,9 @@ fn part(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, Stored
     };
     // A journal's checksums pinpoint a damaged line, but a symlink may point to any file, so check its hash first.
     if is_complete && path.is_symlink() {
-        StoredResults::read(directory)?.check(journal::COMPLETE)?;
+        StoredResults::read(directory)?.verify_file(journal::COMPLETE)?;
     }
-    let mut provenance = journal::provenance(&path)?;
+    let mut provenance = journal::read_provenance(&path)?;
     // Journals that differ only in their sampling rule can still be merged.
     provenance.sampling = Sampling::Fixed;
     Ok(ShardJournal { directory, path, is_complete, provenance })
@@ -150,8 +150,8 @@ impl ShardJournal<'_> {
         stays_open: bool,
     ) -> Result<Option<String>, StoredError> {
         let before = aggregate.count();
-        let damage = if self.is_complete { Damage::Refuse } else { Damage::Drop };
-        let lines = ongoing::fold(&self.path, codec, |_| None, damage, aggregate, stays_open)?;
+        let damage = if self.is_complete { DamagePolicy::Reject } else { DamagePolicy::Truncate };
+        let lines = ongoing::aggregate_journal(&self.path, codec, |_| None, damage, aggregate, stays_open)?;
         if !self.is_complete {
             // Name the shard rather than the file, since results must not contain paths.
             let suffix = self
@@ -172,10 +172,10 @@ impl ShardJournal<'_> {
             missing += usize::from(!aggregate.has(campaign.loaded.settings[setting].number, seed));
         }
         if missing > 0 || aggregate.count() - before != total {
-            return Err(Cause::MissingRuns { missing, all: total }.at(&self.path));
+            return Err(Cause::MissingRuns { missing, total }.at(&self.path));
         }
         let stored = StoredResults::read(self.directory)?;
-        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| stored.check(name))?;
+        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| stored.verify_file(name))?;
         Ok(None)
     }
 }
@@ -186,7 +186,7 @@ fn common_build(parts: &[ShardJournal<'_>]) -> Result<Build, StoredError> {
         Some(other) => {
             let found = other.provenance.build();
             let first = parts[0].path.clone();
-            Err(Cause::OtherBuild { found, first, of_first: build }.at(&other.path))
+            Err(Cause::BuildMismatch { found, first, first_build: build }.at(&other.path))
         }
         None => Ok(build),
     }
@@ -199,17 +199,17 @@ fn check_compatible(parts: &[ShardJournal<'_>], expected: &Provenance) -> Result
         let path = &part.path;
         let shard = part.provenance.header.shard;
         if let Some(reason) = part.provenance.differs(expected) {
-            return Err(Cause::OtherRuns(reason).at(path));
+            return Err(Cause::ProvenanceMismatch(reason).at(path));
         }
         match (shard_count(part), shard_count(&parts[0])) {
             (Some(found), Some(first)) if found != first => {
-                return Err(Cause::OtherDivision { found, first }.at(path));
+                return Err(Cause::ShardCountMismatch { found, first }.at(path));
             }
             (None, _) if parts.len() > 1 || part.is_complete => return Err(Cause::NotAShard.at(path)),
             _ => {}
         }
         if let Some(duplicate) = parts[..index].iter().find(|other| other.provenance.header.shard == shard) {
-            return Err(Cause::SameShard { as_at: duplicate.path.clone() }.at(path));
+            return Err(Cause::DuplicateShard { other_path: duplicate.path.clone() }.at(path));
         }
     }
     Ok(())
@@ -220,18 +220,21 @@ fn check_all_shards_present(parts: &[ShardJournal<'_>]) -> Result<(), StoredErro
     let total = present.first().map_or(0, |(_, total)| *total);
     let missing = (1..=total).filter(|number| !present.contains(&(*number, total))).take(MAX_RUNS as usize);
     let numbers: Vec<u32> = missing.collect();
-    if numbers.is_empty() { Ok(()) } else { Err(Cause::MissingShards { numbers, of: total }.at("")) }
+    if numbers.is_empty() { Ok(()) } else { Err(Cause::MissingShards { numbers, total }.at("")) }
 }
 
 /// Returns notices for the metrics and properties in the journals that this build does not know.
-fn unknown(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
+fn unknown_name_notices(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
     let lists = [
         ("metrics", aggregate.unknown_columns().map(String::from).collect(), "they are in runs.csv only"),
         ("metrics of windows", codec.unknown_window_columns(), "they are left out of windows.csv"),
         ("properties", codec.unknown_properties(), "they are left out of the verdicts"),
     ];
     let notice = |(category, names, consequence): (&str, Vec<String>, &str)| {
-        printable(&format!("this build does not know these {category}, so {consequence}: {}", names.join(", ")))
+        sanitize_for_terminal(&format!(
+            "this build does not know these {category}, so {consequence}: {}",
+            names.join(", ")
+        ))
     };
     lists.into_iter().filter(|(_, names, _)| !names.is_empty()).map(notice).collect()
 }
@@ -240,7 +243,7 @@ fn unknown(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
 /// them.
 pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
     let Results { kept, judgements, .. } = results;
-    let seeds = |setting: u32| kept.of_setting(setting).iter().map(|run| run.seed);
+    let seeds = |setting: u32| kept.for_setting(setting).iter().map(|run| run.seed);
     for judgement in judgements {
         let expectation = &campaign.expectations[judgement.expectation as usize];
         let Subject::Metric { versus: Some(versus), .. } = &expectation.subject else { continue };

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::summary::SummaryOfSweep;
+use super::summary::SweepSummary;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::ineffective_faults;
 use crate::campaign::runs::notices::kind::{
-    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, saturated_windows, topic,
+    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, dedup_key, saturated_windows,
 };
-use crate::campaign::runs::notices::load::in_windows;
+use crate::campaign::runs::notices::load::format_windows;
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::scenario::spec::Spec;
@@ -21,7 +21,7 @@ const LISTED_MAX: usize = 8;
 /// The maximum number of settings that one notice names.
 const NAMED_MAX: usize = 3;
 /// A longer notice would exceed two terminal lines, so it names fewer settings.
-const LETTERS_MAX: usize = 180;
+const TEXT_LEN_MAX: usize = 180;
 
 /// The notices of all settings of a sweep, grouped by topic.
 pub(super) struct SettingNotices {
@@ -30,7 +30,7 @@ pub(super) struct SettingNotices {
     /// The settings that the recommendation names.
     chosen: Vec<usize>,
     /// Whether every fault that was ineffective in one setting had an effect in another.
-    idle_only_in_controls: bool,
+    ineffective_only_in_controls: bool,
     /// The paths that the axes set.
     swept_paths: Vec<String>,
     groups: Vec<Group>,
@@ -42,7 +42,7 @@ pub(super) struct SettingNotices {
 struct Group {
     /// The first notice, or the first from a chosen setting. "Saturated" takes precedence over "nearly saturated".
     notice: Notice,
-    is_of_chosen: bool,
+    is_from_chosen: bool,
     settings: Vec<usize>,
     /// Whether the notices in the group differ in their numbers.
     varies: bool,
@@ -56,7 +56,7 @@ struct Group {
 type GroupKey = (String, usize);
 
 fn group_keys(notices: &[Notice]) -> Vec<GroupKey> {
-    let topics: Vec<String> = notices.iter().map(topic).collect();
+    let topics: Vec<String> = notices.iter().map(dedup_key).collect();
     let earlier = |index: usize| topics[..index].iter().filter(|other| **other == topics[index]).count();
     (0..topics.len()).map(|index| (topics[index].clone(), earlier(index))).collect()
 }
@@ -82,7 +82,7 @@ impl SettingNotices {
         let mut collected = SettingNotices {
             by_setting: vec![Vec::new(); settings],
             chosen,
-            idle_only_in_controls: false,
+            ineffective_only_in_controls: false,
             swept_paths: swept_paths(&campaign.loaded.base),
             groups: Vec::new(),
             group_indices: BTreeMap::new(),
@@ -101,7 +101,7 @@ impl SettingNotices {
             return Ok(collected);
         }
         let mut ineffective = vec![BTreeSet::new(); settings];
-        aggregate.visit(|run, row| {
+        aggregate.for_each_run(|run, row| {
             let Some(timeline) = &row.course else { return };
             let notices = &timeline.typed_notices();
             let setting = run.setting as usize;
@@ -114,7 +114,7 @@ impl SettingNotices {
             }
         })?;
         // Each case must be tested by its own fault.
-        collected.idle_only_in_controls = !campaign.loaded.base.has_cases()
+        collected.ineffective_only_in_controls = !campaign.loaded.base.has_cases()
             && ineffective_faults::have_effect_elsewhere(&campaign.loaded.settings, &ineffective);
         Ok(collected)
     }
@@ -125,7 +125,7 @@ impl SettingNotices {
             let runs = is_run_notice.then_some(0);
             self.groups.push(Group {
                 notice: notice.clone(),
-                is_of_chosen: false,
+                is_from_chosen: false,
                 settings: Vec::new(),
                 varies: false,
                 runs,
@@ -136,13 +136,13 @@ impl SettingNotices {
         let group = &mut self.groups[index];
         group.varies |= group.notice.text != notice.text;
         group.runs = group.runs.map(|runs| runs + 1);
-        if !group.is_of_chosen && self.chosen.contains(&setting) {
+        if !group.is_from_chosen && self.chosen.contains(&setting) {
             group.notice = notice.clone();
-            group.is_of_chosen = true;
+            group.is_from_chosen = true;
         }
         group.saturated_windows.extend(saturated_windows(notice).into_iter().flatten().cloned());
         let is_worse = saturated_windows(notice).is_some() && saturated_windows(&group.notice).is_none();
-        if is_worse && group.is_of_chosen == self.chosen.contains(&setting) {
+        if is_worse && group.is_from_chosen == self.chosen.contains(&setting) {
             group.notice = notice.clone();
         }
         if group.settings.last() != Some(&setting) {
@@ -160,7 +160,7 @@ impl SettingNotices {
     /// Adds the notices to `summary` and its settings. Notices in `general` that concern only some settings are
     /// qualified
     /// with those settings' `names`. `runs` is the run count of each setting.
-    pub fn add_to(&self, summary: &mut SummaryOfSweep, general: Vec<Notice>, names: &[String], runs: &[usize]) {
+    pub fn add_to(&self, summary: &mut SweepSummary, general: Vec<Notice>, names: &[String], runs: &[usize]) {
         for (setting, setting_notices) in self.by_setting.iter().enumerate() {
             summary.settings[setting].notices = summary.texts_for_part(setting_notices.clone());
         }
@@ -170,18 +170,18 @@ impl SettingNotices {
 
         let (common, mut others): (Vec<&Group>, Vec<&Group>) =
             self.groups.iter().partition(|group| self.is_common(group));
-        sort::by_key(&mut others, |group| self.kind_of(group).severity() as u8);
+        sort::by_key(&mut others, |group| self.effective_kind(group).severity() as u8);
         let unlisted = others.split_off(others.len().min(LISTED_MAX));
         let mut notices = Vec::new();
         for group in common.into_iter().chain(others) {
-            let mut notice = Notice::new(self.kind_of(group), group.sentence(names, runs));
+            let mut notice = Notice::new(self.effective_kind(group), group.message(names, runs));
             notice.subject.clone_from(&group.notice.subject);
             notices.push(notice);
         }
         if let Some(most_severe) = unlisted.first() {
             let more = pluralize(unlisted.len(), "more notice");
             let text = format!("{more} about single settings: see `settings` in summary.json");
-            notices.push(Notice::new(self.kind_of(most_severe), text));
+            notices.push(Notice::new(self.effective_kind(most_severe), text));
         }
         summary.add_notices(notices);
     }
@@ -191,10 +191,10 @@ impl SettingNotices {
     }
 
     /// Returns the sweep-level kind of a notice, downgraded if it concerns only less relevant settings.
-    fn kind_of(&self, group: &Group) -> NoticeKind {
+    fn effective_kind(&self, group: &Group) -> NoticeKind {
         match group.notice.kind {
-            kind if group.is_of_chosen => kind,
-            NoticeKind::IneffectiveFaults if self.idle_only_in_controls => NoticeKind::OfOtherSettings,
+            kind if group.is_from_chosen => kind,
+            NoticeKind::IneffectiveFaults if self.ineffective_only_in_controls => NoticeKind::OfOtherSettings,
             // Without the warning, identical rows would suggest that the mechanism makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
@@ -205,17 +205,17 @@ impl SettingNotices {
 }
 
 impl Group {
-    fn sentence(&self, names: &[String], runs: &[usize]) -> String {
+    fn message(&self, names: &[String], runs: &[usize]) -> String {
         for max_names in (2..=NAMED_MAX).rev() {
-            let text = self.sentence_naming(max_names, names, runs);
-            if text.len() <= LETTERS_MAX {
+            let text = self.message_with_name_limit(max_names, names, runs);
+            if text.len() <= TEXT_LEN_MAX {
                 return text;
             }
         }
-        self.sentence_naming(1, names, runs)
+        self.message_with_name_limit(1, names, runs)
     }
 
-    fn sentence_naming(&self, max_names: usize, names: &[String], runs: &[usize]) -> String {
+    fn message_with_name_limit(&self, max_names: usize, names: &[String], runs: &[usize]) -> String {
         let mut details = Vec::new();
         if self.settings.len() < names.len() {
             let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
@@ -231,7 +231,7 @@ impl Group {
         let named = saturated_windows(&self.notice).unwrap_or_default();
         let others: Vec<_> = self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned().collect();
         if !others.is_empty() {
-            details.push(format!("in some runs also {}", in_windows(&others)));
+            details.push(format!("in some runs also {}", format_windows(&others)));
         }
         if self.varies {
             details.push("the numbers vary".into());

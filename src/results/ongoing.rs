@@ -12,7 +12,7 @@ use super::data_copies;
 use super::error::{Cause, StoredError};
 use super::files::OutputError;
 use super::folders::replacement::Permission;
-use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
+use super::journal::{self, Codec, DamagePolicy, Journal, Lines, Shelf};
 use super::provenance::{Build, Header, Provenance};
 use super::run_dir::{Manifest, RunDir};
 use crate::campaign::Campaign;
@@ -22,13 +22,13 @@ use crate::campaign::aggregate::{Aggregate, Record, Rows};
 pub const REPORT: &str = "report.partial";
 
 /// The name to which a journal is moved if its first line was lost.
-pub(crate) const SET_ASIDE: &str = "journal.damaged.partial";
+pub(crate) const QUARANTINED_JOURNAL: &str = "journal.damaged.partial";
 
 /// Options for resuming a sweep.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Resumption<'a> {
+pub(crate) struct ResumeOptions<'a> {
     /// How to handle a damaged line.
-    pub damage: Damage,
+    pub damage: DamagePolicy,
     /// What the sweep may overwrite if its journal is blank and it has to start over.
     pub permission: Permission<'a>,
     /// The scenario file, for the command suggested in error messages.
@@ -37,9 +37,9 @@ pub(crate) struct Resumption<'a> {
     pub set: &'a [(String, String)],
 }
 
-impl Resumption<'_> {
+impl ResumeOptions<'_> {
     /// Returns the command that converts the finished runs in `directory` to partial results.
-    fn salvage(&self, directory: &Path) -> String {
+    fn salvage_command(&self, directory: &Path) -> String {
         // The output is a sibling directory, and `.` has no name to append a suffix to.
         let directory: PathBuf = match directory.file_name() {
             Some(_) => directory.components().collect(),
@@ -101,11 +101,11 @@ impl OpenSweep {
         permission: Permission<'_>,
     ) -> Result<OpenSweep, OutputError> {
         let runs = Provenance::with_data(header.clone(), campaign);
-        let directory = RunDir::prepare_for(path, &runs, permission)?;
+        let directory = RunDir::prepare_with_provenance(path, &runs, permission)?;
         directory.remove(REPORT)?;
         let journal_path = path.join(journal::NAME);
         let codec = Codec::for_campaign(campaign);
-        let journal = Journal::begin_for(&journal_path, &runs, &codec)?;
+        let journal = Journal::create_with_codec(&journal_path, &runs, &codec)?;
         Ok(OpenSweep {
             directory,
             journal,
@@ -125,7 +125,7 @@ impl OpenSweep {
         path: &Path,
         campaign: &Campaign,
         header: &Header,
-        options: &Resumption<'_>,
+        options: &ResumeOptions<'_>,
     ) -> Result<Option<OpenSweep>, Refusal> {
         let journal_path = path.join(journal::NAME);
         if !journal_path.is_file() {
@@ -133,29 +133,29 @@ impl OpenSweep {
         }
         let runs = Provenance::with_data(header.clone(), campaign);
         // A matching journal proves that these runs were allowed here, and nothing is overwritten before it is checked.
-        let is_blank = journal::provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
-        let permission = if is_blank { options.permission } else { Permission::Anything };
-        let directory = RunDir::prepare_for(path, &runs, permission)?;
+        let is_blank = journal::read_provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
+        let permission = if is_blank { options.permission } else { Permission::OverwriteAll };
+        let directory = RunDir::prepare_with_provenance(path, &runs, permission)?;
         let mut codec = Codec::for_campaign(campaign);
         let mut aggregate = Aggregate::default();
         let differs = |found: &Provenance| {
-            other_runs(found, &runs).map(|reason| {
+            describe_mismatch(found, &runs).map(|reason| {
                 if found.build() == Build::current() {
                     reason
                 } else {
                     format!(
                         "{reason}; only that build can add runs. `{}` writes the finished runs as results",
-                        options.salvage(path)
+                        options.salvage_command(path)
                     )
                 }
             })
         };
-        let lines = fold(&journal_path, &mut codec, differs, options.damage, &mut aggregate, true);
+        let lines = aggregate_journal(&journal_path, &mut codec, differs, options.damage, &mut aggregate, true);
         let lines = lines.map_err(|error| Refusal::Journal(error.into()))?;
         directory.remove(REPORT)?;
         let journal = match lines {
             Some(lines) => Journal::go_on(&journal_path, lines),
-            None => Journal::begin_for(&journal_path, &runs, &codec),
+            None => Journal::create_with_codec(&journal_path, &runs, &codec),
         };
         Ok(Some(OpenSweep {
             directory,
@@ -172,7 +172,7 @@ impl OpenSweep {
     /// Fails if the journal cannot be written.
     pub(crate) fn record(&mut self, record: Record) -> Result<(), OutputError> {
         let text = self.codec.encode(&record);
-        self.keep(record, &text)
+        self.append(record, &text)
     }
 
     /// Adds a run that another process simulated, given as a journal line. Returns whether the run belongs to this
@@ -195,15 +195,16 @@ impl OpenSweep {
         text: &str,
         is_wanted: impl Fn(u32, u64) -> bool,
     ) -> Result<bool, OutputError> {
-        let record = self.codec.decode_own(text.as_bytes()).filter(|run| is_wanted(run.kept.setting, run.kept.seed));
-        let Some(record) = record.filter(|run| !self.folded.has(run.kept.setting, run.kept.seed)) else {
+        let record =
+            self.codec.decode_current(text.as_bytes()).filter(|run| is_wanted(run.summary.setting, run.summary.seed));
+        let Some(record) = record.filter(|run| !self.folded.has(run.summary.setting, run.summary.seed)) else {
             return Ok(false);
         };
-        self.keep(record, text).map(|()| true)
+        self.append(record, text).map(|()| true)
     }
 
-    fn keep(&mut self, record: Record, text: &str) -> Result<(), OutputError> {
-        let offset = self.journal.append(record.kept.setting, record.kept.seed, text)?;
+    fn append(&mut self, record: Record, text: &str) -> Result<(), OutputError> {
+        let offset = self.journal.append(record.summary.setting, record.summary.seed, text)?;
         self.folded.insert_stored(record, Arc::clone(&self.rows), offset);
         Ok(())
     }
@@ -221,13 +222,14 @@ pub fn read(
     aggregate: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
-    let differs =
-        |found: &Provenance| other_runs(found, &Provenance { sampling: found.sampling, ..expected.clone().into() });
-    Ok(fold(journal_path, codec, differs, Damage::Refuse, aggregate, stays_open)?)
+    let differs = |found: &Provenance| {
+        describe_mismatch(found, &Provenance { sampling: found.sampling, ..expected.clone().into() })
+    };
+    Ok(aggregate_journal(journal_path, codec, differs, DamagePolicy::Reject, aggregate, stays_open)?)
 }
 
 /// Describes how `found` differs from `expected`, including the shard.
-fn other_runs(found: &Provenance, expected: &Provenance) -> Option<String> {
+fn describe_mismatch(found: &Provenance, expected: &Provenance) -> Option<String> {
     if let Some(difference) = found.differs(expected) {
         return Some(difference);
     }
@@ -245,19 +247,19 @@ fn shard_name(runs: &Provenance) -> String {
 }
 
 /// Adds the runs in a journal to `aggregate`, unless `differs` rejects their provenance.
-pub(super) fn fold(
+pub(super) fn aggregate_journal(
     journal_path: &Path,
     codec: &mut Codec,
     differs: impl FnOnce(&Provenance) -> Option<String>,
-    damage: Damage,
+    damage: DamagePolicy,
     aggregate: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, StoredError> {
     let rows = Shelf::open(journal_path, codec, stays_open);
-    let rows = rows.map_err(|error| Cause::System(std::io::Error::other(error.reason)).at(journal_path))?;
+    let rows = rows.map_err(|error| Cause::Io(std::io::Error::other(error.reason)).at(journal_path))?;
     let on_record = |record, offset| aggregate.insert_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, offset);
     let lines = journal::read_with(journal_path, differs, damage, codec, on_record)?;
-    aggregate.note_unknown_columns(codec.unknown_columns());
+    aggregate.add_unknown_columns(codec.unknown_columns());
     Ok(lines)
 }
 
@@ -266,13 +268,13 @@ pub(super) fn fold(
 ///
 /// # Errors
 /// Fails like [`RunDir::prepare`], or if the journal cannot be renamed.
-pub(crate) fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
+pub(crate) fn quarantine_headerless_journal(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
     let journal_path = path.join(journal::NAME);
     if !journal_path.is_file() || !journal::has_zeroed_header(&journal_path) {
         return Ok(false);
     }
-    let _lock = RunDir::prepare_for(path, runs, Permission::Anything)?;
-    let renamed = std::fs::rename(&journal_path, path.join(SET_ASIDE));
+    let _lock = RunDir::prepare_with_provenance(path, runs, Permission::OverwriteAll)?;
+    let renamed = std::fs::rename(&journal_path, path.join(QUARANTINED_JOURNAL));
     renamed.map(|()| true).map_err(|error| OutputError { path: journal_path, reason: error.to_string() })
 }
 

@@ -12,14 +12,14 @@ pub(crate) use window::Window;
 
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic, failures_reach};
+use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_among_failures};
 use crate::encoding::record;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
 pub(crate) const GETS: OpClass = OpClass::Single(MetricOp::Get);
 pub(crate) const PUTS: OpClass = OpClass::Single(MetricOp::Put);
 /// The operations whose latencies depend on R and W.
-pub(crate) const SIDES: [OpClass; 2] = [GETS, PUTS];
+pub(crate) const QUORUM_OPS: [OpClass; 2] = [GETS, PUTS];
 /// The reported operation classes. Updates are omitted, since each is a get and a put.
 pub(crate) const CLASSES: [OpClass; 4] = [GETS, PUTS, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
 pub(crate) const PERCENTILES: [Stat; 3] = [Stat::P50, Stat::P99, Stat::P999];
@@ -29,7 +29,7 @@ pub(crate) const ALL_CLIENTS: &str = "";
 /// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
 pub(crate) const OPERATIONS_MIN: u64 = 20;
 /// The minimum number of samples beyond a percentile. This many failures there establish that failures reach it.
-pub(super) const BEYOND_MIN: u64 = 10;
+pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
 
 record! {
     /// What some clients observed in one window, pooled over a setting's runs. Counts are scaled to real operations in
@@ -83,15 +83,15 @@ record! {
 }
 
 impl Outcome {
-    pub fn of(&self, class: OpClass) -> Option<&OperationOutcome> {
+    pub fn operation(&self, class: OpClass) -> Option<&OperationOutcome> {
         self.operations.iter().find(|operations| operations.op == class.as_str())
     }
 
-    pub fn is_harmed(&self) -> bool {
+    pub fn has_harm(&self) -> bool {
         self.failed + self.stale > 0
     }
 
-    pub fn is_of_all_clients(&self) -> bool {
+    pub fn covers_all_clients(&self) -> bool {
         self.clients == ALL_CLIENTS
     }
 
@@ -99,111 +99,112 @@ impl Outcome {
     /// lacks them.
     pub fn harm(&self, kind: HarmKind) -> Cell {
         let cell = match kind {
-            HarmKind::StaleReads => share(self.stale, self.reads),
-            HarmKind::FailedOperations => share(self.failed, self.count),
-            HarmKind::LostWrites => gap(Gap::NoData),
+            HarmKind::StaleReads => rate_cell(self.stale, self.reads),
+            HarmKind::FailedOperations => rate_cell(self.failed, self.count),
+            HarmKind::LostWrites => gap_cell(MissingReason::NoData),
         };
         let with_interval = self.harms.iter().find(|harm| harm.kind == kind);
         Cell { interval: with_interval.and_then(|harm| harm.cell(false).interval), ..cell }
     }
 
     /// Returns the failure rate of an operation class.
-    pub fn failures(&self, class: OpClass) -> Cell {
-        self.of(class).map_or(gap(Gap::NoEvent), |operations| share(operations.failed, operations.count))
+    pub fn failure_rate(&self, class: OpClass) -> Cell {
+        self.operation(class)
+            .map_or(gap_cell(MissingReason::NoEvent), |operations| rate_cell(operations.failed, operations.count))
     }
 
     /// Returns a percentile or the maximum of successful operations. If most fail, the rest are unrepresentative, so
     /// this
     /// returns the failure rate instead.
     pub fn latency(&self, class: OpClass, stat: Stat) -> Cell {
-        match self.of(class) {
-            None => gap(Gap::NoEvent),
-            Some(operations) if operations.mostly_fail() => Cell::failing(operations.failed_share()),
-            Some(operations) => operations.of_successes(stat),
+        match self.operation(class) {
+            None => gap_cell(MissingReason::NoEvent),
+            Some(operations) if operations.is_mostly_failing() => Cell::from_failure_rate(operations.failure_rate()),
+            Some(operations) => operations.success_latency(stat),
         }
     }
 
     /// Returns a percentile with failures ranked last. The median substitutes for a tail with too few samples, so
     /// failures
     /// that reach P99 replace the median too.
-    pub fn tail(&self, class: OpClass, stat: Stat) -> Cell {
-        let Some(operations) = self.of(class) else { return gap(Gap::NoEvent) };
-        let failed = operations.failed_share();
-        if operations.failed >= BEYOND_MIN && failures_reach(&class.latency_metric(Stat::P99), failed) {
-            return Cell::failing(failed);
+    pub fn tail_latency(&self, class: OpClass, stat: Stat) -> Cell {
+        let Some(operations) = self.operation(class) else { return gap_cell(MissingReason::NoEvent) };
+        let failed = operations.failure_rate();
+        if operations.failed >= TAIL_SAMPLES_MIN && falls_among_failures(&class.latency_metric(Stat::P99), failed) {
+            return Cell::from_failure_rate(failed);
         }
-        operations.with_failures(class, stat)
+        operations.latency_with_failures(class, stat)
     }
 }
 
 impl OperationOutcome {
-    pub fn failed_share(&self) -> f64 {
+    pub fn failure_rate(&self) -> f64 {
         self.failed as f64 / self.count as f64
     }
 
-    pub fn mostly_fail(&self) -> bool {
-        self.failed_share() > 0.5
+    pub fn is_mostly_failing(&self) -> bool {
+        self.failure_rate() > 0.5
     }
 
     pub fn has_latencies(&self) -> bool {
         !self.latencies_ms.is_empty()
     }
 
-    pub(super) fn of_successes(&self, stat: Stat) -> Cell {
+    pub(super) fn success_latency(&self, stat: Stat) -> Cell {
         if stat == Stat::Max {
-            return self.max_ms.map_or(gap(Gap::NoData), value);
+            return self.max_ms.map_or(gap_cell(MissingReason::NoData), value_cell);
         }
-        let range = ends(&self.seeds_ms, stat);
-        Cell { range, are_seeds_apart: range.is_some(), ..percentile(&self.latencies_ms, stat) }
+        let range = percentile_bounds(&self.seeds_ms, stat);
+        Cell { range, has_outlier_seeds: range.is_some(), ..percentile_cell(&self.latencies_ms, stat) }
     }
 
-    pub(super) fn with_failures(&self, class: OpClass, stat: Stat) -> Cell {
+    pub(super) fn latency_with_failures(&self, class: OpClass, stat: Stat) -> Cell {
         let percentiles = if self.failed > 0 { &self.with_failures_ms } else { &self.latencies_ms };
-        let cell = Cell { interval: ends(&self.intervals_ms, stat), ..percentile(percentiles, stat) };
-        cell.with_failures(&class.latency_metric(stat), self.failed_share())
+        let cell = Cell { interval: percentile_bounds(&self.intervals_ms, stat), ..percentile_cell(percentiles, stat) };
+        cell.with_failures(&class.latency_metric(stat), self.failure_rate())
     }
 }
 
-fn value(number: f64) -> Cell {
+fn value_cell(number: f64) -> Cell {
     Cell::new((number, None), Statistic::Pooled)
 }
 
-fn gap(reason: Gap) -> Cell {
-    Cell::gap(reason, Statistic::Pooled)
+fn gap_cell(reason: MissingReason) -> Cell {
+    Cell::missing(reason, Statistic::Pooled)
 }
 
-fn share(events: u64, operations: u64) -> Cell {
-    if operations == 0 { gap(Gap::NoData) } else { value(events as f64 / operations as f64) }
+fn rate_cell(events: u64, operations: u64) -> Cell {
+    if operations == 0 { gap_cell(MissingReason::NoData) } else { value_cell(events as f64 / operations as f64) }
 }
 
 /// Returns the entry for `stat` in a list that parallels [`PERCENTILES`].
-fn entry<T>(by_percentile: &[T], stat: Stat) -> Option<&T> {
+fn percentile_entry<T>(by_percentile: &[T], stat: Stat) -> Option<&T> {
     by_percentile.get(PERCENTILES.iter().position(|known| *known == stat)?)
 }
 
-fn percentile(by_percentile: &[Option<f64>], stat: Stat) -> Cell {
-    match entry(by_percentile, stat) {
-        Some(Some(ms)) => value(*ms),
-        Some(None) => gap(Gap::TooFewSamples),
-        None => gap(Gap::NoData),
+fn percentile_cell(by_percentile: &[Option<f64>], stat: Stat) -> Cell {
+    match percentile_entry(by_percentile, stat) {
+        Some(Some(ms)) => value_cell(*ms),
+        Some(None) => gap_cell(MissingReason::TooFewSamples),
+        None => gap_cell(MissingReason::NoData),
     }
 }
 
 /// Returns the bounds for `stat`. An upper bound that failures reach is stored as null and returned as infinity.
-fn ends(by_percentile: &[Vec<Option<f64>>], stat: Stat) -> Option<(f64, f64)> {
-    let [Some(low), high] = entry(by_percentile, stat)?[..] else { return None };
+fn percentile_bounds(by_percentile: &[Vec<Option<f64>>], stat: Stat) -> Option<(f64, f64)> {
+    let [Some(low), high] = percentile_entry(by_percentile, stat)?[..] else { return None };
     Some((low, high.unwrap_or(f64::INFINITY)))
 }
 
 /// Returns the outcomes of one setting. `table` must be sorted by setting.
-pub(crate) fn of_setting(table: &[Outcome], setting: usize) -> &[Outcome] {
+pub(crate) fn for_setting(table: &[Outcome], setting: usize) -> &[Outcome] {
     let start = table.partition_point(|outcome| outcome.setting < setting);
     let end = table.partition_point(|outcome| outcome.setting <= setting);
     &table[start..end]
 }
 
 pub(crate) fn find<'a>(table: &'a [Outcome], setting: usize, window: Window, clients: &str) -> Option<&'a Outcome> {
-    of_setting(table, setting).iter().find(|outcome| outcome.window == window && outcome.clients == clients)
+    for_setting(table, setting).iter().find(|outcome| outcome.window == window && outcome.clients == clients)
 }
 
 /// Returns the windows to display: the phases if at least two have operations, and otherwise the whole run.

@@ -43,7 +43,7 @@ pub(super) fn is_about_outdated(text: &str, overrides: &[(String, String)]) -> b
 
 impl Loaded {
     /// Returns the description to display, or an empty string if overrides may contradict it.
-    pub(crate) fn shown_about(&self) -> &str {
-        if is_about_outdated(&self.text, self.given_overrides()) { "" } else { &self.about }
+    pub(crate) fn display_about(&self) -> &str {
+        if is_about_outdated(&self.text, self.user_overrides()) { "" } else { &self.about }
     }
 }

@@ -4,8 +4,8 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::outcomes::{self, ALL_CLIENTS, Outcome, Window};
-use super::summary::of_run::metrics;
-use super::summary::{Value, with_six_decimals};
+use super::summary::of_run::scope_metrics;
+use super::summary::{Value, round_to_six_decimals};
 use crate::campaign::runs::names::scope;
 use crate::cluster::config::RunConfig;
 use crate::encoding::{Named, record};
@@ -39,9 +39,9 @@ record! {
         /// Present if any read returned several siblings.
         pub siblings: Option<SiblingCounts> [Sparse],
         /// Present if there were any hints.
-        pub hints: Option<HintAccount> [Sparse],
+        pub hints: Option<HintCounts> [Sparse],
         /// Present if the membership changed.
-        pub moved: Option<MovedCopies> [Sparse],
+        pub moved: Option<MovedReplicas> [Sparse],
         pub busiest_disk: Option<BusiestNode> [Sparse],
         pub busiest_cpu: Option<BusiestNode> [Sparse],
         /// The CPU time per request, as written in the scenario.
@@ -84,7 +84,7 @@ record! {
     /// Hint counts for the measured period. `stored` plus `from_warmup` equals the sum of the next five fields.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct HintAccount {
+    pub struct HintCounts {
         pub stored: u64,
         pub from_warmup: u64,
         pub delivered: u64,
@@ -103,7 +103,7 @@ record! {
     /// The replicas moved by membership changes.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct MovedCopies {
+    pub struct MovedReplicas {
         /// The replicas sent, counting each transfer.
         pub copies: u64,
         /// The replicas moved while clients were being measured.
@@ -132,21 +132,21 @@ impl RunOverview {
         let phases = outcomes::windows(table);
         let mut operations = Vec::new();
         for &class in OpClass::ALL {
-            for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients()) {
+            for outcome in table.iter().filter(|outcome| outcome.covers_all_clients()) {
                 if outcome.window == Window::Whole || phases.contains(&outcome.window) {
-                    operations.extend(rows(config, measured, outcome, class));
+                    operations.extend(operation_rows(config, measured, outcome, class));
                 }
             }
         }
         let busiest = |(node, utilization): (NodeId, f64)| BusiestNode {
             node: config.node_names[node.index()].clone(),
-            utilization: with_six_decimals(utilization),
+            utilization: round_to_six_decimals(utilization),
         };
         let busiest_cpu = measured.busiest_cpu(&whole_run).map(busiest);
         let group_sessions: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
         let mut fault_window = None;
         if phases.contains(&Window::During) {
-            fault_window = scope(config, &Window::During.narrow(ALL_CLIENTS)).map(|scope| scope.window);
+            fault_window = scope(config, &Window::During.to_filter(ALL_CLIENTS)).map(|scope| scope.window);
         }
 
         let mut groups = Vec::new();
@@ -158,7 +158,7 @@ impl RunOverview {
         let mut regions = Vec::new();
         if config.region_totals && config.region_names.len() > 1 {
             for (index, name) in config.region_names.iter().enumerate() {
-                regions.push((name, crate::campaign::runs::names::clients_in(config, index)));
+                regions.push((name, crate::campaign::runs::names::region_group_id(config, index)));
             }
         }
 
@@ -167,14 +167,14 @@ impl RunOverview {
             events: measured.end().events,
             sample: measured.sample(),
             operations,
-            during: if phases == [Window::Whole] { String::new() } else { during(config, measured) },
+            during: if phases == [Window::Whole] { String::new() } else { describe_fault_window(config, measured) },
             clients_during: main_metrics(measured, &groups, fault_window),
             regions: main_metrics(measured, &regions, Some(whole_run.window)),
             regions_during: main_metrics(measured, &regions, fault_window),
-            requests: if measured.has_full_load() { requests(measured) } else { Named::default() },
-            siblings: siblings(measured),
-            hints: hints(measured),
-            moved: moved(measured),
+            requests: if measured.has_full_load() { extra_request_counts(measured) } else { Named::default() },
+            siblings: sibling_counts(measured),
+            hints: hint_counts(measured),
+            moved: moved_replicas(measured),
             busiest_disk: measured.busiest_storage(&whole_run).map(busiest),
             cpu_per_request: busiest_cpu.as_ref().map_or(String::new(), |_| config.node.cpu.to_string()),
             busiest_cpu,
@@ -187,7 +187,7 @@ fn main_metrics(measured: &Measured, clients: &[(&String, GroupId)], window: Opt
     let mut by_name = Vec::new();
     for (name, id) in clients {
         let scope = Scope { window, client: Some(*id), ..Scope::default() };
-        by_name.push((name.to_string(), metrics(measured, &scope, is_main_metric)));
+        by_name.push((name.to_string(), scope_metrics(measured, &scope, is_main_metric)));
     }
     Named(by_name)
 }
@@ -199,7 +199,7 @@ fn is_main_metric(metric: &Metric) -> bool {
     }
 }
 
-fn during(config: &RunConfig, measured: &Measured) -> String {
+fn describe_fault_window(config: &RunConfig, measured: &Measured) -> String {
     let end = measured.end();
     let covers_changes = config.after_recovery.is_some() && !end.moves.is_empty();
     let during = match (end.faults.len(), covers_changes) {
@@ -216,19 +216,19 @@ fn during(config: &RunConfig, measured: &Measured) -> String {
 
 /// Returns the row for one operation class in a window, followed by a successes-only row if failures change the
 /// latencies. Returns no rows if there were no operations.
-fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
-    let narrow = outcome.window.narrow(ALL_CLIENTS);
-    let (Some(operations), Some(scope)) = (outcome.of(op), scope(config, &narrow)) else { return Vec::new() };
+fn operation_rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
+    let narrow = outcome.window.to_filter(ALL_CLIENTS);
+    let (Some(operations), Some(scope)) = (outcome.operation(op), scope(config, &narrow)) else { return Vec::new() };
     let started = operations.count;
     let ok = started - operations.failed;
     // Only these rows count a failure with the time that it took.
     let overall = STATS.map(|stat| measured.value(&op.latency_metric(stat), &scope));
-    let successful =
-        STATS.map(|stat| operations.of_successes(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
+    let successful = STATS
+        .map(|stat| operations.success_latency(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
 
     let mut variants = vec![(started, false, overall)];
     // Compare only percentiles, since a single timeout changes the maximum.
-    let percentiles_differ = overall[..3].iter().zip(successful).any(|(overall, ok)| are_apart(*overall, ok));
+    let percentiles_differ = overall[..3].iter().zip(successful).any(|(overall, ok)| latencies_differ(*overall, ok));
     if 0 < ok && ok < started && percentiles_differ {
         variants.push((ok, true, successful));
     }
@@ -252,13 +252,13 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
 
 fn latency_or_bound(latency: MetricValue) -> Value {
     match latency {
-        MetricValue::AtLeast(bound) => Value::of(Some(bound), Unit::Ms),
-        _ => Value::of(latency.number(), Unit::Ms),
+        MetricValue::AtLeast(bound) => Value::new(Some(bound), Unit::Ms),
+        _ => Value::new(latency.number(), Unit::Ms),
     }
 }
 
 /// Returns whether the two latencies differ by more than 10 %, or only the latency of successes is known exactly.
-fn are_apart(overall: MetricValue, successful: MetricValue) -> bool {
+fn latencies_differ(overall: MetricValue, successful: MetricValue) -> bool {
     match (overall, successful) {
         (MetricValue::Number(overall), MetricValue::Number(ok)) => (overall - ok).abs() > 0.1 * overall.min(ok),
         (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
@@ -268,13 +268,13 @@ fn are_apart(overall: MetricValue, successful: MetricValue) -> bool {
 
 /// Returns whether one rate exceeds another by 10 % and by four standard errors. Each is paired with its operation
 /// count.
-pub(crate) fn exceeds((rate, count): (f64, f64), (other_rate, other_count): (f64, f64)) -> bool {
+pub(crate) fn significantly_exceeds((rate, count): (f64, f64), (other_rate, other_count): (f64, f64)) -> bool {
     let pooled_rate = (rate * count + other_rate * other_count) / (count + other_count);
     let variance = pooled_rate * (1.0 - pooled_rate) * (1.0 / count + 1.0 / other_count);
     rate > 1.1 * other_rate && (rate - other_rate) * (rate - other_rate) > 16.0 * variance
 }
 
-fn requests(measured: &Measured) -> Named<u64> {
+fn extra_request_counts(measured: &Measured) -> Named<u64> {
     let sent = &measured.tally(0, None).resends;
     let stats = measured.stats(&Scope::default());
     let counts = [
@@ -290,25 +290,25 @@ fn requests(measured: &Measured) -> Named<u64> {
 }
 
 /// Excludes reads that found nothing, which have no siblings and would pull the mean below 1.
-fn siblings(measured: &Measured) -> Option<SiblingCounts> {
+fn sibling_counts(measured: &Measured) -> Option<SiblingCounts> {
     let siblings = &measured.tally(0, None).siblings;
     let found = siblings.count_from(1);
     if siblings.max() <= 1 {
         return None;
     }
     Some(SiblingCounts {
-        mean: with_six_decimals(siblings.sum() as f64 / found as f64),
+        mean: round_to_six_decimals(siblings.sum() as f64 / found as f64),
         max: siblings.max(),
         some_not_found: found < siblings.count(),
     })
 }
 
-fn hints(measured: &Measured) -> Option<HintAccount> {
+fn hint_counts(measured: &Measured) -> Option<HintCounts> {
     let stats = measured.stats(&Scope::default());
     let total =
         stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
     if total + stats.hints_dropped > 0 {
-        Some(HintAccount {
+        Some(HintCounts {
             stored: stats.hints_created,
             from_warmup: total.saturating_sub(stats.hints_created),
             delivered: stats.hints_delivered,
@@ -324,13 +324,13 @@ fn hints(measured: &Measured) -> Option<HintAccount> {
     }
 }
 
-fn moved(measured: &Measured) -> Option<MovedCopies> {
+fn moved_replicas(measured: &Measured) -> Option<MovedReplicas> {
     let end = measured.end();
     if end.moves.is_empty() {
         return None;
     }
     let scale_up = |copies: u64| measured.moved(copies as f64) as u64;
-    Some(MovedCopies {
+    Some(MovedReplicas {
         copies: scale_up(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
         while_measured: scale_up(measured.stats(&Scope::default()).moved_keys),
         reassigned: Some(scale_up(end.moves.iter().map(|change| change.had_to_move).sum())),

@@ -3,8 +3,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use super::outcomes::{ALL_CLIENTS, BEYOND_MIN, OperationOutcome, Outcome, SIDES, Window, find};
-use crate::campaign::advice::latency::STATS;
+use super::outcomes::{ALL_CLIENTS, OperationOutcome, Outcome, QUORUM_OPS, TAIL_SAMPLES_MIN, Window, find};
+use crate::campaign::advice::latency::COMPARED_PERCENTILES;
 use crate::campaign::harms::total::Harm;
 use crate::encoding::{keyed, record};
 use crate::measure::metrics::{OpClass, Stat};
@@ -66,20 +66,20 @@ impl PhaseKind {
 }
 
 /// Returns the phases of all settings. Empty unless both fault-free and faulty phases have latencies.
-pub(super) fn phases(table: &[Outcome]) -> Vec<Phase> {
+pub(super) fn build_phases(table: &[Outcome]) -> Vec<Phase> {
     if table.iter().all(|outcome| outcome.window != Window::FromFault) {
         return Vec::new();
     }
     let mut phases = Vec::new();
-    for whole_run in table.iter().filter(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()) {
+    for whole_run in table.iter().filter(|outcome| outcome.window == Window::Whole && outcome.covers_all_clients()) {
         let Some(from_fault) = find(table, whole_run.setting, Window::FromFault, ALL_CLIENTS) else {
-            phases.push(phase(PhaseKind::Healthy, whole_run, whole_run.has_updates));
+            phases.push(build_phase(PhaseKind::Healthy, whole_run, whole_run.has_updates));
             continue;
         };
         if let Some(before) = find(table, whole_run.setting, Window::Before, ALL_CLIENTS) {
-            phases.push(phase(PhaseKind::Before, before, whole_run.has_updates));
+            phases.push(build_phase(PhaseKind::Before, before, whole_run.has_updates));
         }
-        phases.push(phase(PhaseKind::FromFault, from_fault, whole_run.has_updates));
+        phases.push(build_phase(PhaseKind::FromFault, from_fault, whole_run.has_updates));
     }
 
     let has_latency = |phase: &&Phase| phase.latencies.iter().any(|latency| latency.value.or(latency.failed).is_some());
@@ -88,27 +88,27 @@ pub(super) fn phases(table: &[Outcome]) -> Vec<Phase> {
     if faulty.is_empty() || healthy.is_empty() { Vec::new() } else { phases }
 }
 
-fn phase(kind: PhaseKind, outcome: &Outcome, has_updates: bool) -> Phase {
+fn build_phase(kind: PhaseKind, outcome: &Outcome, has_updates: bool) -> Phase {
     let mut latencies = Vec::new();
-    for class in SIDES {
-        if let Some(operations) = outcome.of(class).filter(|operations| operations.has_latencies()) {
-            latencies.extend(STATS.map(|stat| latency(operations, class, stat)));
+    for class in QUORUM_OPS {
+        if let Some(operations) = outcome.operation(class).filter(|operations| operations.has_latencies()) {
+            latencies.extend(COMPARED_PERCENTILES.map(|stat| phase_latency(operations, class, stat)));
         }
     }
     Phase { setting: outcome.setting, kind, has_updates, latencies, harms: outcome.harms.clone() }
 }
 
-fn latency(operations: &OperationOutcome, class: OpClass, stat: Stat) -> PhaseLatency {
+fn phase_latency(operations: &OperationOutcome, class: OpClass, stat: Stat) -> PhaseLatency {
     let metric = class.latency_metric(stat);
-    let cell = operations.with_failures(class, stat);
+    let cell = operations.latency_with_failures(class, stat);
     let (low, high) = cell.interval.unzip();
-    let is_certain = operations.count >= metric.samples_needed() || operations.failed >= BEYOND_MIN;
+    let is_certain = operations.count >= metric.samples_needed() || operations.failed >= TAIL_SAMPLES_MIN;
     PhaseLatency {
         of: metric.to_string(),
         operations: operations.count,
         value: cell.value.ok(),
         low,
         high: high.filter(|high| high.is_finite()),
-        failed: if is_certain { cell.failures() } else { None },
+        failed: if is_certain { cell.dominant_failure_rate() } else { None },
     }
 }

@@ -11,7 +11,7 @@ use crate::campaign::{Campaign, SummaryOptions};
 use crate::kernel::digest::ContextHash;
 use crate::scenario::policies::HASH_PREFIX;
 use crate::scenario::source::{Memory, Source};
-use crate::scenario::switches::WithResettingSwitches;
+use crate::scenario::switches::LegacySwitchSource;
 
 /// The build ID, which identifies what this source simulates and measures. It hashes the metric names and the files in
 /// `tests/golden` that pin runs, metrics and stores. A test in `tests/compat/stored.rs` prints the new value on a
@@ -59,7 +59,7 @@ impl Build {
     pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
         let source = Memory::new("scenario.jsonc", text);
         if self.resets_switched_mechanisms() {
-            Box::new(WithResettingSwitches(Arc::new(source)))
+            Box::new(LegacySwitchSource(Arc::new(source)))
         } else {
             Box::new(source)
         }
@@ -75,12 +75,12 @@ impl Build {
 
 impl fmt::Display for Build {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&printable(&format!("{} (build {})", self.program, self.mark)))
+        f.write_str(&sanitize_for_terminal(&format!("{} (build {})", self.program, self.mark)))
     }
 }
 
 /// Replaces control characters in stored text with spaces, so that a terminal cannot interpret them.
-pub(super) fn printable(text: &str) -> String {
+pub(super) fn sanitize_for_terminal(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
@@ -146,7 +146,7 @@ pub struct Provenance {
 
 impl Provenance {
     /// Returns the provenance of a campaign, or one of its shards, in this build.
-    pub fn of(campaign: &Campaign, shard: Option<(u32, u32)>) -> Provenance {
+    pub fn from_campaign(campaign: &Campaign, shard: Option<(u32, u32)>) -> Provenance {
         let header = Header::new(format!("{:032x}", campaign.loaded.hash), campaign.seeds, shard);
         Provenance::with_data(header, campaign)
     }
@@ -154,10 +154,10 @@ impl Provenance {
     /// Creates a provenance for this build, with the hashes of the campaign's data files.
     pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
         let data = campaign.loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
-        let aliases = campaign.loaded.earlier_hashes().map(|hash| format!("{hash:032x}")).collect();
+        let aliases = campaign.loaded.legacy_hashes().map(|hash| format!("{hash:032x}")).collect();
         Provenance {
             data: Some(data.collect()),
-            recorded: campaign.loaded.shown.recorded(),
+            recorded: campaign.loaded.show_config.recorded_names(),
             options: campaign.options.clone(),
             aliases,
             sampling: campaign.sampling,
@@ -201,7 +201,11 @@ impl Provenance {
             return Some(format!("it was written by {}, and this is {}", self.build(), expected.build()));
         }
         if self.sampling != expected.sampling {
-            return Some(format!("it is of {}, and not of {}", described(self.sampling), described(expected.sampling)));
+            return Some(format!(
+                "it is of {}, and not of {}",
+                describe_sampling(self.sampling),
+                describe_sampling(expected.sampling)
+            ));
         }
         let files = || changed_files(self.data.as_ref(), expected.data.as_ref());
         let missing = expected.recorded.iter().find(|name| !self.recorded.contains(name));
@@ -238,11 +242,11 @@ pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashe
     if changed.is_empty() {
         return None;
     }
-    Some(printable(&format!("other {kind} in {}", changed.join(", "))))
+    Some(sanitize_for_terminal(&format!("other {kind} in {}", changed.join(", "))))
 }
 
 /// Describes a sampling rule for messages.
-pub(super) fn described(sampling: Sampling) -> String {
+pub(super) fn describe_sampling(sampling: Sampling) -> String {
     match sampling {
         Sampling::Fixed => "a sweep with fixed seeds".into(),
         Sampling::Choice => "`choose`".into(),

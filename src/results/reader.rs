@@ -10,12 +10,12 @@ use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
-use super::folders::finder::Found;
+use super::folders::finder::FoundResults;
 use super::histograms;
 use super::manifest::ManifestFile;
 use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
-use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
+use super::summary::{SUMMARY_FILE, SingleRunSummary, Summary, SweepSummary};
 use super::upgrade;
 use crate::encoding::Encoded;
 use crate::scenario::files::cell_escape::unescape_formula;
@@ -45,7 +45,7 @@ impl Table {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {
                     let column = column.clone();
                     let cell = cell.chars().take(40).collect();
-                    return Err(Cause::NoNumber { column, cell }.at_line(path, line(row.position())));
+                    return Err(Cause::NotANumber { column, cell }.at_line(path, line(row.position())));
                 }
             }
         }
@@ -69,7 +69,7 @@ impl Table {
     }
 
     /// Returns the index of a column.
-    pub(crate) fn index(&self, column: &str) -> Option<usize> {
+    pub(crate) fn column_index(&self, column: &str) -> Option<usize> {
         self.columns.position(column)
     }
 
@@ -141,7 +141,7 @@ pub struct RunFiles {
     pub scenario: String,
     /// The decoded manifest. `values` is the decoded summary.
     pub origin: ManifestFile,
-    pub values: SummaryOfRun,
+    pub values: SingleRunSummary,
     pub(crate) store: Store,
 }
 
@@ -172,7 +172,7 @@ pub struct SweepFiles {
     pub scenario: String,
     /// The decoded manifest. `values` is the decoded summary, upgraded with this program's advice and guarantees.
     pub origin: ManifestFile,
-    pub values: SummaryOfSweep,
+    pub values: SweepSummary,
     /// The window that `windows` and the harms were narrowed to, for figures.
     pub window: Option<String>,
     pub(crate) store: Store,
@@ -186,7 +186,7 @@ impl SweepFiles {
 }
 
 /// The non-numeric columns, apart from axes.
-const TEXTS: [&str; 11] =
+const TEXT_COLUMNS: [&str; 11] =
     ["digest", "status", "faults", "op", "outcome", "window", "axis", "metric", "quorum", "versus", "independent"];
 
 /// The contents of a results directory.
@@ -243,17 +243,17 @@ impl Results {
     /// # Errors
     /// Fails if a file is missing, damaged, edited or in a newer format. The error names the file.
     pub fn read(path: &Path) -> Result<Results, String> {
-        Ok(Results::of_directory(path)?)
+        Ok(Results::from_directory(path)?)
     }
 
-    pub(crate) fn of_directory(path: &Path) -> Result<Results, StoredError> {
+    pub(crate) fn from_directory(path: &Path) -> Result<Results, StoredError> {
         let stored = StoredResults::read(path)?;
-        if stored.declared.shard.is_some() {
+        if stored.decoded.shard.is_some() {
             return Err(Cause::IsShard.at(path));
         }
-        let manifest = stored.declared.clone();
-        let is_sweep = stored.declared.is_of_a_sweep();
-        Results::made(&Store::Directory(Box::new(stored)), manifest, is_sweep)
+        let manifest = stored.decoded.clone();
+        let is_sweep = stored.decoded.is_sweep();
+        Results::from_store(&Store::Directory(Box::new(stored)), manifest, is_sweep)
     }
 
     /// Reads results from files that exist only in memory.
@@ -263,32 +263,36 @@ impl Results {
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
         let files: BTreeMap<_, _> = files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect();
         let is_sweep = files.contains_key("runs.csv");
-        Ok(Results::made(&Store::Memory(files.into()), manifest.declared(), is_sweep)?)
+        Ok(Results::from_store(&Store::Memory(files.into()), manifest.to_manifest_file(), is_sweep)?)
     }
 
-    pub(crate) fn made(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
+    pub(crate) fn from_store(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
         let path = store.path().unwrap_or(Path::new("")).into();
         let manifest = origin.encode();
-        let summary = store.json(SUMMARY)?;
+        let summary = store.read_json(SUMMARY_FILE)?;
         if !is_sweep {
             let mut run = RunFiles {
-                values: store.decoded(SUMMARY, &summary)?,
+                values: store.decode_json(SUMMARY_FILE, &summary)?,
                 timeline: read_table(store, "timeline.csv", &[])?,
                 latency: read_table(store, "latency.csv", &[])?,
-                histograms: if store.has(histograms::OF_RUN) { histograms::of_run(store)? } else { Table::default() },
+                histograms: if store.contains(histograms::RUN_FILE) {
+                    histograms::read_run_table(store)?
+                } else {
+                    Table::default()
+                },
                 staleness: read_table(store, "staleness.csv", &[])?,
-                scenario: store.text("scenario.json")?,
+                scenario: store.read_text("scenario.json")?,
                 store: store.clone(),
                 path,
                 manifest,
                 summary,
                 origin,
             };
-            upgrade::run(&mut run);
+            upgrade::upgrade_run(&mut run);
             return Ok(Results::Run(Box::new(run)));
         }
 
-        let values: SummaryOfSweep = store.decoded(SUMMARY, &summary)?;
+        let values: SweepSummary = store.decode_json(SUMMARY_FILE, &summary)?;
         let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
         let has_cases = values.has_cases();
         let mut sweep = SweepFiles {
@@ -296,8 +300,8 @@ impl Results {
             settings: read_table(store, "summary.csv", &axes)?,
             windows: read_table(store, "windows.csv", &axes)?,
             latency: read_table(store, "latency.csv", &axes)?,
-            histograms: if store.has(histograms::OF_SWEEP) {
-                read_table(store, histograms::OF_SWEEP, &[])?
+            histograms: if store.contains(histograms::SWEEP_FILE) {
+                read_table(store, histograms::SWEEP_FILE, &[])?
             } else {
                 Table::default()
             },
@@ -308,7 +312,7 @@ impl Results {
             } else {
                 Table::default()
             },
-            scenario: store.text("scenario.json")?,
+            scenario: store.read_text("scenario.json")?,
             store: store.clone(),
             path,
             manifest,
@@ -318,9 +322,9 @@ impl Results {
             window: None,
         };
         if let Err(column) = super::region_timelines::worst_buckets(&sweep.timelines) {
-            return Err(Cause::NoColumn(column).at(store.path_of(super::region_timelines::TIMELINES)));
+            return Err(Cause::MissingColumn(column).at(store.file_path(super::region_timelines::TIMELINES)));
         }
-        upgrade::sweep(&mut sweep);
+        upgrade::upgrade_sweep(&mut sweep);
         Ok(Results::Sweep(Box::new(sweep)))
     }
 
@@ -330,25 +334,25 @@ impl Results {
     /// # Errors
     /// Fails if there are no results, or if some cannot be read.
     pub fn open(path: &Path) -> Result<Vec<Results>, String> {
-        Ok(Results::all_in(path)?)
+        Ok(Results::read_all(path)?)
     }
 
-    pub(crate) fn all_in(path: &Path) -> Result<Vec<Results>, StoredError> {
+    pub(crate) fn read_all(path: &Path) -> Result<Vec<Results>, StoredError> {
         if path.join(MANIFEST).is_file() {
-            return Ok(vec![Results::of_directory(path)?]);
+            return Ok(vec![Results::from_directory(path)?]);
         }
-        let Found { finished, unfinished, .. } = Found::below(path)?;
+        let FoundResults { finished, unfinished, .. } = FoundResults::scan(path)?;
         if finished.is_empty() {
             let stopped = unfinished.into_iter().find(|(_, cause)| !matches!(cause, Cause::IsShard));
             return Err(stopped.map_or_else(|| Cause::NoResults.at(path), |(directory, cause)| cause.at(&directory)));
         }
-        finished.iter().map(|directory| Results::of_directory(directory)).collect()
+        finished.iter().map(|directory| Results::from_directory(directory)).collect()
     }
 }
 
 /// Reads a table whose columns are numeric, except [`TEXT_COLUMNS`] and `text_columns`.
 fn read_table(store: &Store, name: &str, text_columns: &[&str]) -> Result<Table, StoredError> {
-    Table::parse(&store.path_of(name), &store.bytes(name)?, |column| {
-        TEXTS.contains(&column) || text_columns.contains(&column)
+    Table::parse(&store.file_path(name), &store.read_bytes(name)?, |column| {
+        TEXT_COLUMNS.contains(&column) || text_columns.contains(&column)
     })
 }

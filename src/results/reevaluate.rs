@@ -4,21 +4,21 @@ use std::io::BufReader;
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
-use super::journal::finished::each_record;
+use super::journal::finished::for_each_record;
 use super::journal::{Codec, FINISHED, Shelf};
 use super::merge::MergedRuns;
 use super::provenance::{Build, Provenance};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::backfill::{Backfill, Missing};
-use crate::campaign::runs::facts::{Fact, FactValue, Facts};
+use crate::campaign::plan::backfill::{Backfill, MissingData};
+use crate::campaign::runs::facts::{Fact, FactValue, RunFacts};
 
 /// A marker telling `replay` that the runs were recorded for other bounds, so a new sweep may store different data.
-pub(crate) const RECORDED_EARLIER: &str = "the numbers of an earlier sweep";
+pub(crate) const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
 
 pub(crate) enum LoadError {
     Unreadable(StoredError),
-    Missing(Missing),
+    Missing(MissingData),
 }
 
 impl From<StoredError> for LoadError {
@@ -29,18 +29,18 @@ impl From<StoredError> for LoadError {
 
 /// Reads the journal in `store` into memory. `origin` is the provenance of its runs.
 pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Result<MergedRuns, LoadError> {
-    let path = store.path_of(FINISHED);
+    let path = store.file_path(FINISHED);
     let backfill = Backfill::new(campaign);
     let encoder = Codec::for_campaign(campaign);
     let mut decoder = encoder.clone();
     let mut aggregate = Aggregate::default();
-    each_record::<LoadError>(
+    for_each_record::<LoadError>(
         &path,
         BufReader::new(store.reader(FINISHED)?),
         &mut decoder,
         &mut |mut record, decoder| {
             if let Some(property) = decoder.unchecked_property() {
-                return Err(LoadError::Missing(Missing::Property(property)));
+                return Err(LoadError::Missing(MissingData::Property(property)));
             }
             backfill.complete(&mut record).map_err(LoadError::Missing)?;
             let reader = Shelf::in_memory(&record, &encoder);
@@ -55,7 +55,7 @@ pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Re
         aggregate.add_setting(setting.number);
     }
 
-    let provenance = provenance(origin, campaign, aggregate.count());
+    let provenance = reevaluated_provenance(origin, campaign, aggregate.count());
     let mut notices = Vec::new();
     if provenance.build() != Build::current() {
         notices.push(format!("{} simulated these runs", provenance.build()));
@@ -69,14 +69,14 @@ pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Re
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
-fn provenance(origin: Provenance, campaign: &Campaign, runs: usize) -> Provenance {
-    let mut provenance = Provenance::of(campaign, None);
+fn reevaluated_provenance(origin: Provenance, campaign: &Campaign, runs: usize) -> Provenance {
+    let mut provenance = Provenance::from_campaign(campaign, None);
     provenance.header.program = origin.header.program;
     provenance.mark = origin.mark;
     provenance.data = origin.data;
     provenance.recorded = origin.recorded;
-    if !provenance.recorded.iter().any(|name| name == RECORDED_EARLIER) {
-        provenance.recorded.push(RECORDED_EARLIER.into());
+    if !provenance.recorded.iter().any(|name| name == REEVALUATED_MARKER) {
+        provenance.recorded.push(REEVALUATED_MARKER.into());
     }
     let planned = campaign.budget() * campaign.loaded.settings.len();
     if runs < planned {

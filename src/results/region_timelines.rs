@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::reader::Table;
-use super::tables::{csv, texts};
+use super::tables::{to_csv, to_strings};
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::measure::number::decimal;
@@ -12,7 +12,7 @@ use crate::measure::number::decimal;
 pub(super) const TIMELINES: &str = "timelines.csv";
 
 /// The minimum number of operations in a bucket for a meaningful rate.
-const OPERATIONS_FEW: f64 = 20.0;
+const BUCKET_OPERATIONS_MIN: f64 = 20.0;
 
 /// One time bucket of a case. Each field is the worst value over all regions.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
@@ -47,26 +47,26 @@ struct Count {
 }
 
 impl Count {
-    fn share(self) -> f64 {
+    fn rate(self) -> f64 {
         self.events / self.trials.max(self.events)
     }
 }
 
 /// Returns the event rate of one bucket. A bucket with events but few trials is pooled with its neighbours.
-fn pooled_share(buckets: &[Count], index: usize) -> f64 {
+fn pooled_rate(buckets: &[Count], index: usize) -> f64 {
     let mut pool = buckets[index];
     if pool.events == 0.0 {
         return 0.0;
     }
     let mut earlier = buckets[..index].iter().rev();
     let mut later = buckets[index + 1..].iter();
-    while pool.trials < OPERATIONS_FEW && earlier.len() + later.len() > 0 {
+    while pool.trials < BUCKET_OPERATIONS_MIN && earlier.len() + later.len() > 0 {
         for neighbour in earlier.next().into_iter().chain(later.next()) {
             pool.events += neighbour.events;
             pool.trials += neighbour.trials;
         }
     }
-    pool.share()
+    pool.rate()
 }
 
 /// Returns the buckets of `timelines.csv` by setting, in chronological order.
@@ -99,9 +99,9 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
             let bucket = by_setting.entry(setting).or_default().entry(*start).or_default();
             // Closed-loop clients start few operations while they wait for failures, so don't pool repeated failures.
             let failures = region.failed[index];
-            let failed = if failures.events > 1.0 { failures.share() } else { pooled_share(&region.failed, index) };
+            let failed = if failures.events > 1.0 { failures.rate() } else { pooled_rate(&region.failed, index) };
             bucket.failed = bucket.failed.max(failed);
-            bucket.stale = bucket.stale.max(pooled_share(&region.stale, index));
+            bucket.stale = bucket.stale.max(pooled_rate(&region.stale, index));
         }
     }
     Ok(by_setting
@@ -114,13 +114,13 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+pub(super) fn build_files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
     let run = ["setting", "seed", "region"];
     let counts = ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"];
-    let mut regions = vec![texts(&[&run[..], &["window"], &counts, &["put.latency_ok.p99_ms"]].concat())];
-    let mut timelines = vec![texts(&[&run[..], &["at_ms", "to_ms", "phase"], &counts].concat())];
+    let mut regions = vec![to_strings(&[&run[..], &["window"], &counts, &["put.latency_ok.p99_ms"]].concat())];
+    let mut timelines = vec![to_strings(&[&run[..], &["at_ms", "to_ms", "phase"], &counts].concat())];
     let mut last_setting = None;
-    aggregate.visit(|run, row| {
+    aggregate.for_each_run(|run, row| {
         let Some(timeline) = &row.course else { return };
         let run_cells = [run.setting.to_string(), run.seed.to_string()];
         regions.extend(window_rows(timeline).map(|cells| [&run_cells[..], &cells].concat()));
@@ -129,10 +129,10 @@ pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<
             timelines.extend(bucket_rows(timeline).map(|cells| [&run_cells[..], &cells].concat()));
         }
     })?;
-    Ok(vec![("regions.csv", csv(regions)), (TIMELINES, csv(timelines))])
+    Ok(vec![("regions.csv", to_csv(regions)), (TIMELINES, to_csv(timelines))])
 }
 
-fn milliseconds(ns: Option<u64>) -> String {
+fn format_ms(ns: Option<u64>) -> String {
     ns.map_or(String::new(), |ns| decimal(ns as f64 / 1e6))
 }
 
@@ -143,7 +143,7 @@ fn window_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
             [
                 &[region.name.clone(), phase.window.clone()][..],
                 &counts,
-                &[phase.read_p99, phase.write_p99].map(milliseconds),
+                &[phase.read_p99, phase.write_p99].map(format_ms),
             ]
             .concat()
         })
@@ -161,8 +161,8 @@ fn bucket_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
             let phase = phases.into_iter().find(|(_, spans)| covers(spans)).map_or("", |(phase, _)| phase);
             let counts = [&region.operations, &region.failed, &region.reads, &region.stale];
             let counts = counts.map(|counts| counts.get(index).unwrap_or(&0).to_string());
-            let first = [region.name.clone(), milliseconds(Some(from)), milliseconds(Some(to)), phase.into()];
-            [&first[..], &counts, &[milliseconds(region.read_p99.get(index).copied().flatten())]].concat()
+            let first = [region.name.clone(), format_ms(Some(from)), format_ms(Some(to)), phase.into()];
+            [&first[..], &counts, &[format_ms(region.read_p99.get(index).copied().flatten())]].concat()
         })
     })
 }
@@ -172,10 +172,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quiet_bucket_is_pooled_until_it_has_twenty_trials() {
+    fn sparse_buckets_are_pooled_to_twenty_trials() {
         let buckets = [1.0, 0.0, 2.0, 0.0, 0.0, 4.0].map(|events| Count { events, trials: 5.0 });
-        let rates = [0, 1, 2, 5].map(|index| pooled_share(&buckets, index));
+        let rates = [0, 1, 2, 5].map(|index| pooled_rate(&buckets, index));
         assert_eq!(rates, [3.0 / 20.0, 0.0, 3.0 / 25.0, 6.0 / 20.0]);
-        assert_eq!(pooled_share(&buckets[..2], 0), 1.0 / 10.0);
+        assert_eq!(pooled_rate(&buckets[..2], 0), 1.0 / 10.0);
     }
 }

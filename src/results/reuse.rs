@@ -5,50 +5,50 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::file_store::Store;
-use super::journal::{self, Codec, Damage, Shelf};
+use super::journal::{self, Codec, DamagePolicy, Shelf};
 use super::provenance::{Header, Provenance};
 use super::run_dir::StoredResults;
-use super::summary::{SUMMARY, SummaryOfSweep};
+use super::summary::{SUMMARY_FILE, SweepSummary};
 use crate::campaign::Campaign;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Record, Rows};
 use crate::kernel::mutant;
-use crate::scenario::show::Shown;
+use crate::scenario::show::ShowConfig;
 
 /// The runs of a finished sweep, read from its journal on demand.
 #[derive(Debug)]
-pub struct EarlierRuns {
-    shelf: Arc<Shelf>,
+pub struct ReusableRuns {
+    reader: Arc<Shelf>,
     /// The byte offset of each line, by setting and seed.
     offsets: BTreeMap<(u32, u64), u64>,
 }
 
-impl EarlierRuns {
+impl ReusableRuns {
     /// Opens the runs in `path` if they are intact, have the campaign's provenance, and the campaign extends them.
-    pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
+    pub fn open(path: &Path, campaign: &Campaign) -> Option<ReusableRuns> {
         if mutant::planted().is_some() {
             return None;
         }
         let stored = StoredResults::read(path).ok()?;
-        let expected = Provenance::of(campaign, None);
-        let has_all_metrics = expected.recorded.iter().all(|name| stored.declared.recorded.contains(name));
-        let found = stored.declared.provenance();
+        let expected = Provenance::from_campaign(campaign, None);
+        let has_all_metrics = expected.recorded.iter().all(|name| stored.decoded.recorded.contains(name));
+        let found = stored.decoded.provenance();
         let earlier = Provenance {
             header: found.upgraded_header(&expected),
             aliases: expected.aliases.clone(),
             recorded: expected.recorded.clone(),
             ..found
         };
-        let (first, last) = stored.declared.seeds_run()?;
+        let (first, last) = stored.decoded.seed_range()?;
         let (from, to) = campaign.seeds;
         let covers_seeds = from <= first && last <= to && (from == first || campaign.sampling == Sampling::Fixed);
         let continues =
-            covers_seeds && campaign.sampling.continues(earlier.sampling, (last.checked_sub(first)? + 1) as usize);
+            covers_seeds && campaign.sampling.can_resume(earlier.sampling, (last.checked_sub(first)? + 1) as usize);
         // An identical sweep reuses no runs, so that a user can repeat a sweep to check that it gives the same results.
         let is_repeat = earlier == expected
             && campaign.sampling == Sampling::Fixed
             && campaign.rank_by.is_none()
-            && has_same_columns_and_figures(path, &campaign.loaded.shown);
+            && has_same_columns_and_figures(path, &campaign.loaded.show_config);
         let header = Header { seeds: campaign.seeds, ..earlier.header };
         if !continues
             || is_repeat
@@ -57,18 +57,18 @@ impl EarlierRuns {
         {
             return None;
         }
-        stored.check(journal::FINISHED).ok()?;
+        stored.verify_file(journal::FINISHED).ok()?;
         let journal_path = path.join(journal::FINISHED);
         let mut codec = Codec::for_campaign(campaign);
         let mut offsets = BTreeMap::new();
         let index_run =
-            |record: Record, offset| offsets.insert((record.kept.setting, record.kept.seed), offset).is_none();
-        journal::read_with(&journal_path, |_| None, journal::Damage::Refuse, &mut codec, index_run).ok()?;
+            |record: Record, offset| offsets.insert((record.summary.setting, record.summary.seed), offset).is_none();
+        journal::read_with(&journal_path, |_| None, journal::DamagePolicy::Reject, &mut codec, index_run).ok()?;
         // Runs that lack a newly requested metric are simulated again.
         if !has_all_metrics {
             offsets.clear();
         }
-        Some(EarlierRuns { shelf: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
+        Some(ReusableRuns { reader: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
     }
 
     /// Returns whether the run with this setting and seed is available.
@@ -79,19 +79,23 @@ impl EarlierRuns {
 
     /// Returns a run as [`Codec::text`] encodes it, or `None` if it is missing or no longer readable.
     pub fn text(&self, setting: u32, seed: u64) -> Option<String> {
-        self.shelf.text(*self.offsets.get(&(setting, seed))?).ok()
+        self.reader.text(*self.offsets.get(&(setting, seed))?).ok()
     }
 }
 
 /// Returns the digests in the readable part of a journal, by setting and seed. Empty if it does not match `expected`.
-pub(crate) fn digests(path: &Path, campaign: &Campaign, expected: Option<&Provenance>) -> BTreeMap<(u32, u64), u128> {
+pub(crate) fn read_digests(
+    path: &Path,
+    campaign: &Campaign,
+    expected: Option<&Provenance>,
+) -> BTreeMap<(u32, u64), u128> {
     let mut digests = BTreeMap::new();
-    let add_digest = |Record { kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
+    let add_digest = |Record { summary: kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
     // Journal errors are reported when the sweep opens it.
     let _ = journal::read_with(
         path,
         |found| found.differs(expected?),
-        Damage::Drop,
+        DamagePolicy::Truncate,
         &mut Codec::for_campaign(campaign),
         add_digest,
     );
@@ -99,8 +103,10 @@ pub(crate) fn digests(path: &Path, campaign: &Campaign, expected: Option<&Proven
 }
 
 /// Returns whether stored results have exactly the requested columns and figures.
-fn has_same_columns_and_figures(path: &Path, shown: &Shown) -> bool {
-    let Ok(stored) = Store::open(path).and_then(|store| store.value::<SummaryOfSweep>(SUMMARY)) else { return true };
+fn has_same_columns_and_figures(path: &Path, shown: &ShowConfig) -> bool {
+    let Ok(stored) = Store::open(path).and_then(|store| store.read_value::<SweepSummary>(SUMMARY_FILE)) else {
+        return true;
+    };
     let columns = stored.columns.iter().filter(|column| column.asked).filter_map(|column| column.query());
     (&stored.figures, &stored.styles) == (&shown.figures, &shown.styles)
         && stored.tail.iter().flat_map(|tail| &tail.shown_windows).eq(&shown.tail_windows)

@@ -12,8 +12,8 @@ pub(crate) use super::manifest::MANIFEST;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
-use super::files::{self, OutputError, failed, publish};
-use super::folders::replacement::{Contents, FORCE, Permission};
+use super::files::{self, OutputError, output_error, publish};
+use super::folders::replacement::{FORCE, FolderContents, Permission};
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
@@ -32,10 +32,10 @@ pub struct RunDir {
     written: Vec<(String, u128)>,
     /// The files of earlier results, manifest first. They stay until the first new file is complete, so that an
     /// interrupted run destroys nothing.
-    earlier: Vec<String>,
+    stale_files: Vec<String>,
     unfinished: Option<UnfinishedList>,
     /// The other build whose results were in the directory, and the path of their backup.
-    set_aside: Option<(Build, PathBuf)>,
+    backup: Option<(Build, PathBuf)>,
     /// Descriptions of the other runs that were in the directory.
     pub(crate) losses: Vec<String>,
 }
@@ -53,7 +53,7 @@ impl OverwritePolicy {
     pub(crate) fn permission(self) -> Permission<'static> {
         match self {
             OverwritePolicy::Begin => Permission::SameRuns { force_advice: FORCE },
-            OverwritePolicy::Overwrite => Permission::Anything,
+            OverwritePolicy::Overwrite => Permission::OverwriteAll,
         }
     }
 }
@@ -65,11 +65,11 @@ impl RunDir {
     /// Fails if `path` is a file, cannot be created or written, or is locked by another process. Unless `policy` allows
     /// overwriting, also fails if it holds anything but earlier results of the same runs.
     pub fn prepare(path: &Path, runs: &Header, policy: OverwritePolicy) -> Result<RunDir, OutputError> {
-        RunDir::prepare_for(path, &runs.clone().into(), policy.permission())
+        RunDir::prepare_with_provenance(path, &runs.clone().into(), policy.permission())
     }
 
     /// Like [`RunDir::prepare`], but also compares and records the data files.
-    pub(crate) fn prepare_for(
+    pub(crate) fn prepare_with_provenance(
         path: &Path,
         runs: &Provenance,
         permission: Permission<'_>,
@@ -84,37 +84,37 @@ impl RunDir {
             return Err(fail("another process is writing results here; --out names another directory".into()));
         };
 
-        let contents = Contents::read(path, runs)?;
-        contents.admit(permission)?;
+        let contents = FolderContents::read(path, runs)?;
+        contents.check_permission(permission)?;
         let probe = path.join("writable.partial");
         files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(wrap_io_error)?;
-        let backup = contents.set_aside(permission)?;
+        let backup = contents.back_up_other_build(permission)?;
 
         Ok(RunDir {
             path: path.to_path_buf(),
             _lock: lock,
             runs: runs.clone(),
             written: Vec::new(),
-            losses: contents.losses(),
-            earlier: contents.files_to_remove,
+            losses: contents.describe_losses(),
+            stale_files: contents.files_to_remove,
             unfinished: None,
-            set_aside: backup,
+            backup,
         })
     }
 
     /// Returns the other build whose results were in the directory, and the path of their backup.
-    pub(crate) fn set_aside(&self) -> Option<&(Build, PathBuf)> {
-        self.set_aside.as_ref()
+    pub(crate) fn backup(&self) -> Option<&(Build, PathBuf)> {
+        self.backup.as_ref()
     }
 
     /// Adds a file to the unfinished list before it is published. The first call removes earlier results.
-    fn announce(&mut self, name: &str) -> Result<(), OutputError> {
+    fn register_pending(&mut self, name: &str) -> Result<(), OutputError> {
         let list = match &mut self.unfinished {
             Some(list) => list,
-            none => none.insert(UnfinishedList::begin(&self.path, &self.runs, &self.earlier)?),
+            none => none.insert(UnfinishedList::create(&self.path, &self.runs, &self.stale_files)?),
         };
-        list.add(name).map_err(failed(&self.path))?;
-        std::mem::take(&mut self.earlier).iter().try_for_each(|name| self.remove(name))
+        list.add(name).map_err(output_error(&self.path))?;
+        std::mem::take(&mut self.stale_files).iter().try_for_each(|name| self.remove(name))
     }
 
     /// Records the hash of a published file. The manifest comes last and completes the directory.
@@ -133,7 +133,7 @@ impl RunDir {
     /// Fails if the file cannot be removed.
     pub fn remove(&self, name: &str) -> Result<(), OutputError> {
         let path = self.path.join(name);
-        files::remove(&path).map_err(failed(&path))
+        files::remove(&path).map_err(output_error(&path))
     }
 
     /// Returns the path of the directory.
@@ -151,7 +151,7 @@ impl RunDir {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
-        self.announce(name)?;
+        self.register_pending(name)?;
         files::replace(&self.path.join(name), bytes)?;
         self.record(name, xxh3_128(bytes))
     }
@@ -162,7 +162,7 @@ impl RunDir {
     /// See [`RunDir::write`].
     pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
         let partial = self.path.join(format!("{name}.partial"));
-        let file = files::create(&partial).map_err(failed(&partial))?;
+        let file = files::create(&partial).map_err(output_error(&partial))?;
         Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new() })
     }
 
@@ -173,7 +173,7 @@ impl RunDir {
     /// See [`RunDir::write`].
     pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
         if written.is_ok() {
-            self.announce(name)?;
+            self.register_pending(name)?;
         }
         let mut hash = 0;
         let written = written.and_then(|written| {
@@ -204,7 +204,7 @@ impl RunDir {
     /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
         sort::ascending(&mut self.written);
-        self.write(MANIFEST, manifest.text(&self.runs, &self.written).as_bytes())
+        self.write(MANIFEST, manifest.render(&self.runs, &self.written).as_bytes())
     }
 }
 
@@ -225,19 +225,19 @@ pub struct Manifest<'a> {
 
 impl Manifest<'_> {
     /// Renders the manifest file, with the provenance of `runs` and the hashes of the other files, sorted by name.
-    pub(crate) fn text(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
-        let mut manifest = self.declared();
-        manifest.record(runs);
+    pub(crate) fn render(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
+        let mut manifest = self.to_manifest_file();
+        manifest.set_provenance(runs);
         manifest.files = files.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
         sealed(&manifest.encode())
     }
 
     /// Returns the manifest as JSON, including this program's name and build ID.
     pub fn json(&self) -> Json {
-        self.declared().encode()
+        self.to_manifest_file().encode()
     }
 
-    pub(super) fn declared(&self) -> ManifestFile {
+    pub(super) fn to_manifest_file(&self) -> ManifestFile {
         let paths: BTreeSet<&String> = self.set.iter().map(|(path, _)| path).collect();
         ManifestFile {
             format: Some(FORMAT),
@@ -276,7 +276,7 @@ mod tests {
     use super::files::sorted_entries;
     use super::*;
 
-    fn runs(scenario_hash: &str, seed: u64) -> Header {
+    fn test_header(scenario_hash: &str, seed: u64) -> Header {
         Header::new(scenario_hash.into(), (seed, seed), None)
     }
 
@@ -285,15 +285,15 @@ mod tests {
     }
 
     #[test]
-    fn earlier_results_stay_until_new_ones_are_there() {
+    fn old_results_are_kept_until_first_write() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         drop(run);
-        let mut second_run =
-            RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("the same scenario may run again");
+        let mut second_run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin)
+            .expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
         second_run.write("b.csv", b"x\n").expect("it can be written");
         assert_eq!(
@@ -304,10 +304,10 @@ mod tests {
     }
 
     #[test]
-    fn files_appear_whole_and_the_manifest_names_them() {
+    fn manifest_lists_written_files() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("results/run-1");
-        let mut run = RunDir::prepare(&path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(&path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         assert_eq!(sorted_entries(&path).expect("it is there"), ["a.csv", "manifest.json"]);
@@ -319,7 +319,7 @@ mod tests {
     fn any_changed_byte_is_detected() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n1\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         let is_refused = || StoredResults::open(path).and_then(|stored| stored.verify("a.csv")).is_err();
@@ -345,29 +345,29 @@ mod tests {
     fn other_results_are_refused_without_force() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin)
+        RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin)
             .expect("it is empty")
             .finish(&manifest_for("abc"))
             .expect("it can be written");
         assert!(
-            RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).is_ok(),
+            RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).is_ok(),
             "the same scenario may run again"
         );
-        let error = RunDir::prepare(path, &runs("def", 1), OverwritePolicy::Begin)
+        let error = RunDir::prepare(path, &test_header("def", 1), OverwritePolicy::Begin)
             .expect_err("another scenario's results are there");
         assert!(error.reason.contains("--force"), "{error}");
-        let error = RunDir::prepare(path, &runs("abc", 2), OverwritePolicy::Begin)
+        let error = RunDir::prepare(path, &test_header("abc", 2), OverwritePolicy::Begin)
             .expect_err("another seed's results are there");
         assert!(error.reason.contains("other seeds") && error.reason.contains("--out"), "{error}");
-        let shard = Header { shard: Some((1, 2)), ..runs("abc", 1) };
+        let shard = Header { shard: Some((1, 2)), ..test_header("abc", 1) };
         assert!(RunDir::prepare(path, &shard, OverwritePolicy::Begin).is_err(), "a shard is not the whole");
-        assert!(RunDir::prepare(path, &runs("def", 1), OverwritePolicy::Overwrite).is_ok());
+        assert!(RunDir::prepare(path, &test_header("def", 1), OverwritePolicy::Overwrite).is_ok());
     }
 
     #[test]
     fn only_one_process_may_write_at_a_time() {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let prepare = || RunDir::prepare(directory.path(), &runs("abc", 1), OverwritePolicy::Overwrite);
+        let prepare = || RunDir::prepare(directory.path(), &test_header("abc", 1), OverwritePolicy::Overwrite);
         let first = prepare().expect("it is free");
         let error = prepare().expect_err("it is not free");
         assert!(error.reason.contains("another process"), "{error}");
@@ -380,7 +380,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("file");
         fs::write(&path, b"").expect("it can be written");
-        assert!(RunDir::prepare(&path, &runs("abc", 1), OverwritePolicy::Overwrite).is_err());
-        assert!(RunDir::prepare(&path.join("below"), &runs("abc", 1), OverwritePolicy::Overwrite).is_err());
+        assert!(RunDir::prepare(&path, &test_header("abc", 1), OverwritePolicy::Overwrite).is_err());
+        assert!(RunDir::prepare(&path.join("below"), &test_header("abc", 1), OverwritePolicy::Overwrite).is_err());
     }
 }

@@ -10,24 +10,24 @@ mod mechanisms;
 mod topics;
 mod varying;
 
-pub use apart::WindowAndClients;
-pub(super) use mechanisms::mechanisms;
+pub use apart::ColumnScope;
+pub(super) use mechanisms::mechanism_columns;
 pub(super) use topics::active_topics;
 pub(crate) use topics::hide_idle;
 
 use std::io;
 
 use apart::DURING;
-use varying::Varying;
+use varying::VaryingMetric;
 
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
-use crate::campaign::advice::axes::is_of_fits;
-use crate::campaign::advice::evidence::{ALL, pooled_in};
-use crate::campaign::advice::latency::{Latency, STATS};
+use crate::campaign::advice::axes::is_fit_axis;
+use crate::campaign::advice::evidence::{ALL, find_pooled};
+use crate::campaign::advice::latency::{COMPARED_PERCENTILES, PooledLatency};
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic, Unfinished};
+use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
@@ -39,7 +39,7 @@ use crate::scenario::Loaded;
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;
 /// Once this many columns distinguish the settings, more are added only for a mechanism that an axis sets.
-const TELLING_ENOUGH: usize = 3;
+const ENOUGH_DISTINGUISHING_COLUMNS: usize = 3;
 
 record! {
     /// One metric, with a value for each setting.
@@ -60,7 +60,7 @@ record! {
         pub in_settle: Option<f64> [Sparse],
         /// The window and clients where settings or groups differ most, if that is why the column was added. Since
         /// format 9.
-        pub apart: Option<WindowAndClients> [Sparse],
+        pub apart: Option<ColumnScope> [Sparse],
         /// Whether the column is stored only for programs, because another is displayed in its place or it is an
         /// uninformative metric of a topic. Since format 9.
         pub is_hidden: bool [Sparse],
@@ -155,7 +155,7 @@ impl Column {
     /// Returns the cell of a setting. Intervals are not stored.
     pub(crate) fn cell(&self, setting: usize) -> Cell {
         let stored = self.cells.get(setting).copied().unwrap_or_default();
-        stored.cell(match self.average {
+        stored.to_cell(match self.average {
             Average::Median => Statistic::Median,
             Average::Mean => Statistic::Mean,
             Average::Verdict | Average::Precise | Average::Pooled => Statistic::Pooled,
@@ -167,28 +167,28 @@ impl StoredCell {
     pub(crate) fn from_cell(cell: &Cell) -> StoredCell {
         let mut stored = StoredCell {
             value: cell.value.ok(),
-            failed: cell.failures(),
-            at_least: cell.least,
-            never: cell.value == Err(Gap::Never),
-            off: cell.value == Err(Gap::Off),
-            too_few: cell.value == Err(Gap::TooFewSamples),
-            no_event: cell.value == Err(Gap::NoEvent),
+            failed: cell.dominant_failure_rate(),
+            at_least: cell.lower_bound,
+            never: cell.value == Err(MissingReason::NeverEnded),
+            off: cell.value == Err(MissingReason::Off),
+            too_few: cell.value == Err(MissingReason::TooFewSamples),
+            no_event: cell.value == Err(MissingReason::NoEvent),
             lasted_ms: cell.unfinished.map(|time| time.lasted_ms),
             needs_repair: cell.unfinished.is_some_and(|time| time.needs_repair),
             ..StoredCell::default()
         };
-        if cell.runs_unfinished > 0 && (cell.value.is_ok() || stored.never) {
-            stored.runs_unfinished = Some(cell.runs_unfinished);
+        if cell.unfinished_runs > 0 && (cell.value.is_ok() || stored.never) {
+            stored.runs_unfinished = Some(cell.unfinished_runs);
         }
         if cell.value.is_err() {
             return stored;
         }
 
-        stored.includes_failed = cell.includes_failed;
-        if cell.runs_without > 0 {
-            stored.runs_without = Some(cell.runs_without);
+        stored.includes_failed = cell.included_failure_rate;
+        if cell.omitted_runs > 0 {
+            stored.runs_without = Some(cell.omitted_runs);
         }
-        if cell.are_seeds_apart
+        if cell.has_outlier_seeds
             && let Some((lowest, highest)) = cell.range
         {
             stored.lowest_seed = Some(lowest);
@@ -197,26 +197,28 @@ impl StoredCell {
         stored
     }
 
-    pub(crate) fn cell(&self, statistic: Statistic) -> Cell {
+    pub(crate) fn to_cell(&self, statistic: Statistic) -> Cell {
         let gaps = [
-            (self.failed.is_some(), Gap::Failures),
-            (self.never, Gap::Never),
-            (self.off, Gap::Off),
-            (self.no_event, Gap::NoEvent),
-            (self.too_few, Gap::TooFewSamples),
+            (self.failed.is_some(), MissingReason::TooManyFailures),
+            (self.never, MissingReason::NeverEnded),
+            (self.off, MissingReason::Off),
+            (self.no_event, MissingReason::NoEvent),
+            (self.too_few, MissingReason::TooFewSamples),
         ];
-        let gap = gaps.into_iter().find(|(applies, _)| *applies).map_or(Gap::NoData, |(_, gap)| gap);
+        let gap = gaps.into_iter().find(|(applies, _)| *applies).map_or(MissingReason::NoData, |(_, gap)| gap);
         Cell {
             value: self.value.ok_or(gap),
             range: self.lowest_seed.map(|lowest| (lowest, self.highest_seed.unwrap_or(f64::INFINITY))),
-            are_seeds_apart: self.lowest_seed.is_some(),
-            failed: self.failed.or(self.includes_failed).unwrap_or(0.0),
-            includes_failed: self.includes_failed,
-            runs_without: self.runs_without.unwrap_or(0),
-            least: self.at_least,
-            unfinished: self.lasted_ms.map(|lasted_ms| Unfinished { lasted_ms, needs_repair: self.needs_repair }),
-            runs_unfinished: self.runs_unfinished.unwrap_or(0),
-            ..Cell::gap(gap, statistic)
+            has_outlier_seeds: self.lowest_seed.is_some(),
+            failure_rate: self.failed.or(self.includes_failed).unwrap_or(0.0),
+            included_failure_rate: self.includes_failed,
+            omitted_runs: self.runs_without.unwrap_or(0),
+            lower_bound: self.at_least,
+            unfinished: self
+                .lasted_ms
+                .map(|lasted_ms| UnfinishedDuration { lasted_ms, needs_repair: self.needs_repair }),
+            unfinished_runs: self.runs_unfinished.unwrap_or(0),
+            ..Cell::missing(gap, statistic)
         }
     }
 
@@ -229,13 +231,13 @@ impl StoredCell {
     }
 
     /// Returns the value for comparing cells, which is infinite for an unfinished duration or a failed percentile.
-    fn size(&self) -> Option<f64> {
+    fn comparable_value(&self) -> Option<f64> {
         self.value.or((self.never || self.failed.is_some()).then_some(f64::INFINITY))
     }
 }
 
 /// A builder for the table's columns, which avoids duplicates.
-struct Columns<'a> {
+struct ColumnsBuilder<'a> {
     loaded: &'a Loaded,
     results: &'a Results,
     columns: Vec<Column>,
@@ -247,58 +249,59 @@ struct Columns<'a> {
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
-    let mut builder = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
+pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
+    let mut builder = ColumnsBuilder { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
-    builder.precise();
-    builder.bounded()?;
-    builder.numbers(ranked.cloned())?;
+    builder.add_precise_latencies();
+    builder.add_bounded_metrics()?;
+    builder.add_queries(ranked.cloned())?;
     let essential = builder.columns.len();
-    builder.numbers(results.kept.queries().iter().cloned())?;
+    builder.add_queries(results.kept.queries().iter().cloned())?;
     let fixed = builder.columns.len();
-    builder.harms();
+    builder.add_harms();
     if !loaded.base.has_cases() {
-        builder.columns.extend(apart::latencies(results)?);
+        builder.columns.extend(apart::latency_columns(results)?);
     }
-    builder.columns.extend(apart::groups(results)?);
+    builder.columns.extend(apart::group_columns(results)?);
     // The pauses in a fitted scenario's script are normal operation, so use whole runs.
-    if loaded.base.sweep.axes.iter().any(is_of_fits) {
+    if loaded.base.sweep.axes.iter().any(is_fit_axis) {
         for stat in [Stat::P99, Stat::P50] {
-            builder.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+            builder.add_latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
         }
     }
     if latencies.window != ALL && !loaded.base.has_cases() {
-        builder.tails_during_faults(latencies.window)?;
+        builder.add_fault_tail_latencies(latencies.window)?;
     }
     // Next to a bound on a window, the same metric over whole runs would mostly be a near-duplicate.
-    let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !builder.has(metric));
-    builder.latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
-    builder.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
+    let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !builder.has_metric(metric));
+    builder.add_latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
+    builder
+        .add_latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
     if loaded.settings.iter().flat_map(|setting| &setting.spec.clients).any(|group| group.levels.is_some()) {
         let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
-        builder.of_rows(&Vec::from_iter(shares), ALL)?;
+        builder.add_metrics(&Vec::from_iter(shares), ALL)?;
     }
     // Cases differ in length, and so in every count. The runs of a `nines` scenario have only a ring.
     let is_for_nines = loaded.base.failures.is_some() && loaded.base.duration.is_none();
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines {
-        builder.lead_with_what_varies(fixed)?;
+        builder.prioritize_varying_metrics(fixed)?;
     }
-    asked::note_settle(loaded, &mut builder.columns, &results.folded)?;
+    asked::record_settle_counts(loaded, &mut builder.columns, &results.folded)?;
     if !loaded.base.has_cases() {
-        builder.columns.extend(apart::outage(results)?);
+        builder.columns.extend(apart::outage_column(results)?);
         if results.folded.metrics().contains(&Metric::RecoveryTime) {
-            builder.of_rows(&[Metric::RecoveryTime], ALL)?;
+            builder.add_metrics(&[Metric::RecoveryTime], ALL)?;
         }
     }
     // Hide the default metric columns, but keep the harm rates.
-    if loaded.shown.replaces_columns {
+    if loaded.show_config.replaces_columns {
         for column in &mut builder.columns[essential..] {
             column.is_hidden = column.query().is_some();
         }
     }
-    let requested = asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?;
-    for column in asked::without_idle(requested, &loaded.shown.columns_by_name) {
-        column.join(&mut builder.columns);
+    let requested = asked::sweep_columns(loaded, &loaded.show_config.columns, &results.folded)?;
+    for column in asked::hide_idle_topic_columns(requested, &loaded.show_config.columns_by_name) {
+        column.merge_into(&mut builder.columns);
     }
     for column in builder.hidden {
         if builder.columns.iter().all(|existing| (&existing.of, &existing.narrowed) != (&column.of, &column.narrowed)) {
@@ -315,13 +318,14 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
 /// Fails if the run data cannot be read.
 pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<Vec<Column>> {
     let window = results.advice.latencies.window;
-    let is_known =
-        |metric: &Metric| results.advice.pooled.iter().all(|latencies| pooled_in(latencies, window, metric).is_some());
-    let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
-    let mut tails = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
+    let is_known = |metric: &Metric| {
+        results.advice.pooled_latencies.iter().all(|latencies| find_pooled(latencies, window, metric).is_some())
+    };
+    let highest = |op| COMPARED_PERCENTILES.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
+    let mut tails = ColumnsBuilder { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let metrics: Vec<_> = [MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest).collect();
-    tails.of_rows(&metrics, window)?;
-    tails.of_rows(&metrics.iter().map(of_successes).collect::<Vec<_>>(), window)?;
+    tails.add_metrics(&metrics, window)?;
+    tails.add_metrics(&metrics.iter().map(to_success_metric).collect::<Vec<_>>(), window)?;
     Ok(tails.columns)
 }
 
@@ -332,36 +336,36 @@ fn is_harm(Query { metric, narrow }: &Query) -> bool {
         && matches!(metric, LostWrites | LostFraction | StaleReads | StaleFraction | Success(MetricOp::Ops))
 }
 
-fn of_successes(metric: &Metric) -> Metric {
+fn to_success_metric(metric: &Metric) -> Metric {
     if let Metric::Latency(op, stat) = metric { Metric::LatencyOk(*op, *stat) } else { metric.clone() }
 }
 
 /// Returns the ratio of the maximum to the minimum. `floor` is added to both, so that counts of 0 and 1 are close.
-fn spread(cells: &[StoredCell], floor: f64) -> f64 {
-    let sizes = || cells.iter().filter_map(StoredCell::size);
+fn max_min_ratio(cells: &[StoredCell], floor: f64) -> f64 {
+    let sizes = || cells.iter().filter_map(StoredCell::comparable_value);
     match sizes().reduce(f64::min).zip(sizes().reduce(f64::max)) {
         Some((min, max)) if min < max => (max + floor) / (min + floor),
         _ => 1.0,
     }
 }
 
-impl Columns<'_> {
-    fn has(&self, metric: &Metric) -> bool {
+impl ColumnsBuilder<'_> {
+    fn has_metric(&self, metric: &Metric) -> bool {
         self.shown.iter().any(|query| query.metric == *metric)
     }
 
     /// Adds and returns a column, unless it already exists or has no data.
     fn add(&mut self, query: &Query, average: Average, cells: Vec<StoredCell>) -> Option<&mut Column> {
-        let query = without_all(query);
-        if self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
+        let query = normalize_window(query);
+        if self.shown.contains(&query) || cells.iter().all(|cell| cell.comparable_value().is_none()) {
             return None;
         }
-        self.columns.push(column(&query, average, cells));
+        self.columns.push(new_column(&query, average, cells));
         self.shown.push(query);
         self.columns.last_mut()
     }
 
-    fn precise(&mut self) {
+    fn add_precise_latencies(&mut self) {
         let Some(precision) = &self.results.advice.precision else { return };
         let mut keys: Vec<(&str, &str)> = Vec::new();
         for latency in precision.settings.iter().flat_map(|setting| &setting.latencies) {
@@ -381,17 +385,18 @@ impl Columns<'_> {
         }
     }
 
-    fn bounded(&mut self) -> io::Result<()> {
+    fn add_bounded_metrics(&mut self) -> io::Result<()> {
         let advice = &self.results.advice;
         let Some(answer) = &advice.answer else { return Ok(()) };
         let bounds = advice.requirements.iter().enumerate();
         let bounds = bounds.filter_map(|(index, requirement)| {
-            Some((without_all(requirement.query()?), (index, requirement.bound.limit?)))
+            Some((normalize_window(requirement.query()?), (index, requirement.bound.limit?)))
         });
         // A harm count is shown in the column for its rate.
         let (queries, bounds): (Vec<Query>, Vec<_>) =
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
-        for ((query, (index, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
+        for ((query, (index, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.build_columns(&queries)?)
+        {
             // No run measures nines, and a sampled run knows only its failures.
             let is_empty =
                 bound_column.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
@@ -410,57 +415,57 @@ impl Columns<'_> {
         Ok(())
     }
 
-    fn harms(&mut self) {
+    fn add_harms(&mut self) {
         let advice = &self.results.advice;
         let bounded = [Metric::LostFraction, Metric::StaleFraction, Metric::Success(MetricOp::Ops)];
         for (kind, metric) in HarmKind::ALL.into_iter().zip(bounded) {
             let harms = || advice.harms.iter().filter(|harm| harm.kind == kind);
-            if harms().any(|harm| harm.total > 0) && !self.has(&metric) {
+            if harms().any(|harm| harm.total > 0) && !self.has_metric(&metric) {
                 let mut cells = vec![StoredCell::default(); advice.contenders.len()];
                 for harm in harms() {
                     cells[harm.setting] = StoredCell::from_value(Some(harm.fraction));
                 }
-                let metric_column = column(&in_window(&metric, ALL), Average::Pooled, cells);
+                let metric_column = new_column(&in_window(&metric, ALL), Average::Pooled, cells);
                 self.columns.push(Column { of: kind.key().into(), narrowed: String::new(), ..metric_column });
             }
         }
     }
 
-    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
-        self.numbers(metrics.iter().map(|metric| in_window(metric, window)))
+    fn add_metrics(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
+        self.add_queries(metrics.iter().map(|metric| in_window(metric, window)))
     }
 
-    fn numbers(&mut self, queries: impl IntoIterator<Item = Query>) -> io::Result<()> {
-        let mut queries: Vec<_> = queries.into_iter().map(|query| without_all(&query)).collect();
+    fn add_queries(&mut self, queries: impl IntoIterator<Item = Query>) -> io::Result<()> {
+        let mut queries: Vec<_> = queries.into_iter().map(|query| normalize_window(&query)).collect();
         queries.retain(|query| !is_harm(query) && !self.shown.contains(query));
-        for (query, column) in queries.iter().zip(self.columns_of(&queries)?) {
+        for (query, column) in queries.iter().zip(self.build_columns(&queries)?) {
             self.add(query, column.average, column.cells);
         }
         Ok(())
     }
 
     /// Adds percentiles of successful operations, or percentiles including failures if the runs have only those.
-    fn latencies(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
+    fn add_latencies(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
         let measured = self.results.folded.metrics();
         for metric in metrics.iter().filter(|metric| measured.contains(metric)) {
-            let success_metric = of_successes(metric);
+            let success_metric = to_success_metric(metric);
             let is_known = self
                 .results
                 .advice
-                .pooled
+                .pooled_latencies
                 .iter()
-                .any(|latencies| pooled_in(latencies, window, &success_metric).is_some());
-            let query = without_all(&in_window(metric, window));
+                .any(|latencies| find_pooled(latencies, window, &success_metric).is_some());
+            let query = normalize_window(&in_window(metric, window));
             if !self.shown.contains(&query) {
                 let count = self.columns.len();
-                self.of_rows(&[if is_known { success_metric } else { metric.clone() }], window)?;
+                self.add_metrics(&[if is_known { success_metric } else { metric.clone() }], window)?;
                 // Failures have a column of their own.
                 if self.columns.get(count).is_some_and(|new| new.cells.iter().all(|cell| cell.value.is_none())) {
                     self.columns.pop();
                 }
             }
             if is_known {
-                let column = self.columns_of(&[query])?.remove(0);
+                let column = self.build_columns(&[query])?.remove(0);
                 self.hidden.push(Column { is_hidden: true, asked: false, ..column });
             }
         }
@@ -469,28 +474,28 @@ impl Columns<'_> {
 
     /// Adds the P99 of gets and puts during faults, if the faults raise it. The other latencies use the `baseline`
     /// window.
-    fn tails_during_faults(&mut self, baseline: &str) -> io::Result<()> {
+    fn add_fault_tail_latencies(&mut self, baseline: &str) -> io::Result<()> {
         for op in [MetricOp::Get, MetricOp::Put] {
-            let percentile = |latencies: &[Latency], window, stat| {
-                Some(pooled_in(latencies, window, &Metric::LatencyOk(op, stat))?.value)
+            let percentile = |latencies: &[PooledLatency], window, stat| {
+                Some(find_pooled(latencies, window, &Metric::LatencyOk(op, stat))?.value)
             };
-            let is_raised = self.results.advice.pooled.iter().any(|latencies| {
+            let is_raised = self.results.advice.pooled_latencies.iter().any(|latencies| {
                 let both = percentile(latencies, DURING, Stat::P99).zip(percentile(latencies, baseline, Stat::P99));
                 both.is_some_and(|(during, before)| during >= DISTINCT_RATIO * before)
             });
             let query = in_window(&Metric::LatencyOk(op, Stat::P99), DURING);
             if is_raised && self.columns.iter().all(|column| column.query().as_ref() != Some(&query)) {
-                self.numbers([query])?;
+                self.add_queries([query])?;
             }
         }
         Ok(())
     }
 
     /// Builds a column for each query, reading the runs only for values that the advice has not already pooled.
-    fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
+    fn build_columns(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
         let others: Vec<_> =
             queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned().collect();
-        let mut others = asked::of_sweep(self.loaded, &others, &self.results.folded)?.into_iter();
+        let mut others = asked::sweep_columns(self.loaded, &others, &self.results.folded)?.into_iter();
         Ok(queries.iter().filter_map(|query| self.pooled_percentile_column(query).or_else(|| others.next())).collect())
     }
 
@@ -499,7 +504,7 @@ impl Columns<'_> {
         let latencies_by_setting = self
             .results
             .advice
-            .pooled
+            .pooled_latencies
             .iter()
             .map(|latencies| latencies.iter().find(|latency| latency.percentile == wanted));
         let cells = latencies_by_setting.map(|latency| latency.map(|latency| latency.cell));
@@ -508,20 +513,20 @@ impl Columns<'_> {
 
     /// Adds the metrics that vary with the settings, and sorts all but the first `fixed` columns by how well they
     /// distinguish the settings.
-    fn lead_with_what_varies(&mut self, fixed: usize) -> io::Result<()> {
+    fn prioritize_varying_metrics(&mut self, fixed: usize) -> io::Result<()> {
         for column in self.columns.iter_mut().filter(|column| !is_harm_column(column)) {
             column.leads = distinguishes(column);
         }
         let mut axis_metrics = Vec::new();
-        for Varying { metric, is_of_an_axis, is_equal } in
-            varying::metrics(self.loaded, &self.results.folded, self.columns.is_empty())?
+        for VaryingMetric { metric, is_on_axis: is_of_an_axis, is_constant: is_equal } in
+            varying::find_varying_metrics(self.loaded, &self.results.folded, self.columns.is_empty())?
         {
             let distinguishing = self.columns.iter().filter(|column| column.leads || distinguishes(column)).count();
-            if self.has(&metric) || !is_of_an_axis && distinguishing >= TELLING_ENOUGH {
+            if self.has_metric(&metric) || !is_of_an_axis && distinguishing >= ENOUGH_DISTINGUISHING_COLUMNS {
                 continue;
             }
             let first_new = self.columns.len();
-            self.numbers([in_window(&metric, ALL)])?;
+            self.add_queries([in_window(&metric, ALL)])?;
             for column in &mut self.columns[first_new..] {
                 column.leads = !is_equal;
                 if is_of_an_axis {
@@ -542,7 +547,7 @@ impl Columns<'_> {
     }
 }
 
-fn column(query: &Query, average: Average, cells: Vec<StoredCell>) -> Column {
+fn new_column(query: &Query, average: Average, cells: Vec<StoredCell>) -> Column {
     Column {
         of: query.metric.to_string(),
         narrowed: query.narrow.to_string().trim().into(),
@@ -557,7 +562,7 @@ fn column(query: &Query, average: Average, cells: Vec<StoredCell>) -> Column {
     }
 }
 
-fn without_all(query: &Query) -> Query {
+fn normalize_window(query: &Query) -> Query {
     let mut query = query.clone();
     query.narrow.window.take_if(|window| window == ALL);
     query
@@ -569,7 +574,7 @@ pub(super) fn in_window(metric: &Metric, window: &str) -> Query {
 
 /// Returns whether a column's values distinguish the settings.
 fn distinguishes(column: &Column) -> bool {
-    spread(&column.cells, 0.0) >= DISTINCT_RATIO
+    max_min_ratio(&column.cells, 0.0) >= DISTINCT_RATIO
 }
 
 fn is_harm_column(column: &Column) -> bool {

@@ -1,6 +1,6 @@
 //! Describes the simulated cluster, load and faults in words. For a sweep, it covers only what all settings share.
 
-use super::drawn_faults::{drawn, is_random};
+use super::drawn_faults::{describe_random_faults, has_random_faults};
 use super::overrides;
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
@@ -43,7 +43,7 @@ impl Setup {
     /// Describes the setup shared by `specs`, which belong to the settings that ran.
     pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
         let Some(first) = specs.first() else { return Setup::default() };
-        let mut phrases_by_setting = specs.iter().map(|spec| phrases(spec));
+        let mut phrases_by_setting = specs.iter().map(|spec| describe_setting(spec));
         let mut shared = phrases_by_setting.next().unwrap_or_default();
         for other in phrases_by_setting {
             for (part, _) in shared.iter_mut().zip(other).filter(|(part, other)| **part != *other) {
@@ -53,11 +53,18 @@ impl Setup {
         let [store, nodes, n, r, w, quorum, delays, client_delay, load, duration] = shared;
         let worker = if loaded.assumes_one_worker { "1 storage worker (default)" } else { "" };
         let duration = if load.is_empty() { duration.split_once(' ').unwrap_or_default().1.into() } else { duration };
-        let facts =
-            [store, nodes, joined([n, r, w, quorum]), delays, client_delay, worker.into(), joined([load, duration])];
-        let mut steps = sentences(first);
+        let facts = [
+            store,
+            nodes,
+            join_non_empty([n, r, w, quorum]),
+            delays,
+            client_delay,
+            worker.into(),
+            join_non_empty([load, duration]),
+        ];
+        let mut steps = describe_steps(first);
         let others: Vec<_> =
-            specs.iter().filter(|spec| spec.script != first.script).map(|spec| sentences(spec)).collect();
+            specs.iter().filter(|spec| spec.script != first.script).map(|spec| describe_steps(spec)).collect();
         steps.retain(|sentence| others.iter().all(|other| other.contains(sentence)));
         let has_several_faults = specs.iter().any(|spec| has_several_faults(spec));
         let names = specs.iter().flat_map(|spec| &spec.script).filter(|step| step.action.disturbs());
@@ -66,13 +73,13 @@ impl Setup {
         Setup {
             facts: facts.into_iter().filter(|fact| !fact.is_empty()).collect(),
             steps,
-            drawn: drawn(specs, seeds, &loaded.files).unwrap_or_default(),
+            drawn: describe_random_faults(specs, seeds, &loaded.files).unwrap_or_default(),
             during: during.cloned().flatten().unwrap_or_default(),
             has_several_faults,
-            has_endless_fault: specs.iter().any(|spec| Timeline::of(spec, &NameTable::of(spec)).has_endless_fault()),
+            has_endless_fault: specs.iter().any(|spec| Timeline::new(spec, &NameTable::of(spec)).has_endless_fault()),
             ..Setup::default()
         }
-        .with_overrides(&loaded.text, loaded.given_overrides())
+        .with_overrides(&loaded.text, loaded.user_overrides())
     }
 
     /// Adds the overrides that were applied to the scenario `text`.
@@ -85,21 +92,23 @@ impl Setup {
     }
 }
 
-fn joined<const N: usize>(parts: [String; N]) -> String {
+fn join_non_empty<const N: usize>(parts: [String; N]) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-fn sentences(spec: &Spec) -> Vec<String> {
-    spec.script.iter().filter_map(|step| step_words::sentence(step, spec)).collect()
+fn describe_steps(spec: &Spec) -> Vec<String> {
+    spec.script.iter().filter_map(|step| step_words::describe_step(step, spec)).collect()
 }
 
 fn has_several_faults(spec: &Spec) -> bool {
     let faults = || spec.script.iter().filter(|step| step.action.disturbs());
-    is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
+    has_random_faults(spec)
+        || faults().count() > 1
+        || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
 }
 
 /// Returns the phrases that describe one setting. Those that do not apply are empty.
-fn phrases(spec: &Spec) -> [String; 10] {
+fn describe_setting(spec: &Spec) -> [String; 10] {
     let names = NameTable::of(spec);
     let levels = ClientLevels::from_spec(spec);
     let members = names.nodes.iter().filter(|node| node.member).count();
@@ -120,15 +129,15 @@ fn phrases(spec: &Spec) -> [String; 10] {
         format!("R={r}"),
         format!("W={w}"),
         quorum.into(),
-        if spec.clients.is_empty() { "" } else { delays(spec) }.into(),
+        if spec.clients.is_empty() { "" } else { describe_delays(spec) }.into(),
         if clients_inherit_delay(spec) { "client delay as within_region" } else { "" }.into(),
-        load(spec),
+        describe_load(spec),
         duration.map_or(String::new(), |duration| format!("{preposition} {}", span(duration))),
     ]
 }
 
 /// Describes the delays that latencies depend on but the scenario does not specify.
-fn delays(spec: &Spec) -> &'static str {
+fn describe_delays(spec: &Spec) -> &'static str {
     let assumed = spec.assumed_delays();
     let storage = &spec.cluster.storage;
     let has = |prefix: &str| assumed.iter().any(|path| path.starts_with(prefix));
@@ -160,7 +169,7 @@ fn clients_inherit_delay(spec: &Spec) -> bool {
     }
 }
 
-fn load(spec: &Spec) -> String {
+fn describe_load(spec: &Spec) -> String {
     let mut rate = 0.0;
     let mut rate_varies = false;
     let mut closed_clients = 0;
@@ -194,11 +203,11 @@ fn load(spec: &Spec) -> String {
     if has_trace {
         parts.push("a trace".into());
     }
-    parts.join(" and ") + &fan_out(spec)
+    parts.join(" and ") + &describe_fan_out(spec)
 }
 
 /// Describes the keys per read, because a rate counts a multi-get once while the table counts each of its gets.
-fn fan_out(spec: &Spec) -> String {
+fn describe_fan_out(spec: &Spec) -> String {
     let widths = || spec.clients.iter().map(|group| group.fan_out.unwrap_or(1));
     match widths().max() {
         None | Some(1) => String::new(),

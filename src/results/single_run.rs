@@ -11,7 +11,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::Unit;
 use crate::measure::{MetricValue, Scope};
 use crate::results::files::pretty;
-use crate::results::summary::of_run::of_campaign;
+use crate::results::summary::of_run::build_summary;
 use crate::results::tables;
 
 /// The only run of a campaign.
@@ -39,14 +39,14 @@ impl<'a> SingleRun<'a> {
         config: &'a RunConfig,
         run: &'a RunResult,
     ) -> SingleRun<'a> {
-        let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
+        let kept = RunSummaries::from_runs(&campaign.checks, [run.summary()]);
         let judgements = campaign.evaluate(&kept);
         SingleRun { campaign, notices, config, run, kept, judgements }
     }
 
     /// Renders `summary.json`.
     pub fn summary(&self) -> String {
-        pretty(&of_campaign(self.campaign, self.notices, self.config, self.run, &self.judgements).encode())
+        pretty(&build_summary(self.campaign, self.notices, self.config, self.run, &self.judgements).encode())
     }
 
     /// Builds all files except the history and the manifest, with their names.
@@ -63,18 +63,18 @@ impl<'a> SingleRun<'a> {
             ("staleness.csv", tables::staleness(measured)),
             ("scenario.json", self.campaign.loaded.text.clone().into_bytes()),
         ];
-        let mut row = Row::of_clients(self.config, measured);
+        let mut row = Row::from_client_metrics(self.config, measured);
         // The summary records only that these durations did not end, so store their lower bounds here.
         let times = measured.values_where(&Scope::default(), |metric| metric.unit() == Unit::Ms).into_iter();
         let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));
         row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: Narrow::default() }, value)));
-        let table = |kind: TidyTable| kind.of_run(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
+        let table = |kind: TidyTable| kind.build_run_file(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
         if !row.parts.is_empty() || !row.asked.is_empty() {
             files.push(table(TidyTable::Slices));
         }
-        files.push(super::numbers::distributions::file(self.config, measured, &row));
+        files.push(super::numbers::distributions::build_file(self.config, measured, &row));
         if let Some(tail) = super::summary::tail_bands::summarize_run(&self.campaign.loaded, self.run) {
-            files.push(super::tail::file(&self.campaign.loaded, &tail));
+            files.push(super::tail::build_file(&self.campaign.loaded, &tail));
         }
         if row.series.is_some() {
             files.push(table(TidyTable::Series));

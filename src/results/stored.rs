@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
-use super::error::{Cause, StoredError, system};
+use super::error::{Cause, StoredError, io_error};
 use super::files::pretty;
-use super::manifest::{FORMAT, MANIFEST, ManifestFile, is_of_format_1};
+use super::manifest::{FORMAT, MANIFEST, ManifestFile, is_format_1};
 use super::provenance::{Build, Header, Provenance};
-use super::untrusted::{self, is_file_name, read_description};
+use super::untrusted::{self, is_file_name, read_metadata_file};
 use super::{line_ends, unfinished};
 use crate::encoding::Encoded;
 
@@ -21,21 +21,21 @@ use crate::encoding::Encoded;
 pub fn sealed(manifest: &Json) -> String {
     let text = pretty(manifest);
     let body = text.strip_suffix(END).expect("a manifest is an object with fields");
-    format!("{body}{}", seal(text.as_bytes()))
+    format!("{body}{}", hash_trailer(text.as_bytes()))
 }
 
 const END: &str = "\n}\n";
 
 /// Returns the trailer that replaces a manifest's closing brace: the hash field and the brace.
-fn seal(text: &[u8]) -> String {
+fn hash_trailer(text: &[u8]) -> String {
     format!(",\n  \"xxh3\": \"{:032x}\"{END}", xxh3_128(text))
 }
 
 /// Returns whether a manifest matches its own hash.
-fn is_sealed(text: &str) -> bool {
+fn has_valid_hash(text: &str) -> bool {
     let Some(index) = text.rfind(",\n  \"xxh3\"") else { return false };
     let (body, found) = text.split_at(index);
-    seal(format!("{body}{END}").as_bytes()) == found
+    hash_trailer(format!("{body}{END}").as_bytes()) == found
 }
 
 /// A results directory opened for reading. Files are verified against the manifest, so that no data from a damaged or
@@ -46,7 +46,7 @@ pub struct StoredResults {
     /// The manifest as JSON.
     pub manifest: Json,
     /// The decoded manifest.
-    pub(crate) declared: ManifestFile,
+    pub(crate) decoded: ManifestFile,
 }
 
 impl StoredResults {
@@ -60,28 +60,28 @@ impl StoredResults {
 
     pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let file = path.join(MANIFEST);
-        let bytes = read_description(&file).map_err(|error| {
-            unfinished::stopped_in(path).map_or_else(|| system(&file)(error), |cause| cause.at(path))
+        let bytes = read_metadata_file(&file).map_err(|error| {
+            unfinished::interruption_cause(path).map_or_else(|| io_error(&file)(error), |cause| cause.at(path))
         })?;
-        let text = String::from_utf8(bytes).map_err(|_| Cause::Unsealed.at(&file))?.replace("\r\n", "\n");
+        let text = String::from_utf8(bytes).map_err(|_| Cause::ManifestHashMismatch.at(&file))?.replace("\r\n", "\n");
         // A symlink may point to any file, and the errors below would quote its contents.
-        if file.is_symlink() && !is_sealed(&text) {
-            return Err(Cause::Unsealed.at(file));
+        if file.is_symlink() && !has_valid_hash(&text) {
+            return Err(Cause::ManifestHashMismatch.at(file));
         }
         let manifest: Json = serde_json::from_str(&text).map_err(|error| Cause::Json(error).at(&file))?;
         // A newer format may have different fields.
         if let Some(format) = manifest["format"].as_u64().filter(|format| *format > FORMAT) {
             let [program, mark] = ["program", "build"].map(|name| manifest[name].as_str().unwrap_or("unknown").into());
-            return Err(Cause::LaterResults { build: Build { program, mark }, format }.at(file));
+            return Err(Cause::UnsupportedResultsFormat { build: Build { program, mark }, format }.at(file));
         }
-        if !is_of_format_1(&manifest) && !is_sealed(&text) {
-            return Err(Cause::Unsealed.at(file));
+        if !is_format_1(&manifest) && !has_valid_hash(&text) {
+            return Err(Cause::ManifestHashMismatch.at(file));
         }
         let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(&file))?;
         if let Some(name) = declared.files.names().find(|name| !is_file_name(name)) {
-            return Err(Cause::NoFileName(name.into()).at(file));
+            return Err(Cause::InvalidFileName(name.into()).at(file));
         }
-        Ok(StoredResults { path: path.to_path_buf(), manifest, declared })
+        Ok(StoredResults { path: path.to_path_buf(), manifest, decoded: declared })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -90,12 +90,12 @@ impl StoredResults {
 
     /// Opens the results in a directory, if they are complete, unchanged and belong to these runs.
     pub fn of(path: &Path, runs: &Header) -> Option<StoredResults> {
-        StoredResults::of_runs(path, &runs.clone().into())
+        StoredResults::open_matching(path, &runs.clone().into())
     }
 
     /// Like [`StoredResults::of`], but also requires the data files to match.
-    pub(crate) fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
-        StoredResults::read(path).ok().filter(|stored| is_intact_result_of(runs, stored))
+    pub(crate) fn open_matching(path: &Path, runs: &Provenance) -> Option<StoredResults> {
+        StoredResults::read(path).ok().filter(|stored| is_intact_match(runs, stored))
     }
 
     /// Verifies a file against its hash in the manifest.
@@ -103,42 +103,42 @@ impl StoredResults {
     /// # Errors
     /// Fails if the file does not match or cannot be read.
     pub fn verify(&self, name: &str) -> Result<(), String> {
-        Ok(self.check(name)?)
+        Ok(self.verify_file(name)?)
     }
 
-    pub(crate) fn check(&self, name: &str) -> Result<(), StoredError> {
-        self.original_line_end(name).map(drop)
+    pub(crate) fn verify_file(&self, name: &str) -> Result<(), StoredError> {
+        self.original_line_ending(name).map(drop)
     }
 
     /// Verifies a file's hash. If only its line endings were converted, returns the original line ending.
-    pub(super) fn original_line_end(&self, name: &str) -> Result<Option<&'static str>, StoredError> {
+    pub(super) fn original_line_ending(&self, name: &str) -> Result<Option<&'static str>, StoredError> {
         if !is_file_name(name) {
-            return Err(Cause::NoFileName(name.into()).at(&self.path));
+            return Err(Cause::InvalidFileName(name.into()).at(&self.path));
         }
         let path = self.path.join(name);
         // Hash in chunks, since a shard's journal may be larger than memory.
-        let mut file = untrusted::reader(&path).map_err(system(&path))?;
+        let mut file = untrusted::reader(&path).map_err(io_error(&path))?;
         let mut hash = Xxh3::new();
         let mut buffer = vec![0; 1 << 16];
         loop {
-            match file.read(&mut buffer).map_err(system(&path))? {
+            match file.read(&mut buffer).map_err(io_error(&path))? {
                 0 => break,
                 length => hash.update(&buffer[..length]),
             }
         }
-        match self.declared.files.get(name) {
+        match self.decoded.files.get(name) {
             Some(expected) if *expected == format!("{:032x}", hash.digest128()) => Ok(None),
             expected => expected
-                .and_then(|hash| line_ends::original(&path, hash))
+                .and_then(|hash| line_ends::detect_original(&path, hash))
                 .map(Some)
-                .ok_or_else(|| Cause::Edited.at(path)),
+                .ok_or_else(|| Cause::HashMismatch.at(path)),
         }
     }
 }
 
-fn is_intact_result_of(runs: &Provenance, stored: &StoredResults) -> bool {
-    let manifest = &stored.declared;
-    manifest.other_runs(runs).is_none()
+fn is_intact_match(runs: &Provenance, stored: &StoredResults) -> bool {
+    let manifest = &stored.decoded;
+    manifest.describe_mismatch(runs).is_none()
         && runs.recorded.iter().all(|name| manifest.recorded.contains(name))
-        && manifest.files.names().all(|name| stored.check(name).is_ok())
+        && manifest.files.names().all(|name| stored.verify_file(name).is_ok())
 }

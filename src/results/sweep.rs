@@ -1,17 +1,17 @@
 //! Builds a sweep's result files from its aggregated runs.
 
-use crate::campaign::verdicts::checklist::Excuse;
-use crate::campaign::verdicts::sampled::is_sample;
+use crate::campaign::verdicts::checklist::OmissionKind;
+use crate::campaign::verdicts::sampled::is_sampled;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use serde_json::{Map, json};
 
 use super::notices::SettingNotices;
-use super::numbers::write::{TidyTable, add_faults};
-use super::outcomes::evidence::{Counted, seeds_for_p999};
+use super::numbers::write::{TidyTable, add_common_faults};
+use super::outcomes::evidence::{PercentileBasis, seeds_for_p999};
 use super::setup::Setup;
-use super::summary::expectation_words::{ExpectationWords, SeedValue};
+use super::summary::expectation_words::{ExpectationText, SeedValue};
 use super::summary::script;
 use super::{cases, settings_table};
 use super::{idle_axes, outcomes, phases};
@@ -20,7 +20,7 @@ use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::harms::refutation::evidence;
+use crate::campaign::harms::refutation::refuting_metrics;
 use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
@@ -34,12 +34,12 @@ use crate::measure::number::decimal;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
 use crate::results::summary::expectation_kind::ExpectationSubject;
-use crate::results::summary::of_run::{assumed_delays, number, origins};
+use crate::results::summary::of_run::{assumed_delays, number, value_origins};
 use crate::results::summary::{
-    AxisOfSweep, ExpectationOfSweep, FailedRun, Levels, SettingOfSweep, SkippedSetting, SummaryOfSweep, Value,
-    ViolatedStep, with_six_decimals,
+    AxisSummary, FailedRun, Levels, SettingSummary, SkippedSetting, SweepExpectation, SweepSummary, Value,
+    ViolatedStep, round_to_six_decimals,
 };
-use crate::results::tables::{self, CsvWriter, axes, csv, header, of_setting, texts};
+use crate::results::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
@@ -50,7 +50,7 @@ const QUANTILES: [f64; 20] = [
     0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.998, 0.999, 0.9995, 0.9999, 1.0,
 ];
 
-type Content<'a> = Box<dyn Fn(&mut dyn Write) -> io::Result<()> + 'a>;
+type FileWriter<'a> = Box<dyn Fn(&mut dyn Write) -> io::Result<()> + 'a>;
 
 /// A finished sweep.
 #[derive(Clone, Copy)]
@@ -67,12 +67,12 @@ pub struct Sweep<'a> {
     pub notices: &'a [String],
 }
 
-fn by_axis(values: &[AxisValue]) -> Named<String> {
+fn labels_by_axis(values: &[AxisValue]) -> Named<String> {
     values.iter().map(|value| (value.axis.clone(), value.value.label())).collect()
 }
 
 /// Returns one setting's values in a column, by seed.
-fn values_of(numbers: &Numbers, setting: u32) -> &[Option<f64>] {
+fn setting_values(numbers: &Numbers, setting: u32) -> &[Option<f64>] {
     numbers.get(setting as usize).map_or(&[], Vec::as_slice)
 }
 
@@ -86,7 +86,7 @@ impl Sweep<'_> {
     pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
         let path = directory.path().to_path_buf();
         let keeps_journal = directory.provenance().keeps_journal();
-        for (name, content) in self.contents(long, keeps_journal) {
+        for (name, content) in self.streamed_files(long, keeps_journal) {
             directory.stream(name, |out| content(out).map_err(|error| error.to_string()))?;
         }
         let files = self.summary_files().map_err(|error| OutputError { path, reason: error.to_string() })?;
@@ -98,12 +98,12 @@ impl Sweep<'_> {
     /// # Errors
     /// Fails if the run data cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
-        self.in_memory(false, true).map_err(|error| error.to_string())
+        self.files_in_memory(false, true).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn in_memory(&self, long: bool, keeps_journal: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+    pub(crate) fn files_in_memory(&self, long: bool, keeps_journal: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let mut files = self.summary_files()?;
-        for (name, content) in self.contents(long, keeps_journal) {
+        for (name, content) in self.streamed_files(long, keeps_journal) {
             let mut bytes = Vec::new();
             content(&mut bytes)?;
             files.push((name, bytes));
@@ -112,19 +112,20 @@ impl Sweep<'_> {
     }
 
     /// Returns the name and writer function of each table that grows with the number of runs.
-    fn contents(&self, long: bool, keeps_journal: bool) -> Vec<(&'static str, Content<'_>)> {
+    fn streamed_files(&self, long: bool, keeps_journal: bool) -> Vec<(&'static str, FileWriter<'_>)> {
         let loaded = &self.campaign.loaded;
         let Results { folded: aggregate, kept: summaries, judgements, .. } = self.results;
-        let runs: Content =
+        let runs: FileWriter =
             Box::new(|out| tables::runs(loaded, aggregate, summaries, judgements, out).map_err(io::Error::other));
         let mut writers = vec![("runs.csv", runs)];
         if long {
-            writers.push(("long.csv", Box::new(|out| self.long(out))));
+            writers.push(("long.csv", Box::new(|out| self.write_long_csv(out))));
         }
         // Results without a journal always get `slices.csv`, since no other file has these values.
-        let tidy = [(TidyTable::Slices, long || !keeps_journal), (TidyTable::Series, !loaded.shown.series.is_empty())];
+        let tidy =
+            [(TidyTable::Slices, long || !keeps_journal), (TidyTable::Series, !loaded.show_config.series.is_empty())];
         for (table, _) in tidy.into_iter().filter(|(_, is_wanted)| *is_wanted) {
-            writers.push((table.file(), Box::new(move |out| table.of_sweep(loaded, aggregate, out))));
+            writers.push((table.file_name(), Box::new(move |out| table.write_sweep(loaded, aggregate, out))));
         }
         writers
     }
@@ -135,23 +136,23 @@ impl Sweep<'_> {
         let mut settings = tables::summary_rows(&self.campaign.loaded, aggregate, summaries, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
         let whole_run_latencies: Vec<_> =
-            self.results.advice.pooled.iter().map(|latencies| (&latencies[..], "all")).collect();
+            self.results.advice.pooled_latencies.iter().map(|latencies| (&latencies[..], "all")).collect();
         tables::append_pooled(&mut settings, &whole_run_latencies);
-        let summary = self.values()?;
+        let summary = self.build_summary()?;
         let mut files = vec![
-            ("summary.csv", csv(settings)),
+            ("summary.csv", to_csv(settings)),
             ("summary.json", pretty(&summary.encode()).into_bytes()),
-            ("latency.csv", self.latency()),
-            super::histograms::file(&self.campaign.loaded, aggregate),
-            ("staleness.csv", self.staleness()),
-            ("windows.csv", self.windows()?),
-            ("differences.csv", self.differences()?),
+            ("latency.csv", self.latency_csv()),
+            super::histograms::build_file(&self.campaign.loaded, aggregate),
+            ("staleness.csv", self.staleness_csv()),
+            ("windows.csv", self.windows_csv()?),
+            ("differences.csv", self.differences_csv()?),
         ];
         if let Some(tail) = &summary.tail {
-            files.push(super::tail::file(&self.campaign.loaded, tail));
+            files.push(super::tail::build_file(&self.campaign.loaded, tail));
         }
-        if self.campaign.loaded.base.measures_regions() {
-            files.extend(super::region_timelines::files(aggregate)?);
+        if self.campaign.loaded.base.records_region_metrics() {
+            files.extend(super::region_timelines::build_files(aggregate)?);
         }
         Ok(files)
     }
@@ -161,56 +162,61 @@ impl Sweep<'_> {
     /// # Panics
     /// Panics if the run data cannot be read.
     pub fn summary(&self) -> String {
-        pretty(&self.values().expect("the runs can be read").encode())
+        pretty(&self.build_summary().expect("the runs can be read").encode())
     }
 
-    fn values(&self) -> io::Result<SummaryOfSweep> {
+    fn build_summary(&self) -> io::Result<SweepSummary> {
         let loaded = &self.campaign.loaded;
         let Results { folded: aggregate, kept: summaries, judgements, frontier, advice, .. } = self.results;
-        let setting_notices = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
-        let settings = self.settings()?;
+        let setting_notices = SettingNotices::collect(self.campaign, aggregate, advice.recommended_settings())?;
+        let settings = self.setting_summaries()?;
         let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
 
         let ranked = self.campaign.rank_by.as_ref().and_then(|by| by.query());
         let skipped = loaded.skipped.iter();
-        let skipped = skipped
-            .map(|skipped| SkippedSetting { values: by_axis(&skipped.values), because: skipped.because.clone() });
+        let skipped = skipped.map(|skipped| SkippedSetting {
+            values: labels_by_axis(&skipped.values),
+            because: skipped.because.clone(),
+        });
         let failed = |(setting, seed, because, replay)| FailedRun { setting, seed, because, replay };
         let is_choice_wanted =
             advice.sampling == Sampling::Choice || self.campaign.rank_by.is_some() || loaded.has_required_bounds();
         let seeds: Vec<u64> = aggregate.seeds().into_iter().collect();
         let has_sampled_cases =
-            loaded.base.has_cases() && loaded.settings.iter().any(|setting| is_sample(&setting.spec));
-        let has_curves = !has_sampled_cases && do_quorums_vary(&settings);
-        let table = outcomes::sources::sweep_table(aggregate, &advice.pooled, has_curves)?;
-        let seeds_for_p999 =
-            outcomes::SIDES.map(|class| seeds_for_p999(&table, class, Counted::All, &|setting| runs[setting]));
-        let mut summary = SummaryOfSweep {
+            loaded.base.has_cases() && loaded.settings.iter().any(|setting| is_sampled(&setting.spec));
+        let has_curves = !has_sampled_cases && quorums_vary(&settings);
+        let table = outcomes::sources::build_sweep_table(aggregate, &advice.pooled_latencies, has_curves)?;
+        let seeds_for_p999 = outcomes::QUORUM_OPS
+            .map(|class| seeds_for_p999(&table, class, PercentileBasis::All, &|setting| runs[setting]));
+        let mut summary = SweepSummary {
             format: 1,
             scenario: loaded.name.clone(),
             about: loaded.about.clone(),
             status: self.results.verdict(),
-            level: Some(with_six_decimals(level(seeds.len()))),
+            level: Some(round_to_six_decimals(level(seeds.len()))),
             setup: Some(Setup::new(
                 loaded,
                 &loaded.settings.iter().map(|setting| &setting.spec).collect::<Vec<_>>(),
                 &seeds,
             )),
-            phases: phases::phases(&table),
-            outcomes: outcomes::sources::as_stored(table),
-            mechanisms: settings_table::mechanisms(loaded, aggregate, ranked)?,
+            phases: phases::build_phases(&table),
+            outcomes: outcomes::sources::filter_for_storage(table),
+            mechanisms: settings_table::mechanism_columns(loaded, aggregate, ranked)?,
             topics: settings_table::active_topics(loaded, aggregate)?,
             seeds,
-            axes: loaded.base.sweep.axes.iter().map(axis).collect(),
+            axes: loaded.base.sweep.axes.iter().map(summarize_axis).collect(),
             settings,
             skipped: skipped.collect(),
-            expect: judgements.iter().map(|judgement| expectation(judgement, self.campaign, summaries)).collect(),
+            expect: judgements
+                .iter()
+                .map(|judgement| summarize_expectation(judgement, self.campaign, summaries))
+                .collect(),
             left_out: self
                 .results
                 .checklist
                 .omissions
                 .iter()
-                .filter(|omission| omission.excuse != Excuse::Invalid)
+                .filter(|omission| omission.excuse != OmissionKind::InvalidSetting)
                 .cloned()
                 .collect(),
             frontier: None,
@@ -223,53 +229,53 @@ impl Sweep<'_> {
             is_answer_hidden: !is_choice_wanted && advice.answer.as_ref().is_some_and(Answer::has_too_few_seeds),
             chooses_its_seeds: advice.sampling == Sampling::Choice || advice.precision.is_some(),
             precision: advice.precision.clone(),
-            columns: settings_table::columns(loaded, self.results, ranked)?,
+            columns: settings_table::choose_columns(loaded, self.results, ranked)?,
             violating_runs: violating_runs(summaries),
-            figures: loaded.shown.figures.clone(),
-            styles: loaded.shown.styles.clone(),
-            has_show: loaded.shown.is_declared(),
+            figures: loaded.show_config.figures.clone(),
+            styles: loaded.show_config.styles.clone(),
+            has_show: loaded.show_config.is_declared(),
             tail: super::summary::tail_bands::summarize_sweep(loaded, aggregate),
             tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
             seeds_for_p999: if has_curves { seeds_for_p999.into_iter().flatten().max() } else { None },
             assumes_one_worker: loaded.assumes_one_worker,
             is_sampled: aggregate.metrics().contains(&Metric::RunSample),
-            cases: cases::tables(loaded, &advice.contenders, aggregate)?,
+            cases: cases::build_tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),
-            violated_steps: summaries.all().iter().filter_map(|run| violated_step(run)).collect(),
+            violated_steps: summaries.as_slice().iter().filter_map(|run| violated_step(run)).collect(),
         };
         setting_notices.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
-        summary.add_notices(idle_axes::notices(loaded, aggregate, &summary.settings)?);
+        summary.add_notices(idle_axes::ineffective_axis_notices(loaded, aggregate, &summary.settings)?);
         summary.set_frontier(frontier.clone());
         summary.withdraw_guarantees(&self.violated_properties()?);
         add_caveat(&mut summary);
         Ok(summary)
     }
 
-    fn settings(&self) -> io::Result<Vec<SettingOfSweep>> {
+    fn setting_summaries(&self) -> io::Result<Vec<SettingSummary>> {
         let loaded = &self.campaign.loaded;
         let Results { folded: aggregate, kept: summaries, advice, .. } = self.results;
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
         let mut settings: Vec<_> = settings
-            .map(|((loaded_setting, replication), contender)| SettingOfSweep {
+            .map(|((loaded_setting, replication), contender)| SettingSummary {
                 name: contender.name.clone(),
-                runs: summaries.of_setting(loaded_setting.number).len(),
-                script: script::of_setting(self.campaign, aggregate, loaded_setting.number as usize),
-                ..setting(loaded_setting, replication)
+                runs: summaries.for_setting(loaded_setting.number).len(),
+                script: script::setting_transcript(self.campaign, aggregate, loaded_setting.number as usize),
+                ..summarize_setting(loaded_setting, replication)
             })
             .collect();
         add_other_harms(&mut settings, aggregate)?;
-        if !loaded.shown.series.is_empty() {
-            add_faults(&mut settings, aggregate)?;
+        if !loaded.show_config.series.is_empty() {
+            add_common_faults(&mut settings, aggregate)?;
         }
         Ok(settings)
     }
 
     fn violated_properties(&self) -> io::Result<BTreeSet<(usize, Property)>> {
         let mut violated = BTreeSet::new();
-        let evidence = Vec::from_iter(evidence());
-        self.results.folded.of_metrics(
+        let evidence = Vec::from_iter(refuting_metrics());
+        self.results.folded.for_each_metric_column(
             &evidence.iter().map(|(_, metric)| metric.clone()).collect::<Vec<_>>(),
             |metric, numbers| {
                 for (setting, _) in
@@ -284,42 +290,42 @@ impl Sweep<'_> {
                 }
             },
         )?;
-        for run in self.results.kept.all() {
-            violated.extend(run.violated().map(|property| (run.setting as usize, property)));
+        for run in self.results.kept.as_slice() {
+            violated.extend(run.violated_properties().map(|property| (run.setting as usize, property)));
         }
         Ok(violated)
     }
 
     /// Builds `latency.csv`, pooling the samples of all seeds.
-    fn latency(&self) -> Vec<u8> {
+    fn latency_csv(&self) -> Vec<u8> {
         let loaded = &self.campaign.loaded;
         let mut rows = vec![header(loaded, &["op", "outcome", "quantile", "latency_ms", "samples"])];
         for setting in &loaded.settings {
             let latency = self.results.folded.distributions(setting.number).map(|pooled| &pooled.latency);
             for ((kind, outcome), histogram) in latency.into_iter().flatten() {
                 let quantile_rows =
-                    tables::quantiles(&QUANTILES, histogram.count, histogram.max, |q| histogram.quantile(q));
-                let labels = texts(&[OpClass::ALL[*kind].as_str(), tables::OUTCOMES[*outcome]]);
+                    tables::quantile_cells(&QUANTILES, histogram.count, histogram.max, |q| histogram.quantile(q));
+                let labels = to_strings(&[OpClass::ALL[*kind].as_str(), tables::OUTCOMES[*outcome]]);
                 rows.extend(quantile_rows.map(|cells| [of_setting(setting), labels.clone(), cells.to_vec()].concat()));
             }
         }
-        csv(rows)
+        to_csv(rows)
     }
 
     /// Builds `staleness.csv`, pooling the reads of all seeds.
-    fn staleness(&self) -> Vec<u8> {
+    fn staleness_csv(&self) -> Vec<u8> {
         let loaded = &self.campaign.loaded;
-        let mut rows = vec![header(loaded, &tables::STALENESS)];
+        let mut rows = vec![header(loaded, &tables::STALENESS_COLUMNS)];
         for setting in &loaded.settings {
             let Some(pooled) = self.results.folded.distributions(setting.number) else { continue };
             let freshness_rows = tables::freshness_rows(&pooled.freshness);
             rows.extend(freshness_rows.into_iter().map(|cells| [of_setting(setting), cells].concat()));
         }
-        csv(rows)
+        to_csv(rows)
     }
 
     /// Builds `windows.csv`, with one row per setting and window, in the runs' window order.
-    fn windows(&self) -> io::Result<Vec<u8>> {
+    fn windows_csv(&self) -> io::Result<Vec<u8>> {
         let aggregate = &self.results.folded;
         let columns = aggregate.window_metrics();
         let mut header = header(&self.campaign.loaded, &["window", "seeds"]);
@@ -343,25 +349,25 @@ impl Sweep<'_> {
                     for ((setting, _), row) in
                         row_keys.iter().zip(&mut rows[1..]).filter(|((_, row_window), _)| row_window == name)
                     {
-                        row.extend(tables::median_cells(values_of(&numbers, *setting)));
+                        row.extend(tables::median_cells(setting_values(&numbers, *setting)));
                     }
                 },
             )
             .map_err(io::Error::other)?;
-        let pooled = &self.results.advice.pooled;
+        let pooled = &self.results.advice.pooled_latencies;
         let sources: Vec<_> =
             row_keys.iter().map(|(setting, window)| (&pooled[*setting as usize][..], *window)).collect();
         tables::append_pooled(&mut rows, &sources);
-        Ok(csv(rows))
+        Ok(to_csv(rows))
     }
 
     /// Writes `long.csv`, with one row per run, window and metric. The `all` window has every metric; other windows
     /// have
     /// only the main ones.
-    fn long(&self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_long_csv(&self, out: &mut dyn Write) -> io::Result<()> {
         let loaded = &self.campaign.loaded;
         let mut writer = CsvWriter::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
-        self.results.folded.visit(|run, row| {
+        self.results.folded.for_each_run(|run, row| {
             let whole_run = std::iter::once(("all", &row.columns));
             let windows = whole_run.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
             for (window, (metric, value)) in
@@ -371,22 +377,24 @@ impl Sweep<'_> {
                 let Some(number) = value.number() else { continue };
                 let cells = [&run.seed.to_string(), window, &metric.to_string(), metric.unit().name()];
                 let setting = of_setting(&loaded.settings[run.setting as usize]);
-                writer.write_row([setting, texts(&cells), vec![decimal(number)]].concat());
+                writer.write_row([setting, to_strings(&cells), vec![decimal(number)]].concat());
             }
         })?;
         writer.finish()
     }
 
     /// Builds `differences.csv`, with one row per pair of neighbouring settings and headline metric.
-    fn differences(&self) -> io::Result<Vec<u8>> {
+    fn differences_csv(&self) -> io::Result<Vec<u8>> {
         let axes = axes(&self.campaign.loaded);
         let pairs = neighbours(&self.campaign.loaded);
         let mut rows = vec![Vec::new(); pairs.len()];
-        self.results.folded.of_metrics(
+        self.results.folded.for_each_metric_column(
             &if pairs.is_empty() { Vec::new() } else { headline() },
             |metric, numbers| {
                 for ((setting, versus, axis), rows) in pairs.iter().zip(&mut rows) {
-                    let Some(difference) = paired(values_of(&numbers, *setting), values_of(&numbers, *versus)) else {
+                    let Some(difference) =
+                        paired(setting_values(&numbers, *setting), setting_values(&numbers, *versus))
+                    else {
                         continue;
                     };
                     let mut row = vec![setting.to_string(), versus.to_string(), axes[*axis].clone(), metric.column()];
@@ -396,8 +404,9 @@ impl Sweep<'_> {
                 }
             },
         )?;
-        let header = texts(&["setting", "versus", "axis", "metric", "difference", "low", "high", "level", "seeds"]);
-        Ok(csv(std::iter::once(header).chain(rows.into_iter().flatten()).collect()))
+        let header =
+            to_strings(&["setting", "versus", "axis", "metric", "difference", "low", "high", "level", "seeds"]);
+        Ok(to_csv(std::iter::once(header).chain(rows.into_iter().flatten()).collect()))
     }
 }
 
@@ -408,7 +417,7 @@ fn short_names(contenders: &[Contender]) -> Vec<String> {
 
 fn short_name(contender: &Contender) -> String {
     match &contender.case {
-        Some(case) if case.choice.is_empty() => cases::name(&case.label).into(),
+        Some(case) if case.candidate_key.is_empty() => cases::case_name(&case.label).into(),
         _ => contender.name.clone(),
     }
 }
@@ -418,23 +427,24 @@ pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
 }
 
 /// If a guarantee satisfies a bound, appends that guarantee's caveat to the recommendation.
-fn add_caveat(SummaryOfSweep { answer, settings, .. }: &mut SummaryOfSweep) {
+fn add_caveat(SweepSummary { answer, settings, .. }: &mut SweepSummary) {
     let Some(answer) = answer else { return };
     let metrics = answer.bounds.iter().filter_map(|bound| Metric::from_path(bound.metric.as_ref()?));
-    let mut kinds = metrics.filter_map(|metric| CheckHarmKind::of_property(ruled_out_by(&metric)?));
+    let mut kinds = metrics.filter_map(|metric| CheckHarmKind::from_property(ruled_out_by(&metric)?));
     let caveat = kinds.find_map(|kind| answer.best.iter().find_map(|best| settings[*best].caveat(kind)));
     answer.statement.extend(caveat.map(|caveat| format!("; {caveat}")));
 }
 
-fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io::Result<()> {
+fn add_other_harms(settings: &mut [SettingSummary], aggregate: &Aggregate) -> io::Result<()> {
     let mut columns: BTreeMap<Metric, Numbers> = BTreeMap::new();
-    aggregate.of_metrics(&metrics_of_other_harms(), |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
+    aggregate
+        .for_each_metric_column(&other_harm_metrics(), |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
     let seeds = aggregate.seeds().len();
     for (index, setting) in settings.iter_mut().enumerate() {
         for seed in 0..seeds {
             setting.count_keys_in_repair(|metric| *columns.get(metric)?.get(index)?.get(seed)?);
         }
-        for kind in CheckHarmKind::others() {
+        for kind in CheckHarmKind::non_headline() {
             let in_run = |seed: usize| kind.total(&|metric| *columns.get(metric)?.get(index)?.get(seed)?);
             let counts: Vec<_> = (0..seeds).filter_map(in_run).filter(|count| *count > 0.0).collect();
             if !counts.is_empty() {
@@ -446,15 +456,15 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io
     Ok(())
 }
 
-fn do_quorums_vary(settings: &[SettingOfSweep]) -> bool {
+fn quorums_vary(settings: &[SettingSummary]) -> bool {
     settings.windows(2).any(|pair| (pair[0].r, pair[0].w, &pair[0].levels) != (pair[1].r, pair[1].w, &pair[1].levels))
 }
 
-fn metrics_of_other_harms() -> Vec<Metric> {
+fn other_harm_metrics() -> Vec<Metric> {
     let mut metrics = vec![Metric::ResurrectedItems, Metric::DivergentKeysEnd];
-    for kind in CheckHarmKind::others() {
+    for kind in CheckHarmKind::non_headline() {
         metrics.push(kind.declaration().metric.clone());
-        metrics.extend(kind.overlap());
+        metrics.extend(kind.overlap_metric());
     }
     metrics
 }
@@ -464,38 +474,38 @@ fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
     metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::MaskedKeys]);
-    metrics.extend(metrics_of_other_harms());
+    metrics.extend(other_harm_metrics());
     let mut totals: Vec<(String, Value)> = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
         let Some(sum) = numbers.into_iter().flatten().flatten().reduce(|sum, count| sum + count) else { return };
         // Store this zero, or all resurrected items would count as lasting, as in earlier formats.
         let has_resurrections = totals.iter().any(|(name, _)| *name == Metric::ResurrectedItems.column());
         if sum > 0.0 || *metric == Metric::ResurrectedLasting && has_resurrections {
-            totals.push((metric.column(), Value::of(Some(sum), Unit::Count)));
+            totals.push((metric.column(), Value::new(Some(sum), Unit::Count)));
         }
     };
-    aggregate.of_metrics(&metrics, add)?;
+    aggregate.for_each_metric_column(&metrics, add)?;
     Ok(Named(totals))
 }
 
-fn axis(axis: &Axis) -> AxisOfSweep {
+fn summarize_axis(axis: &Axis) -> AxisSummary {
     let values: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-    let unit = AxisUnit::of(&values).filter(|unit| *unit != AxisUnit::None);
-    AxisOfSweep {
+    let unit = AxisUnit::detect(&values).filter(|unit| *unit != AxisUnit::None);
+    AxisSummary {
         name: axis.name.to_string(),
         unit: unit.and_then(AxisUnit::name).map(String::from),
-        numbers: unit.iter().flat_map(|unit| values.iter().map(|label| unit.number(label))).collect(),
+        numbers: unit.iter().flat_map(|unit| values.iter().map(|label| unit.parse_value(label))).collect(),
         values,
-        load: Role::of(axis) == Role::Load,
+        load: Role::from_axis(axis) == Role::Load,
         cases: axis.cases,
     }
 }
 
-fn setting(setting: &Setting, replication: &Replication) -> SettingOfSweep {
+fn summarize_setting(setting: &Setting, replication: &Replication) -> SettingSummary {
     let levels = ClientLevels::from_spec(&setting.spec);
-    SettingOfSweep {
+    SettingSummary {
         setting: setting.number as usize,
-        values: by_axis(&setting.values),
+        values: labels_by_axis(&setting.values),
         n: replication.n,
         r: replication.r,
         w: replication.w,
@@ -514,7 +524,7 @@ fn setting(setting: &Setting, replication: &Replication) -> SettingOfSweep {
         lacks_settle: setting.spec.settle == Default::default(),
         script: Vec::new(),
         notices: Vec::new(),
-        origins: origins(&setting.spec),
+        origins: value_origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
     }
 }
@@ -526,20 +536,26 @@ pub(super) fn stored_levels(levels: &ClientLevels) -> Option<Levels> {
 }
 
 fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::ViolatingRun> {
-    let violating =
-        runs.all().iter().filter(|run| run.broken_step.is_some() || runs.violating.contains(&(run.setting, run.seed)));
+    let violating = runs
+        .as_slice()
+        .iter()
+        .filter(|run| run.violated_step.is_some() || runs.violating.contains(&(run.setting, run.seed)));
     violating
         .take(10)
         .map(|run| super::summary::ViolatingRun { setting: run.setting as usize, seed: run.seed })
         .collect()
 }
 
-fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
+fn summarize_expectation(
+    judgement: &Judgement,
+    campaign: &Campaign,
+    runs: &crate::campaign::RunSummaries,
+) -> SweepExpectation {
     let subject = campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation);
-    ExpectationOfSweep {
+    SweepExpectation {
         text: judgement.text.clone(),
         setting: judgement.setting as usize,
-        value: Value::of(judgement.value, judgement.unit),
+        value: Value::new(judgement.value, judgement.unit),
         unit: Some(judgement.unit),
         held: judgement.verdict,
         decision: Some(campaign.decision(judgement, runs)),
@@ -548,9 +564,9 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         expectation: judgement.expectation as usize,
         short_reason: judgement.short_reason(subject.as_ref().and_then(|subject| subject.property.as_deref())),
         subject,
-        words: ExpectationWords::from_judgement(judgement, campaign),
-        seeds_range: SeedValue::range(judgement, campaign, runs),
-        seed: judgement.broken_by.and_then(|index| Some(runs.of_setting(judgement.setting).get(index as usize)?.seed)),
+        words: ExpectationText::from_judgement(judgement, campaign),
+        seeds_range: SeedValue::min_and_max(judgement, campaign, runs),
+        seed: judgement.broken_by.and_then(|index| Some(runs.for_setting(judgement.setting).get(index as usize)?.seed)),
     }
 }
 
@@ -565,7 +581,7 @@ pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Re
     aggregate.metric_columns(&aggregate.metrics(), |metric, numbers| {
         let cell = |value: f64| number(value, Unit::Fraction);
         for (setting, metrics) in loaded.settings.iter().zip(&mut metrics) {
-            let values: Vec<f64> = values_of(&numbers, setting.number).iter().copied().flatten().collect();
+            let values: Vec<f64> = setting_values(&numbers, setting.number).iter().copied().flatten().collect();
             let Some(median_interval) = median_interval(&values) else { continue };
             let [median, low, high, level] =
                 [median_interval.median, median_interval.low, median_interval.high, median_interval.level].map(cell);
@@ -574,7 +590,7 @@ pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Re
     })?;
     let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
         let seeds: Vec<u64> = (seeds.0..=seeds.1).filter(|seed| aggregate.has(setting.number, *seed)).collect();
-        json!({ "setting": setting.number, "values": by_axis(&setting.values).encode(), "seeds_done": seeds, "metrics": metrics })
+        json!({ "setting": setting.number, "values": labels_by_axis(&setting.values).encode(), "seeds_done": seeds, "metrics": metrics })
     });
     Ok(pretty(&json!({
         "complete": false,
@@ -588,5 +604,5 @@ pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Re
 }
 
 fn violated_step(run: &RunSummary) -> Option<ViolatedStep> {
-    Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
+    Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.violated_step.clone()? })
 }

@@ -6,8 +6,8 @@ use std::io::{self, Write};
 pub(super) use dynamo_sim_data::csv_writer::CsvWriter;
 use dynamo_sim_data::run_columns::{metric_values, present_values};
 
-use crate::campaign::advice::evidence::pooled_in;
-use crate::campaign::advice::latency::{Latency, OPS, STATS};
+use crate::campaign::advice::evidence::find_pooled;
+use crate::campaign::advice::latency::{COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
@@ -16,7 +16,7 @@ use crate::campaign::statistics::{MedianInterval, median_interval};
 use crate::campaign::{RunSummaries, Status};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
-use crate::encoding::rounded;
+use crate::encoding::round_for_storage;
 use crate::kernel::time::Span;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::OpClass;
@@ -30,7 +30,7 @@ use crate::scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-pub(crate) use crate::scenario::show::custom::POOLED;
+pub(crate) use crate::scenario::show::custom::POOLED_PREFIX;
 
 /// The names of the outcomes for which latencies are stored separately.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
@@ -40,21 +40,21 @@ const AFTER_MS: [u64; 14] = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000
 
 /// The times within each decade at which freshness is reported for write-read pairs, which can be evaluated at any
 /// time.
-const OF_DECADE: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
+const DECADE_STEPS: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
 
 /// Returns the times after an acknowledgement that `staleness.csv` reports.
-fn times(freshness: &Freshness) -> Vec<Span> {
+fn staleness_times(freshness: &Freshness) -> Vec<Span> {
     if freshness.pairs() == 0 {
         return AFTER_MS.map(Span::from_ms).to_vec();
     }
     // From 10 us to 10 s.
     let decades = (0..6).scan(1_000, |unit: &mut u64, _| Some(std::mem::replace(unit, *unit * 10)));
-    let steps = decades.flat_map(|unit| OF_DECADE.map(|step| Span(unit * step)));
+    let steps = decades.flat_map(|unit| DECADE_STEPS.map(|step| Span(unit * step)));
     std::iter::once(Span::ZERO).chain(steps).chain([Span::from_ms(10_000)]).collect()
 }
 
 /// Encodes rows as CSV. The first row is the header.
-pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
+pub(crate) fn to_csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rows = rows.into_iter();
     let mut writer = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
@@ -65,22 +65,28 @@ pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     text
 }
 
-pub(crate) fn texts(fields: &[&str]) -> Vec<String> {
+pub(crate) fn to_strings(fields: &[&str]) -> Vec<String> {
     fields.iter().map(|field| field.to_string()).collect()
 }
 
-fn share([part, total]: [u64; 2]) -> String {
+fn format_fraction([part, total]: [u64; 2]) -> String {
     if total == 0 { String::new() } else { decimal(part as f64 / total as f64) }
 }
 
 /// Builds `timeline.csv`, with one row per bucket. `divergent_keys` counts the keys whose live replicas differed at the
 /// end of the bucket; it is empty if replicas were not compared.
 pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
-    let mut header =
-        texts(&["at_ms", "ops.rate_per_s", "get.success", "put.success", "get.latency.p99_ms", "put.latency.p99_ms"]);
-    header.extend(texts(&["stale.fraction", "hints.pending", "divergent_keys"]));
+    let mut header = to_strings(&[
+        "at_ms",
+        "ops.rate_per_s",
+        "get.success",
+        "put.success",
+        "get.latency.p99_ms",
+        "put.latency.p99_ms",
+    ]);
+    header.extend(to_strings(&["stale.fraction", "hints.pending", "divergent_keys"]));
     header.extend(TrafficClass::ALL.iter().map(|class| format!("bytes.{}", class.name())));
-    header.extend(texts(&["faults", "get.latency_ok.p99_ms", "put.latency_ok.p99_ms"]));
+    header.extend(to_strings(&["faults", "get.latency_ok.p99_ms", "put.latency_ok.p99_ms"]));
     let mut rows = vec![header];
     let sample = measured.sample();
     let is_full = measured.has_full_load();
@@ -91,20 +97,20 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
         let seconds = until.since(row.at).as_secs();
         let rate = if seconds > 0.0 { decimal((row.started * sample) as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
-        cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
+        cells.extend(row.ended.map(|[ended, ok]| format_fraction([ok, ended])));
         let in_ms = |ns: Option<u64>| match ns {
             Some(ns) if is_full => decimal(ns as f64 / 1e6),
             _ => String::new(),
         };
         cells.extend(row.p99.map(in_ms));
         let divergent = divergent.get(bucket).map_or(String::new(), u64::to_string);
-        cells.extend([share(row.stale), row.hints_pending.to_string(), divergent]);
+        cells.extend([format_fraction(row.stale), row.hints_pending.to_string(), divergent]);
         cells.extend(row.bytes.iter().map(|bytes| if is_full { bytes.to_string() } else { String::new() }));
         cells.push(row.faults.iter().map(|step| step_name(config, *step)).collect::<Vec<_>>().join(" "));
         cells.extend(row.p99_ok.map(in_ms));
         rows.push(cells);
     }
-    csv(rows)
+    to_csv(rows)
 }
 
 /// Returns the latencies in the `all` window for each operation class and outcome that occurred, measured from the
@@ -122,17 +128,17 @@ fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Co
 
 /// Builds `latency.csv`, with quantiles by operation and outcome. A quantile with too few samples has an empty cell.
 pub fn latency(measured: &Measured) -> Vec<u8> {
-    let mut rows = vec![texts(&["op", "outcome", "quantile", "latency_ms", "samples"])];
+    let mut rows = vec![to_strings(&["op", "outcome", "quantile", "latency_ms", "samples"])];
     for (labels, stats) in latencies(measured) {
-        let quantiles = quantiles(&QUANTILES, stats.count(), stats.max(), |q| stats.quantile(q));
-        rows.extend(quantiles.map(|cells| [texts(&labels), cells.to_vec()].concat()));
+        let quantiles = quantile_cells(&QUANTILES, stats.count(), stats.max(), |q| stats.quantile(q));
+        rows.extend(quantiles.map(|cells| [to_strings(&labels), cells.to_vec()].concat()));
     }
-    csv(rows)
+    to_csv(rows)
 }
 
 /// Returns a row per quantile, with the quantile, the latency in milliseconds and the sample count. The latency is
 /// empty with fewer than 10/(1−q) samples.
-pub(super) fn quantiles(
+pub(super) fn quantile_cells(
     levels: &[f64],
     count: u64,
     max: u64,
@@ -160,13 +166,13 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 }
 
 /// The columns of `staleness.csv`.
-pub(super) const STALENESS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
+pub(super) const STALENESS_COLUMNS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
 
 /// Builds `staleness.csv` for a run.
 pub fn staleness(measured: &Measured) -> Vec<u8> {
-    let mut rows = vec![texts(&STALENESS)];
+    let mut rows = vec![to_strings(&STALENESS_COLUMNS)];
     rows.extend(freshness_rows(&measured.tally(0, None).freshness));
-    csv(rows)
+    to_csv(rows)
 }
 
 /// Returns the rows of `staleness.csv`: the fraction of fresh reads by time since the write, with its interval, the
@@ -174,7 +180,7 @@ pub fn staleness(measured: &Measured) -> Vec<u8> {
 /// are omitted. A sweep with one seed has no interval.
 pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
-    for after in times(freshness) {
+    for after in staleness_times(freshness) {
         let [fresh, reads] = freshness.around(after);
         if reads < 10 {
             continue;
@@ -202,20 +208,20 @@ pub fn runs(
     out: &mut dyn Write,
 ) -> Result<(), String> {
     let columns = aggregate.metrics();
-    let judgements = by_setting(loaded, judgements);
+    let judgements = group_by_setting(loaded, judgements);
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(aggregate.unknown_columns().map(String::from));
     let mut writer = CsvWriter::new(out, header);
 
     let mut read_error = None;
-    let visited = aggregate.visit(|run, row| {
+    let visited = aggregate.for_each_run(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
         cells.extend([
             run.seed.to_string(),
             digest,
-            summaries.verdict(run, &judgements[run.setting as usize]).key().to_string(),
+            summaries.run_status(run, &judgements[run.setting as usize]).key().to_string(),
         ]);
         match aggregate.unknown_numbers(run) {
             Ok(unknown) => writer.write_numbers(cells, &columns, &metric_values(&row.columns, &columns), &unknown),
@@ -241,7 +247,7 @@ pub fn summary(
     summaries: &RunSummaries,
     judgements: &[Judgement],
 ) -> Result<Vec<u8>, String> {
-    summary_rows(loaded, aggregate, summaries, judgements).map(csv).map_err(|error| error.to_string())
+    summary_rows(loaded, aggregate, summaries, judgements).map(to_csv).map_err(|error| error.to_string())
 }
 
 /// Returns the rows of `summary.csv`, header first.
@@ -252,18 +258,18 @@ pub(super) fn summary_rows(
     judgements: &[Judgement],
 ) -> io::Result<Vec<Vec<String>>> {
     let columns = aggregate.metrics();
-    let judgements = by_setting(loaded, judgements);
+    let judgements = group_by_setting(loaded, judgements);
     let mut header = header(loaded, &["seeds", "broken"]);
     header.extend(columns.iter().flat_map(median_columns));
     let mut rows = vec![header];
     for setting in &loaded.settings {
-        let runs = summaries.of_setting(setting.number);
-        let verdicts = runs.iter().map(|run| summaries.verdict(run, &judgements[run.setting as usize]));
+        let runs = summaries.for_setting(setting.number);
+        let verdicts = runs.iter().map(|run| summaries.run_status(run, &judgements[run.setting as usize]));
         let violated = verdicts.filter(|verdict| *verdict == Status::Violated).count();
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
         rows.push([of_setting(setting), vec![seeds.to_string(), violated.to_string()]].concat());
     }
-    aggregate.of_metrics(&columns, |_, numbers| {
+    aggregate.for_each_metric_column(&columns, |_, numbers| {
         for (index, row) in rows[1..].iter_mut().enumerate() {
             row.extend(median_cells(numbers.get(index).map_or(&[], Vec::as_slice)));
         }
@@ -284,39 +290,39 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
         for harm in harms.iter().filter(|harm| harm.kind == kind) {
             let counts = [harm.total, harm.operations, harm.runs_with as u64].map(|count| count.to_string());
             rows[harm.setting][first..]
-                .clone_from_slice(&[counts, [harm.fraction, harm.low, harm.high].map(estimate)].concat());
+                .clone_from_slice(&[counts, [harm.fraction, harm.low, harm.high].map(format_estimate)].concat());
         }
     }
 }
 
 /// Appends columns for the pooled percentiles that any row has. `sources` gives the latencies and window for each row
 /// after the header.
-pub(super) fn append_pooled(rows: &mut [Vec<String>], sources: &[(&[Latency], &str)]) {
+pub(super) fn append_pooled(rows: &mut [Vec<String>], sources: &[(&[PooledLatency], &str)]) {
     let Some((header, rows)) = rows.split_first_mut() else { return };
-    let with_failures = OPS.map(|op| (Some(op), STATS.map(|stat| op.latency_metric(stat))));
-    let singles = OPS.into_iter().filter_map(|op| op.single_op());
-    let successes_only = singles.map(|op| (None, STATS.map(|stat| Metric::LatencyOk(op, stat))));
+    let with_failures = COMPARED_OPS.map(|op| (Some(op), COMPARED_PERCENTILES.map(|stat| op.latency_metric(stat))));
+    let singles = COMPARED_OPS.into_iter().filter_map(|op| op.single_op());
+    let successes_only = singles.map(|op| (None, COMPARED_PERCENTILES.map(|stat| Metric::LatencyOk(op, stat))));
     for (failing, metrics) in with_failures.into_iter().chain(successes_only) {
         let mut failed = vec![String::new(); rows.len()];
         for metric in metrics.into_iter().rev() {
             let found: Vec<_> =
-                sources.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
+                sources.iter().map(|(latencies, window)| find_pooled(latencies, window, &metric)).collect();
             if found.iter().all(Option::is_none) {
                 continue;
             }
-            header.extend(["", ".low", ".high"].map(|suffix| format!("{POOLED}{}{suffix}", metric.column())));
+            header.extend(["", ".low", ".high"].map(|suffix| format!("{POOLED_PREFIX}{}{suffix}", metric.column())));
             for ((row, latency), failed) in rows.iter_mut().zip(found).zip(&mut failed) {
                 let (low, high) = latency.and_then(|latency| latency.interval).unzip();
                 row.extend(
                     [latency.map(|latency| latency.value), low, high].map(|time| time.map_or(String::new(), decimal)),
                 );
-                latency.inspect(|latency| *failed = estimate(latency.failed.fraction()));
+                latency.inspect(|latency| *failed = format_estimate(latency.failed.fraction()));
             }
         }
         if let Some(op) = failing
             && failed.iter().any(|fraction| !fraction.is_empty())
         {
-            header.push(format!("{POOLED}{}.failed.fraction", op.as_str()));
+            header.push(format!("{POOLED_PREFIX}{}.failed.fraction", op.as_str()));
             for (row, fraction) in rows.iter_mut().zip(failed) {
                 row.push(fraction);
             }
@@ -325,15 +331,15 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], sources: &[(&[Latency], &s
 }
 
 /// Formats an estimate, rounded to significant digits.
-fn estimate(value: f64) -> String {
-    match rounded(value) {
+fn format_estimate(value: f64) -> String {
+    match round_for_storage(value) {
         whole if whole.fract() == 0.0 => format!("{whole}.0"),
         value => value.to_string(),
     }
 }
 
 /// Groups the judgements by setting, since scanning all of them for each run would be quadratic in the settings.
-fn by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
+fn group_by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
     let mut groups = vec![Vec::new(); loaded.settings.len()];
     for judgement in judgements {
         groups[judgement.setting as usize].push(judgement.clone());
@@ -355,7 +361,7 @@ pub fn of_setting(setting: &Setting) -> Vec<String> {
 /// Returns a header row: `setting`, the axes, and then `others`.
 pub(super) fn header(loaded: &Loaded, others: &[&str]) -> Vec<String> {
     assert!(others.iter().all(|name| is_column(name)), "an axis may have the name of one of {others:?}");
-    [texts(&["setting"]), axes(loaded), texts(others)].concat()
+    [to_strings(&["setting"]), axes(loaded), to_strings(others)].concat()
 }
 
 /// Returns the names of the four columns for a metric's median over seeds.
@@ -379,10 +385,10 @@ mod tests {
     fn write_read_pairs_are_reported_at_finer_times() {
         let mut freshness = Freshness::default();
         freshness.record(Span::ZERO, crate::kernel::time::SimTime::ZERO, true);
-        let mut shown = times(&freshness);
+        let mut shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1]), (14, Span::from_ms(1)));
         freshness.tried(crate::measure::freshness::Threshold::From(Span::ZERO), 20);
-        shown = times(&freshness);
+        shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1], shown[49]), (50, Span(10_000), Span::from_ms(10_000)));
         assert!(shown.is_sorted() && AFTER_MS.iter().all(|ms| shown.contains(&Span::from_ms(*ms))));
     }

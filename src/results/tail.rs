@@ -3,7 +3,7 @@
 use dynamo_sim_data::tidy_csv::TidyCsvWriter;
 
 use super::summary::tail::TailSummary;
-use super::tables::{axes, csv, of_setting};
+use super::tables::{axes, of_setting, to_csv};
 use crate::measure::number::decimal;
 use crate::scenario::Loaded;
 
@@ -11,7 +11,7 @@ const COLUMNS: [&str; 10] =
     ["window", "op", "failed", "slowest", "operations", "component", "mean_ms", "largest_in", "node", "node_fraction"];
 
 /// Builds `tail.csv`, which has a row for each component of each band.
-pub(super) fn file(loaded: &Loaded, summary: &TailSummary) -> (&'static str, Vec<u8>) {
+pub(super) fn build_file(loaded: &Loaded, summary: &TailSummary) -> (&'static str, Vec<u8>) {
     let mut bytes = Vec::new();
     // `TidyCsvWriter` writes the header, and renames an axis that has the name of a column.
     TidyCsvWriter::new(&mut bytes, &axes(loaded), &COLUMNS).expect("memory can be written");
@@ -37,6 +37,6 @@ pub(super) fn file(loaded: &Loaded, summary: &TailSummary) -> (&'static str, Vec
             }
         }
     }
-    bytes.extend(csv(rows));
+    bytes.extend(to_csv(rows));
     ("tail.csv", bytes)
 }

@@ -8,10 +8,10 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::error::Cause;
-use super::files::{self, OutputError, failed};
+use super::files::{self, OutputError, output_error};
 use super::journal;
 use super::provenance::Provenance;
-use super::untrusted::{is_file_name, read_description};
+use super::untrusted::{is_file_name, read_metadata_file};
 
 /// The name of the list file. Its first line identifies the runs, and each further line names a file.
 pub(super) const NAME: &str = "unfinished.partial";
@@ -24,21 +24,21 @@ pub(super) struct Leftovers {
     pub names: Vec<String>,
 }
 
-fn identity(runs: &Provenance) -> String {
+fn provenance_hash(runs: &Provenance) -> String {
     format!("{:032x}", xxh3_128(runs.identity().as_bytes()))
 }
 
-pub(super) fn leftovers(directory: &Path, runs: &Provenance) -> Leftovers {
-    let bytes = read_description(&directory.join(NAME)).unwrap_or_default();
+pub(super) fn read_leftovers(directory: &Path, runs: &Provenance) -> Leftovers {
+    let bytes = read_metadata_file(&directory.join(NAME)).unwrap_or_default();
     let mut lines = str::from_utf8(&bytes).unwrap_or_default().lines();
     Leftovers {
-        is_same_command: lines.next() == Some(&identity(runs)),
+        is_same_command: lines.next() == Some(&provenance_hash(runs)),
         names: lines.filter(|name| is_file_name(name)).map(String::from).collect(),
     }
 }
 
 /// Returns the error for a directory that lacks its manifest because a command has not finished there.
-pub(super) fn stopped_in(directory: &Path) -> Option<Cause> {
+pub(super) fn interruption_cause(directory: &Path) -> Option<Cause> {
     let markers = [(journal::NAME, Cause::UnfinishedSweep), (NAME, Cause::Unfinished)];
     markers.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause)
 }
@@ -49,10 +49,10 @@ pub(super) struct UnfinishedList(File);
 
 impl UnfinishedList {
     /// Creates the list, starting with the `earlier` files that are about to be removed.
-    pub fn begin(directory: &Path, runs: &Provenance, earlier: &[String]) -> Result<UnfinishedList, OutputError> {
+    pub fn create(directory: &Path, runs: &Provenance, earlier: &[String]) -> Result<UnfinishedList, OutputError> {
         let path = directory.join(NAME);
-        files::replace(&path, format!("{}\n{}\n", identity(runs), earlier.join("\n")).as_bytes())?;
-        files::reopen(&path).map(UnfinishedList).map_err(failed(&path))
+        files::replace(&path, format!("{}\n{}\n", provenance_hash(runs), earlier.join("\n")).as_bytes())?;
+        files::reopen(&path).map(UnfinishedList).map_err(output_error(&path))
     }
 
     pub fn add(&mut self, name: &str) -> io::Result<()> {

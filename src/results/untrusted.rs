@@ -28,7 +28,7 @@ pub(crate) fn is_inside(file: &Path, directory: &Path) -> bool {
 }
 
 /// Rejects anything but a regular file: a pipe would block forever, and a device might never end.
-pub(super) fn check(path: &Path) -> io::Result<()> {
+pub(super) fn ensure_regular_file(path: &Path) -> io::Result<()> {
     if path.to_string_lossy().ends_with(PARTIAL) && path.is_symlink() {
         return Err(io::Error::other("is a link; put the file itself here"));
     }
@@ -37,7 +37,7 @@ pub(super) fn check(path: &Path) -> io::Result<()> {
 
 /// Opens a file that may still grow.
 pub(super) fn open(path: &Path) -> io::Result<File> {
-    check(path).and_then(|()| File::open(path))
+    ensure_regular_file(path).and_then(|()| File::open(path))
 }
 
 /// Opens a finished file. Reading stops at the reported length, since some `/proc` files report 0 and never end.
@@ -58,7 +58,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
 }
 
 /// Reads a file that describes a directory, such as its manifest.
-pub(crate) fn read_description(path: &Path) -> io::Result<Vec<u8>> {
+pub(crate) fn read_metadata_file(path: &Path) -> io::Result<Vec<u8>> {
     // The manifest of a million runs has about 60 MB.
     read(path, 256 << 20)
 }

@@ -10,27 +10,27 @@ mod topic_metrics;
 
 use std::sync::Arc;
 
-use super::journal::{self, Codec, Damage};
+use super::journal::{self, Codec, DamagePolicy};
 use super::manifest::ManifestFile;
-use super::numbers::{Files, Numbers};
+use super::numbers::{MetricReader, ResultFiles};
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
 use super::summary::expectation_kind::ExpectationSubject;
-use super::summary::{SettingOfSweep, Value};
+use super::summary::{SettingSummary, Value};
 use super::sweep::{has_step_expectations, stored_levels};
 use super::{cases, ongoing};
 use crate::campaign::advice::Advice;
-use crate::campaign::advice::axes::{AxisRole, Contender};
+use crate::campaign::advice::axes::{AxisInfo, Contender};
 use crate::campaign::advice::bounds::{Bound, COMPARISONS, Requirement, requirements};
-use crate::campaign::advice::evidence::{ALL, Evidence, Questions};
+use crate::campaign::advice::evidence::{ALL, AdviceRequest, Evidence};
 use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::advice::promise::Promise;
+use crate::campaign::advice::promise::QuorumGuarantees;
 use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::advice::trial::Trial;
+use crate::campaign::advice::trial::SequentialTest;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::harms::refutation::evidence;
+use crate::campaign::harms::refutation::refuting_metrics;
 use crate::campaign::runs::result::{Checks, RunSummary};
 use crate::campaign::verdicts::expect::expectations;
 use crate::campaign::{Campaign, ClientLevels, Replication, Status};
@@ -49,7 +49,7 @@ use crate::scenario::{Draft, Loaded};
 
 /// The inputs for recomputing advice, derived from the stored scenario.
 #[derive(Default)]
-struct Setup {
+struct AdviceInputs {
     contenders: Vec<Contender>,
     requirements: Vec<Requirement>,
     checks: Arc<Checks>,
@@ -63,7 +63,7 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, f: impl FnOnce(Option<&
     f(draft.as_ref(), draft.as_ref().and_then(|draft| draft.understand().ok()))
 }
 
-pub(super) fn run(run: &mut RunFiles) {
+pub(super) fn upgrade_run(run: &mut RunFiles) {
     for verdict in &mut run.values.expect {
         verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
     }
@@ -80,16 +80,16 @@ pub(super) fn run(run: &mut RunFiles) {
         add_from_scenario(run);
     }
     if run.values.setup.is_none() {
-        let numbers = Numbers::new(Files::Run(run));
+        let numbers = MetricReader::new(ResultFiles::Run(run));
         let setup = with_scenario(&run.scenario, &run.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| !numbers.has_chaos && loaded.settings.len() == 1)?;
             Some(super::setup::Setup::new(&loaded, &[&loaded.settings[0].spec], &[run.values.seed]))
         });
-        run.values.outcomes = numbers.outcomes().unwrap_or_default();
+        run.values.outcomes = numbers.rebuild_outcomes().unwrap_or_default();
         run.values.setup = setup;
     }
     if run.origin.format() < 15 {
-        topic_metrics::add(&mut run.values);
+        topic_metrics::add_topic_metrics(&mut run.values);
         run.values.setup =
             run.values.setup.take().map(|setup| setup.with_overrides(&run.scenario, run.origin.overrides()));
     }
@@ -98,7 +98,7 @@ pub(super) fn run(run: &mut RunFiles) {
 
 fn add_from_scenario(run: &mut RunFiles) {
     let (about, loaded) = with_scenario(&run.scenario, &run.origin, |draft, loaded| {
-        (draft.and_then(Draft::base).map(|base| base.about), loaded)
+        (draft.and_then(Draft::decode_base).map(|base| base.about), loaded)
     });
     run.values.about = about.unwrap_or_default().replace(char::is_control, " ");
     if run.origin.format() < 5
@@ -109,7 +109,7 @@ fn add_from_scenario(run: &mut RunFiles) {
     }
 }
 
-pub(super) fn sweep(sweep: &mut SweepFiles) {
+pub(super) fn upgrade_sweep(sweep: &mut SweepFiles) {
     for verdict in &mut sweep.values.expect {
         verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
     }
@@ -121,7 +121,7 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     }
     if sweep.origin.format() < 8 {
         sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.bounds).for_each(add_comparison_and_scope);
-        use_levels_of_clients(sweep);
+        apply_client_levels(sweep);
         for verdict in &mut sweep.values.expect {
             verdict.subject = Some(ExpectationSubject::from_legacy_text(&verdict.text));
         }
@@ -152,7 +152,7 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
             Some(super::setup::Setup::new(&loaded, &specs, &sweep.values.seeds))
         });
         // Without outcomes, the output still has the whole-run harms and the stored latencies.
-        let outcomes = Numbers::new(Files::Sweep(sweep)).outcomes().unwrap_or_default();
+        let outcomes = MetricReader::new(ResultFiles::Sweep(sweep)).rebuild_outcomes().unwrap_or_default();
         sweep.values.outcomes = outcomes;
         sweep.values.setup = setup;
     } else if sweep.origin.format() < 14 && !sweep.values.phases.is_empty() {
@@ -172,7 +172,7 @@ fn add_keys_in_repair(sweep: &mut SweepFiles) {
 /// Recomputes the intervals for `during` and `after`, which format 13 lacks. Without the runs, figures have no error
 /// bars.
 fn add_intervals(sweep: &mut SweepFiles) {
-    let Ok(table) = Numbers::new(Files::Sweep(sweep)).outcomes() else { return };
+    let Ok(table) = MetricReader::new(ResultFiles::Sweep(sweep)).rebuild_outcomes() else { return };
     for stored in &mut sweep.values.outcomes {
         let recomputed = super::outcomes::find(&table, stored.setting, stored.window, &stored.clients);
         let Some(recomputed) = recomputed.filter(|recomputed| recomputed.count == stored.count) else { continue };
@@ -186,7 +186,7 @@ fn add_intervals(sweep: &mut SweepFiles) {
 
 fn withdraw_violated_guarantees(sweep: &mut SweepFiles) {
     let mut violated = std::collections::BTreeSet::new();
-    for (property, column) in evidence().map(|(property, metric)| (property, metric.column())) {
+    for (property, column) in refuting_metrics().map(|(property, metric)| (property, metric.column())) {
         let runs = sweep.runs.rows().filter(|run| run.number(&column) > Some(0.0));
         violated.extend(runs.filter_map(|run| Some((run.number("setting")? as usize, property))));
     }
@@ -194,7 +194,7 @@ fn withdraw_violated_guarantees(sweep: &mut SweepFiles) {
         && let Some(answer) = sweep.values.answer.take()
     {
         let loaded = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| loaded);
-        sweep.values.answer = loaded.and_then(|loaded| recomputed_advice(sweep, loaded, &answer.order)?.answer);
+        sweep.values.answer = loaded.and_then(|loaded| recompute_advice(sweep, loaded, &answer.order)?.answer);
         if sweep.origin.provenance().sampling == Sampling::Choice && sweep.values.status != Status::Failed {
             sweep.values.status = sweep.values.answer.as_ref().map_or(Status::Inconclusive, |answer| answer.status());
         }
@@ -212,7 +212,7 @@ fn add_comparison_and_scope(bound: &mut Bound) {
 }
 
 /// Applies the clients' own levels, since formats 1 to 7 always store the cluster's N, R and W.
-fn use_levels_of_clients(sweep: &mut SweepFiles) {
+fn apply_client_levels(sweep: &mut SweepFiles) {
     let loaded = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| loaded);
     let Some(loaded) = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()) else { return };
     for (stored, setting) in sweep.values.settings.iter_mut().zip(&loaded.settings) {
@@ -228,9 +228,12 @@ fn use_levels_of_clients(sweep: &mut SweepFiles) {
 
 fn add_names_and_cases(sweep: &mut SweepFiles) {
     let (base, loaded) = with_scenario(&sweep.scenario, &sweep.origin, |draft, loaded| {
-        (draft.and_then(Draft::base), loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()))
+        (
+            draft.and_then(Draft::decode_base),
+            loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()),
+        )
     });
-    let axes = base.as_ref().map_or_else(Vec::new, |base| AxisRole::all(&base.sweep.axes));
+    let axes = base.as_ref().map_or_else(Vec::new, |base| AxisInfo::from_axes(&base.sweep.axes));
     for (setting, row) in sweep.values.settings.iter_mut().zip(sweep.settings.rows()) {
         setting.name = contender(&axes, setting).name;
         setting.runs = row.number("seeds").unwrap_or(0.0) as usize;
@@ -249,9 +252,9 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
     }
     let cases = loaded.and_then(|loaded| {
         let mut campaign = Campaign::from_scenario(loaded, Some(sweep.origin.provenance().header.seeds)).ok()?;
-        let aggregate = journal_runs(sweep, &mut campaign)?;
+        let aggregate = load_journal_runs(sweep, &mut campaign)?;
         let contenders: Vec<_> = sweep.values.settings.iter().map(|setting| contender(&axes, setting)).collect();
-        cases::tables(&campaign.loaded, &contenders, &aggregate).ok()
+        cases::build_tables(&campaign.loaded, &contenders, &aggregate).ok()
     });
     let notice = match &cases {
         None => {
@@ -269,21 +272,21 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
     sweep.values.cases = cases.unwrap_or_default();
 }
 
-fn contender(axes: &[AxisRole], setting: &SettingOfSweep) -> Contender {
+fn contender(axes: &[AxisInfo], setting: &SettingSummary) -> Contender {
     let labels: Vec<String> = setting.values.0.iter().map(|(_, label)| label.clone()).collect();
     let quorums = QuorumSettings::new((setting.n, setting.r, setting.w), setting.quorum, None);
-    let replication = Replication::of_profile(&quorums, &[], setting.nodes);
-    Contender::new(axes, &labels, replication, vec![Promise::from_quorums(&quorums)])
+    let replication = Replication::from_profile(&quorums, &[], setting.nodes);
+    Contender::new(axes, &labels, replication, vec![QuorumGuarantees::from_quorums(&quorums)])
 }
 
 /// Loads the runs from a sweep's journal, if it is present and intact.
-fn journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
-    StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
+fn load_journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
+    StoredResults::read(&sweep.path).and_then(|stored| stored.verify_file(journal::FINISHED)).ok()?;
     let journal_path = sweep.path.join(journal::FINISHED);
     let mut codec = Codec::for_campaign(campaign);
     let mut aggregate = Aggregate::default();
-    ongoing::fold(&journal_path, &mut codec, |_| None, Damage::Refuse, &mut aggregate, true).ok()?;
-    codec.assert_only_what_was_checked(campaign);
+    ongoing::aggregate_journal(&journal_path, &mut codec, |_| None, DamagePolicy::Reject, &mut aggregate, true).ok()?;
+    codec.restrict_to_checked_properties(campaign);
     Some(aggregate)
 }
 
@@ -291,7 +294,10 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
     let (setup, loaded) = with_scenario(&sweep.scenario, &sweep.origin, |draft, loaded| {
         let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len());
         (
-            loaded.as_ref().and_then(Setup::from_scenario).or_else(|| Setup::of_axes(draft?, &sweep.values.settings)),
+            loaded
+                .as_ref()
+                .and_then(AdviceInputs::from_scenario)
+                .or_else(|| AdviceInputs::from_axes(draft?, &sweep.values.settings)),
             loaded,
         )
     });
@@ -303,7 +309,7 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
     let precision = sweep.values.precision.take();
     let order = answer.as_ref().map_or("", |answer| &answer.order);
     let recomputed = match loaded {
-        Some(loaded) if sweep.origin.format() == 4 => recomputed_advice(sweep, loaded, order),
+        Some(loaded) if sweep.origin.format() == 4 => recompute_advice(sweep, loaded, order),
         _ => None,
     };
     match recomputed {
@@ -329,23 +335,23 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
 
 /// Recomputes the advice from a sweep's journal, if that is present and intact. `order` is the ranking of the stored
 /// recommendation.
-fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advice> {
+fn recompute_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advice> {
     let origin = sweep.origin.provenance();
     let mut campaign = Campaign::from_scenario(loaded, Some(origin.header.seeds)).ok()?;
     if campaign.requirements.is_empty() && origin.sampling == Sampling::Fixed {
         return None;
     }
-    let (direction, metric) = RankBy::direction(rankings_from_legacy_text(order).next().unwrap_or_default());
+    let (direction, metric) = RankBy::parse_direction(rankings_from_legacy_text(order).next().unwrap_or_default());
     campaign.sampling = origin.sampling;
     campaign.rank_by =
         direction.zip(metric.parse().ok()).map(|(prefers_more, query)| RankBy::Metric { query, prefers_more });
-    let aggregate = journal_runs(sweep, &mut campaign)?;
+    let aggregate = load_journal_runs(sweep, &mut campaign)?;
     Some(campaign.conclude(aggregate).ok()?.advice)
 }
 
 /// Computes the harms, frontier and recommendation from `runs.csv`, and stores them in the summary.
-fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }: Setup) {
-    let questions = Questions { requirements: &requirements, rank_by: None };
+fn add_advice(sweep: &mut SweepFiles, AdviceInputs { contenders, requirements, checks }: AdviceInputs) {
+    let questions = AdviceRequest { requirements: &requirements, rank_by: None };
     let is_needed = |metric: &Metric| match metric {
         Metric::Latency(_, stat) if [Stat::P50, Stat::P99, Stat::P999].contains(stat) => true,
         Metric::Count(_) | Metric::Success(_) | Metric::Failures(MetricOp::Ops, _) | Metric::Unfinished(_) => true,
@@ -368,39 +374,39 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
         }
     }
     let mut evidence = Evidence::new(contenders.len());
-    for (run, row) in sweep.runs.rows().filter_map(|cells| stored_run(cells, &columns, &checks, &passed)) {
+    for (run, row) in sweep.runs.rows().filter_map(|cells| run_from_csv_row(cells, &columns, &checks, &passed)) {
         evidence.add(&run, &row, &Distributions::default(), questions);
     }
     sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
-    let trial = Trial::new(&requirements, contenders.len(), Vec::new());
+    let trial = SequentialTest::new(&requirements, contenders.len(), Vec::new());
     let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial, false);
     sweep.values.harms = advice.harms;
     sweep.values.answer = advice.answer;
 }
 
-impl Setup {
-    fn from_scenario(loaded: &Loaded) -> Option<Setup> {
-        let contenders = Contender::all(loaded, loaded.base.seed.0).ok()?;
+impl AdviceInputs {
+    fn from_scenario(loaded: &Loaded) -> Option<AdviceInputs> {
+        let contenders = Contender::for_all_settings(loaded, loaded.base.seed.0).ok()?;
         let expectations = expectations(loaded).ok()?;
-        Some(Setup {
+        Some(AdviceInputs {
             contenders,
             requirements: requirements(loaded, &expectations),
-            checks: Checks::of(&expectations).into(),
+            checks: Checks::from_expectations(&expectations).into(),
         })
     }
 
     /// Uses only the axes, which unlike the bounds are known without the scenario's data files.
-    fn of_axes(draft: &Draft, settings: &[SettingOfSweep]) -> Option<Setup> {
-        let axes = AxisRole::all(&draft.base()?.sweep.axes);
-        Some(Setup {
+    fn from_axes(draft: &Draft, settings: &[SettingSummary]) -> Option<AdviceInputs> {
+        let axes = AxisInfo::from_axes(&draft.decode_base()?.sweep.axes);
+        Some(AdviceInputs {
             contenders: settings.iter().map(|setting| contender(&axes, setting)).collect(),
-            ..Setup::default()
+            ..AdviceInputs::default()
         })
     }
 }
 
 /// Converts a row of `runs.csv` to a run. `passed` records for each setting whether all its properties passed.
-fn stored_run(
+fn run_from_csv_row(
     cells: Buckets<'_>,
     columns: &[(String, Metric)],
     checks: &Arc<Checks>,
@@ -420,9 +426,9 @@ fn stored_run(
         setting,
         seed: cells.text("seed").parse().ok()?,
         digest: 0,
-        broken_step: None,
+        violated_step: None,
         checks: Arc::clone(checks),
-        answers: checks.queries.iter().map(|query| stored_answer(query, &row)).collect(),
+        values: checks.queries.iter().map(|query| stored_answer(query, &row)).collect(),
         facts: Vec::new(),
         findings: vec![finding; checks.properties.len()],
         failed: (cells.text("status") == "failed").then(String::new),

@@ -3,13 +3,13 @@
 use super::spec::{Seeds, Sweep};
 use std::collections::BTreeMap;
 
-use super::errors::{Bases, Errors};
+use super::errors::{Errors, SourceMap};
 use super::json::{Node, Origin, Value};
 use super::paths;
 use crate::measure::humanize::truncated_list;
 
 /// The maximum number of paths listed in one notice.
-const NAMED_MAX: usize = 8;
+const MAX_LISTED_PATHS: usize = 8;
 
 /// Returns the name, the node and the `values` or `points` list of each axis.
 fn axes(tree: &Node) -> impl Iterator<Item = (&str, &Node, &Node)> {
@@ -17,20 +17,20 @@ fn axes(tree: &Node) -> impl Iterator<Item = (&str, &Node, &Node)> {
         Some(Node { value: Value::List(axes), .. }) => &axes[..],
         _ => &[],
     };
-    axis_nodes
-        .iter()
-        .filter_map(|axis| Some((axis.get("name")?.as_text()?, axis, axis.given("values").or(axis.given("points"))?)))
+    axis_nodes.iter().filter_map(|axis| {
+        Some((axis.get("name")?.as_text()?, axis, axis.get_non_null("values").or(axis.get_non_null("points"))?))
+    })
 }
 
-fn members(list: &Node) -> &[Node] {
+fn list_items(list: &Node) -> &[Node] {
     if let Value::List(items) = &list.value { items } else { &[] }
 }
 
 /// Warns about `null` among the values of an axis. A `null` list item is dropped, but the author intended a setting
 /// without the field.
-pub(super) fn of_null_values(tree: &Node, cx: &mut Errors) {
+pub(super) fn warn_null_values(tree: &Node, cx: &mut Errors) {
     for (name, _, list) in axes(tree) {
-        if members(list).iter().any(|item| item.value == Value::Null && matches!(item.origin, Origin::File { .. })) {
+        if list_items(list).iter().any(|item| item.value == Value::Null && matches!(item.origin, Origin::File { .. })) {
             cx.notice(format!(
                 r#"sweep.axes.{name}: `null` is no value, so it has no setting; for one without the field, give the axis `points`, with {{ "label": "without", "set": {{ PATH: null }} }}"#
             ));
@@ -39,8 +39,9 @@ pub(super) fn of_null_values(tree: &Node, cx: &mut Errors) {
 }
 
 /// Warns if a file's `seed` has no effect because a base file sets a range of seeds.
-pub(super) fn of_an_unused_seed(tree: &Node, sweep: &Sweep, bases: &Bases, cx: &mut Errors) {
-    let file_at = |path: &str| bases.file_of(&paths::get(tree, path).filter(|node| node.value != Value::Null)?.origin);
+pub(super) fn warn_unused_seed(tree: &Node, sweep: &Sweep, bases: &SourceMap, cx: &mut Errors) {
+    let file_at =
+        |path: &str| bases.file_index(&paths::get(tree, path).filter(|node| node.value != Value::Null)?.origin);
     if let (Seeds::Range(..), Some(seed_file), Some(range_file)) =
         (sweep.seeds, file_at("seed"), file_at("sweep.seeds"))
         && seed_file < range_file
@@ -50,10 +51,10 @@ pub(super) fn of_an_unused_seed(tree: &Node, sweep: &Sweep, bases: &Bases, cx: &
 }
 
 /// A value, or an axis's assignment to one path, that has not survived in any combination so far.
-struct Unused<'a> {
+struct ShadowedValue<'a> {
     path: String,
     /// The value, or `Err` with the name of the axis.
-    written: Result<&'a Node, &'a str>,
+    source: Result<&'a Node, &'a str>,
     /// The index of the file that defines it. Bases have higher indices.
     file: usize,
     /// The axis that overwrote it.
@@ -62,21 +63,21 @@ struct Unused<'a> {
 
 /// Finds values that an axis of a base file overwrites in every combination. A file normally takes precedence over its
 /// base, but axes are applied after the files are merged.
-pub(super) struct Replaced<'a> {
-    bases: &'a Bases,
+pub(super) struct ShadowTracker<'a> {
+    bases: &'a SourceMap,
     tree: &'a Node,
-    unused: Vec<Unused<'a>>,
+    candidates: Vec<ShadowedValue<'a>>,
 }
 
-impl<'a> Replaced<'a> {
+impl<'a> ShadowTracker<'a> {
     /// Returns `None` if no base has an axis.
-    pub fn new(tree: &'a Node, bases: &'a Bases) -> Option<Replaced<'a>> {
+    pub fn new(tree: &'a Node, bases: &'a SourceMap) -> Option<ShadowTracker<'a>> {
         let deepest_file =
-            axes(tree).filter_map(|(.., list)| bases.file_of(&list.origin)).max().filter(|file| *file > 0)?;
-        let mut tracker = Replaced { bases, tree, unused: Vec::new() };
+            axes(tree).filter_map(|(.., list)| bases.file_index(&list.origin)).max().filter(|file| *file > 0)?;
+        let mut tracker = ShadowTracker { bases, tree, candidates: Vec::new() };
         tracker.add_values(tree, String::new());
         for (name, axis, list) in axes(tree) {
-            let sets = members(list).iter().filter_map(|point| point.get("set"));
+            let sets = list_items(list).iter().filter_map(|point| point.get("set"));
             let assignments =
                 sets.flat_map(|set| if let Value::Map(entries) = &set.value { &entries[..] } else { &[] });
             let paths =
@@ -85,14 +86,14 @@ impl<'a> Replaced<'a> {
                 tracker.add(path.into(), Err(name), &list.origin);
             }
         }
-        tracker.unused.retain(|value| value.file < deepest_file);
+        tracker.candidates.retain(|value| value.file < deepest_file);
         Some(tracker)
     }
 
     fn add(&mut self, path: String, source: Result<&'a Node, &'a str>, origin: &Origin) {
-        self.unused.extend(self.bases.file_of(origin).map(|file| Unused {
+        self.candidates.extend(self.bases.file_index(origin).map(|file| ShadowedValue {
             path,
-            written: source,
+            source,
             file,
             replaced_by: None,
         }));
@@ -113,24 +114,24 @@ impl<'a> Replaced<'a> {
     }
 
     /// Stops tracking the values that survive in `combination`.
-    pub fn see(&mut self, combination: &Node) {
-        self.unused.retain_mut(|candidate| {
-            let (node, is_exact) = nearest(combination, &candidate.path);
-            let is_kept = match candidate.written {
+    pub fn observe(&mut self, combination: &Node) {
+        self.candidates.retain_mut(|candidate| {
+            let (node, is_exact) = nearest_node(combination, &candidate.path);
+            let is_kept = match candidate.source {
                 Ok(value) if value.value == Value::Null && !is_exact => true,
-                Ok(value) => is_exact && (node == value || is_opened(value, node)),
-                Err(name) => has_value_of(name, node),
+                Ok(value) => is_exact && (node == value || is_expanded_shorthand(value, node)),
+                Err(name) => is_set_by_axis(name, node),
             };
-            candidate.replaced_by = axis_in(node).map(String::from).or(candidate.replaced_by.take());
+            candidate.replaced_by = find_overwriting_axis(node).map(String::from).or(candidate.replaced_by.take());
             !is_kept
         });
     }
 
     pub fn add_notices(self, cx: &mut Errors) {
         let files =
-            BTreeMap::from_iter(axes(self.tree).map(|(name, _, list)| (name, self.bases.file_of(&list.origin))));
+            BTreeMap::from_iter(axes(self.tree).map(|(name, _, list)| (name, self.bases.file_index(&list.origin))));
         let mut by_axis: BTreeMap<(&str, usize), Vec<&str>> = BTreeMap::new();
-        for unused in &self.unused {
+        for unused in &self.candidates {
             let Some((axis, Some(file))) = unused.replaced_by.as_deref().and_then(|axis| files.get_key_value(axis))
             else {
                 continue;
@@ -145,14 +146,14 @@ impl<'a> Replaced<'a> {
             let base = self.bases.files[file].0.rsplit(['/', '\\']).next().unwrap_or_default();
             cx.notice(format!(
                 r#"{} {have} no effect: the axis `{axis}` of {base} sets {them} in every run; "sweep": null removes the axes of a base"#,
-                truncated_list(paths, NAMED_MAX)
+                truncated_list(paths, MAX_LISTED_PATHS)
             ));
         }
     }
 }
 
 /// Returns the node at `path` and `true`, or else its nearest existing ancestor and `false`.
-fn nearest<'a>(tree: &'a Node, path: &str) -> (&'a Node, bool) {
+fn nearest_node<'a>(tree: &'a Node, path: &str) -> (&'a Node, bool) {
     let ancestors = path.rmatch_indices('.').map(|(end, _)| &path[..end]);
     let found = [path]
         .into_iter()
@@ -162,26 +163,26 @@ fn nearest<'a>(tree: &'a Node, path: &str) -> (&'a Node, bool) {
 }
 
 /// Returns whether `node` is just the object form of the shorthand `word`, such as `"on"` or a variant name.
-fn is_opened(word: &Node, node: &Node) -> bool {
+fn is_expanded_shorthand(word: &Node, node: &Node) -> bool {
     matches!(node.value, Value::Map(_)) && word.as_text().is_some_and(|word| word == "on" || node.get(word).is_some())
 }
 
 fn children(node: &Node) -> Vec<&Node> {
     match &node.value {
         Value::Map(entries) => entries.iter().map(|entry| &entry.node).collect(),
-        _ => members(node).iter().collect(),
+        _ => list_items(node).iter().collect(),
     }
 }
 
-fn has_value_of(name: &str, node: &Node) -> bool {
+fn is_set_by_axis(name: &str, node: &Node) -> bool {
     matches!(&node.origin, Origin::Point { axis, .. } if **axis == *name)
 }
 
 /// Returns the first axis that set `node` or one of its descendants.
-fn axis_in(node: &Node) -> Option<&str> {
+fn find_overwriting_axis(node: &Node) -> Option<&str> {
     if let Origin::Point { axis, .. } = &node.origin {
         Some(axis)
     } else {
-        children(node).into_iter().find_map(axis_in)
+        children(node).into_iter().find_map(find_overwriting_axis)
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     let has_disruption = case.script.iter().any(|step| step.action.disturbs());
     let is_random = case.chaos.is_some() || case.failures.is_some();
     let has_window = |name: &str| match name {
-        _ if case.windows.get(name).is_some() || has_step(case, rules::lasts, name) => true,
+        _ if case.windows.get(name).is_some() || has_step(case, rules::defines_window, name) => true,
         "all" | "settle" => true,
         "before" | "during" | "after" => has_disruption || is_random,
         _ => name == "recovery" && has_disruption,

@@ -3,41 +3,41 @@
 use super::errors::Errors;
 use super::spec::{Spec, Sweep};
 use super::sweep::{self, AxisValue, Combination};
-use super::{Draft, command_value, decode_with_defaults, json};
+use super::{Draft, decode_with_defaults, json, parse_override_value};
 
 /// Returns a setting's label on each axis. Unlike its number, these do not depend on which other settings are valid.
-pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
+pub(crate) fn axis_labels(values: &[AxisValue]) -> Vec<String> {
     values.iter().map(|value| value.value.label()).collect()
 }
 
 impl<'a> Draft<'a> {
     pub(super) fn combination(&self, index: u64, axes: &Sweep, cx: &mut Errors) -> Option<Combination> {
-        sweep::combination_of(index, axes, (&self.tree, &|axis| self.axis_rules(axis)), &self.schema, cx)
+        sweep::combination_with_rules(index, axes, (&self.tree, &|axis| self.axis_rules(axis)), &self.schema, cx)
     }
 
     /// Returns each combination of axis points with its [`labels`], as a scenario without `sweep` and `expect`.
     pub(crate) fn combinations(&self) -> impl Iterator<Item = (Vec<String>, Draft<'a>)> {
-        let base = self.base();
+        let base = self.decode_base();
         (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |index| {
             let mut combination = self.combination(index, &base.as_ref()?.sweep, &mut Errors::default())?;
             if let json::Value::Map(entries) = &mut combination.tree.value {
                 entries.retain(|entry| !["sweep", "expect"].contains(&entry.name.as_str()));
             }
-            Some((labels(&combination.values), Draft { tree: combination.tree, ..self.clone() }))
+            Some((axis_labels(&combination.values), Draft { tree: combination.tree, ..self.clone() }))
         })
     }
 
     /// Decodes the scenario with all defaults, reading only the files that the defaults depend on. Returns `None` if
     /// decoding fails.
-    pub(crate) fn with_defaults(&self) -> Option<Spec> {
+    pub(crate) fn decode_with_all_defaults(&self) -> Option<Spec> {
         let (mut spec, tree) = decode_with_defaults(&self.tree, self.source)?;
         spec.check_and_derive_peer_timeout(&tree, self.source);
         Some(spec)
     }
 
     /// Like [`Draft::decode_with_all_defaults`], but also loads the traces that can be read.
-    pub(crate) fn with_traces(&self, files: &mut super::Files) -> Option<Spec> {
-        let mut spec = self.with_defaults()?;
+    pub(crate) fn decode_with_traces(&self, files: &mut super::Files) -> Option<Spec> {
+        let mut spec = self.decode_with_all_defaults()?;
         files.read_traces(&mut spec, &self.tree, self.source, &mut Errors::default());
         Some(spec)
     }
@@ -45,7 +45,7 @@ impl<'a> Draft<'a> {
     /// Applies additional `--set` overrides.
     pub(crate) fn with_overrides(mut self, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
         for (path, value) in overrides {
-            self.set(path, &command_value(value, &super::Origin::Nowhere), "experiment")?;
+            self.set(path, &parse_override_value(value, &super::Origin::Nowhere), "experiment")?;
         }
         Ok(self)
     }

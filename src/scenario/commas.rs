@@ -4,7 +4,7 @@ use super::json::Node;
 use super::{layout, paths};
 
 /// Returns a notice that explains how such an override was parsed. `decoded_tree` produces the decoded scenario.
-pub(super) fn notice(path: &str, input: &str, decoded_tree: impl FnOnce() -> Node) -> Option<String> {
+pub(super) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnce() -> Node) -> Option<String> {
     let list = input.trim().strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     let parts: Vec<_> = list.unwrap_or(input).split(',').map(str::trim).collect();
     if parts.len() <= 1 || !parts.iter().all(|part| part.starts_with(|c: char| c.is_ascii_digit())) {
@@ -14,7 +14,7 @@ pub(super) fn notice(path: &str, input: &str, decoded_tree: impl FnOnce() -> Nod
         (Some(_), "r" | "w") => "one level, whose counts must all be met".into(),
         (Some(_), _) => return None,
         (None, _) => {
-            let value = layout::inline(&paths::get(&decoded_tree(), path)?.to_json());
+            let value = layout::format_inline(&paths::get(&decoded_tree(), path)?.to_json());
             (!value.contains(input)).then(|| format!("one value, {}", value.trim_matches('"')))?
         }
     };

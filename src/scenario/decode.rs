@@ -13,9 +13,9 @@ use std::borrow::Cow;
 
 use serde_json::{Map as JsonMap, Value as Json, json};
 
-use super::errors::{Errors, MistakeKind, nearest, suggestion};
+use super::errors::{DecodeErrorKind, Errors, nearest, suggestion};
 use super::json::{Entry, Node, Origin, Value};
-use super::store_words::not_modelled;
+use super::store_words::unsupported_feature_message;
 pub use schema::*;
 
 /// A type that can be read from and written to a scenario file.
@@ -45,13 +45,17 @@ pub trait Decode: Sized + PartialEq {
 
 /// Records the error `{problem} (got X, allowed {allowed})` and returns `None`.
 pub fn wrong<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
-    complain(node, cx, problem, allowed);
+    report_type_error(node, cx, problem, allowed);
     None
 }
 
 #[inline(never)]
-fn complain(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) {
-    cx.mistake(MistakeKind::Shape, &node.origin, format!("{problem} (got {}, allowed {allowed})", node.brief()));
+fn report_type_error(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) {
+    cx.decode_error(
+        DecodeErrorKind::Shape,
+        &node.origin,
+        format!("{problem} (got {}, allowed {allowed})", node.brief()),
+    );
 }
 
 /// Decodes a string with `parse`. If the node is not a string, reports `problem` and `allowed`.
@@ -81,12 +85,12 @@ impl<'a> Fields<'a> {
             let Some(index) = names.iter().position(|name| *name == entry.name) else {
                 // Suggestions are skipped once errors are only counted, since a file may have millions of unknown
                 // fields.
-                let hint = if cx.is_full() { String::new() } else { nearest_or_all_fields(&entry.name, names) };
+                let hint = if cx.is_full() { String::new() } else { unknown_field_hint(&entry.name, names) };
                 cx.within(&entry.name, |cx| {
-                    cx.mistake(
-                        MistakeKind::UnknownField,
+                    cx.decode_error(
+                        DecodeErrorKind::UnknownField,
                         &entry.origin,
-                        not_modelled(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")),
+                        unsupported_feature_message(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")),
                     )
                 });
                 continue;
@@ -105,19 +109,19 @@ impl<'a> Fields<'a> {
 
     /// Decodes a field, or its default if it is omitted. Returns `None` after recording an error.
     pub fn get<T: Decode>(&self, name: &str, default: Option<&str>, cx: &mut Errors) -> Option<T> {
-        if let Some(node) = self.node(name, default) {
+        if let Some(node) = self.node_or_default(name, default) {
             return cx.within(name, |cx| T::decode(&node, cx));
         }
         let absent = T::absent();
         if absent.is_none() {
-            self.misses(name, cx);
+            self.report_missing(name, cx);
         }
         absent
     }
 
     /// Returns the field's node, or a node for its default if the field is omitted.
     #[inline(never)]
-    fn node(&self, name: &str, default: Option<&str>) -> Option<Cow<'a, Node>> {
+    fn node_or_default(&self, name: &str, default: Option<&str>) -> Option<Cow<'a, Node>> {
         match self.find(name) {
             Some(node) => Some(Cow::Borrowed(node)),
             None => Some(Cow::Owned(default_node(default?))),
@@ -125,8 +129,8 @@ impl<'a> Fields<'a> {
     }
 
     #[inline(never)]
-    fn misses(&self, name: &str, cx: &mut Errors) {
-        cx.mistake(MistakeKind::MissingField(name.into()), self.origin, format!("field `{name}` is missing"));
+    fn report_missing(&self, name: &str, cx: &mut Errors) {
+        cx.decode_error(DecodeErrorKind::MissingField(name.into()), self.origin, format!("field `{name}` is missing"));
     }
 
     /// Checks that at most one of `names` is present, or exactly one if `at_least_one` is set.
@@ -134,8 +138,8 @@ impl<'a> Fields<'a> {
         let present: Vec<&str> = names.iter().copied().filter(|name| self.find(name).is_some()).collect();
         let quoted = |names: &[&str]| names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>();
         match present.len() {
-            0 if at_least_one => cx.mistake(
-                MistakeKind::MissingField(names[0].into()),
+            0 if at_least_one => cx.decode_error(
+                DecodeErrorKind::MissingField(names[0].into()),
                 self.origin,
                 format!("one of {} is missing", quoted(names).join(", ")),
             ),
@@ -148,7 +152,7 @@ impl<'a> Fields<'a> {
 
 /// Suggests the most similar field, or else lists all fields. Unlike lists of user-defined names, this list is never
 /// truncated.
-fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
+fn unknown_field_hint(name: &str, fields: &[&str]) -> String {
     // Short words are all similar to each other: `set` is not a typo for `get`.
     let similar = if name.len() > 3 { nearest(name, fields.iter().copied()) } else { None };
     match similar {
@@ -177,10 +181,10 @@ fn default_node(text: &str) -> Node {
 
 /// Decodes a JSON value, discarding any errors.
 pub fn decoded<T: Decode>(json: &Json) -> Option<T> {
-    decoded_node(&Node::from_json(json, &Origin::Nowhere))
+    try_decode_node(&Node::from_json(json, &Origin::Nowhere))
 }
 
-fn decoded_node<T: Decode>(node: &Node) -> Option<T> {
+fn try_decode_node<T: Decode>(node: &Node) -> Option<T> {
     let mut cx = Errors::default();
     let value = T::decode(node, &mut cx);
     if cx.is_empty() { value } else { None }
@@ -196,7 +200,7 @@ pub fn defaults<T: Decode>() -> T {
 
 /// Inserts a field, unless omitting it would decode to the same value.
 pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
-    let implied = default.map_or_else(T::absent, |default| decoded_node(&default_node(default)));
+    let implied = default.map_or_else(T::absent, |default| try_decode_node(&default_node(default)));
     if implied.as_ref() != Some(value) {
         fields.insert(name.to_string(), value.encode());
     }
@@ -229,7 +233,7 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
             let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
             let override_origin =
                 entries.iter().map(|entry| &entry.origin).find(|origin| matches!(origin, Origin::Command(_)));
-            cx.mistake(MistakeKind::Shape, override_origin.unwrap_or(&node.origin), message);
+            cx.decode_error(DecodeErrorKind::Shape, override_origin.unwrap_or(&node.origin), message);
             return None;
         }
         _ => return wrong(node, cx, "not a choice", &format!("one of {}", forms.join(", "))),
@@ -238,8 +242,8 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
         return Some((name, fields));
     }
     let hint = suggestion(name, forms.iter().copied());
-    let message = not_modelled(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}"));
-    cx.mistake(MistakeKind::Shape, origin, message);
+    let message = unsupported_feature_message(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}"));
+    cx.decode_error(DecodeErrorKind::Shape, origin, message);
     None
 }
 
@@ -582,15 +586,15 @@ pub(crate) use {choice, declare_object, default_value, field_name, impl_object, 
 
 /// Decodes a string that must be one of `words`.
 pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {
-    which_word(node, words.len(), &|index| words[index].0, None, cx).map(|index| words[index].1)
+    find_keyword(node, words.len(), &|index| words[index].0, None, cx).map(|index| words[index].1)
 }
 
 /// Like [`decode_word`], but the error message also lists `other` as allowed.
 pub(crate) fn decode_word_or<T: Copy>(node: &Node, words: &[(&str, T)], other: &str, cx: &mut Errors) -> Option<T> {
-    which_word(node, words.len(), &|index| words[index].0, Some(other), cx).map(|index| words[index].1)
+    find_keyword(node, words.len(), &|index| words[index].0, Some(other), cx).map(|index| words[index].1)
 }
 
-fn which_word<'a>(
+fn find_keyword<'a>(
     node: &Node,
     count: usize,
     word: &dyn Fn(usize) -> &'a str,
@@ -607,6 +611,7 @@ fn which_word<'a>(
     from_text(node, cx, "not a text", &allowed, |text| {
         let similar = nearest(text, words.iter().copied());
         let hint = similar.map_or(String::new(), |similar| format!("; did you mean {similar:?}?"));
-        Err(not_modelled(text).unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}")))
+        Err(unsupported_feature_message(text)
+            .unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}")))
     })
 }

@@ -25,7 +25,7 @@ impl Spec {
     /// Returns the fields that have non-default values, as JSON pointers such as `/cluster/replication/r`.
     pub fn said(&self) -> Vec<String> {
         let mut paths = Vec::new();
-        collect(&self.encode(), "", &mut paths);
+        collect_pointers(&self.encode(), "", &mut paths);
         paths
     }
 
@@ -49,18 +49,18 @@ impl Spec {
 }
 
 /// Appends the JSON pointer of every object field below `value`, children before their parent.
-fn collect(value: &Json, path: &str, paths: &mut Vec<String>) {
+fn collect_pointers(value: &Json, path: &str, paths: &mut Vec<String>) {
     match value {
         Json::Object(fields) => {
             for (name, value) in fields.iter().filter(|(name, _)| !name.contains(['/', '~'])) {
                 let path = format!("{path}/{name}");
-                collect(value, &path, paths);
+                collect_pointers(value, &path, paths);
                 paths.push(path);
             }
         }
         Json::Array(list) => {
             for (index, value) in list.iter().enumerate() {
-                collect(value, &format!("{path}/{index}"), paths);
+                collect_pointers(value, &format!("{path}/{index}"), paths);
             }
         }
         _ => {}
@@ -90,7 +90,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn one_setting_of_a_sweep_becomes_a_scenario_without_a_sweep() {
+    fn single_removes_sweep_from_setting() {
         let text = r#"{ "version": 1, "name": "x", "cluster": { "nodes": 5, "hints": null },
             "script": [ { "name": "a", "at": "1s", "inspect": { "node": "n1" } }, null ],
             "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 9, 3] } ] } }"#;
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_field_takes_its_default_and_a_required_one_cannot_be_removed() {
+    fn without_resets_optional_fields_and_rejects_required() {
         let text = r#"{ "version": 1, "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
             "script": [ { "at": "1s", "client": "ann", "get": { "key": "K", "r": 1 } } ] }"#;
         let spec = load(&Memory::new("x.json", text), &[]).expect("it is a scenario").base;

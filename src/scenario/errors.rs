@@ -16,11 +16,11 @@ use super::text::{escape_control_chars, lone_cr_to_lf};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
 
 /// The maximum lengths of a path and a message, in characters. A name or value in a file can be megabytes long.
-const LONGEST_PATH: usize = 200;
-const LONGEST: usize = 2_000;
+const MAX_PATH_CHARS: usize = 200;
+const MAX_MESSAGE_CHARS: usize = 2_000;
 
 /// The maximum number of stored errors. Further errors are only counted.
-const KEPT_AT_MOST: usize = 500;
+const MAX_STORED_ERRORS: usize = 500;
 
 /// One error in a scenario.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,7 +35,7 @@ pub struct Problem {
 
 /// The category of a decoding error.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum MistakeKind {
+pub(super) enum DecodeErrorKind {
     UnknownField,
     /// The object lacks this field, or every field of the group that starts with it.
     MissingField(String),
@@ -46,10 +46,10 @@ pub(super) enum MistakeKind {
 
 /// A decoding error, with the details needed to suggest a fix.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Mistake {
-    pub kind: MistakeKind,
+pub(super) struct DecodeError {
+    pub kind: DecodeErrorKind,
     /// The path segments. `problem.path` cannot replace them: it may be shortened, and a segment may contain a dot.
-    pub steps: Vec<String>,
+    pub segments: Vec<String>,
     pub problem: Problem,
 }
 
@@ -59,8 +59,8 @@ pub struct Errors {
     file: Arc<str>,
     text: Arc<str>,
     problems: Vec<Problem>,
-    uncounted: usize,
-    remarks: Box<Remarks>,
+    dropped_count: usize,
+    details: Box<ErrorDetails>,
     /// The segments of the current path, concatenated, and their start offsets. One buffer is used because every
     /// decoded field pushes a segment.
     path: (String, Vec<usize>),
@@ -68,45 +68,45 @@ pub struct Errors {
 
 /// A source map from the text merged by `extends` back to the original files.
 #[derive(Debug, Default)]
-pub struct Bases {
+pub struct SourceMap {
     /// The name and text of each file, starting with the scenario's own.
     pub(super) files: Vec<(String, String)>,
     /// Maps the start offset of a value or field name in the merged text to its file index and original location.
-    pub(super) places: BTreeMap<u32, (usize, Origin)>,
+    pub(super) locations: BTreeMap<u32, (usize, Origin)>,
     /// The `clients` and `chaos` of the nearest base that has clients, as overrides.
     pub(crate) workload: Vec<(String, String)>,
     /// Warnings from merging the files.
     pub(super) notices: Vec<String>,
 }
 
-impl Bases {
+impl SourceMap {
     /// Returns the file names of the scenario and its bases.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn file_names(&self) -> impl Iterator<Item = &str> {
         self.files.iter().map(|(name, _)| name.as_str())
     }
 
     /// Returns the index of the file that a location in the merged text comes from.
-    pub(super) fn file_of(&self, origin: &Origin) -> Option<usize> {
+    pub(super) fn file_index(&self, origin: &Origin) -> Option<usize> {
         let Origin::File { start, .. } = origin else { return None };
-        Some(self.places.get(start)?.0)
+        Some(self.locations.get(start)?.0)
     }
 
     /// Maps a location in the merged text to the original file's name and text, and the location in that file.
-    fn of(&self, origin: &Origin) -> Option<(&str, &str, &Origin)> {
+    fn lookup(&self, origin: &Origin) -> Option<(&str, &str, &Origin)> {
         let Origin::File { start, .. } = origin else { return None };
-        let (file, origin) = self.places.get(start)?;
+        let (file, origin) = self.locations.get(start)?;
         Some((&self.files[*file].0, &self.files[*file].1, origin))
     }
 }
 
 /// State that is collected alongside the errors.
 #[derive(Clone, Debug, Default)]
-struct Remarks {
-    mistakes: Vec<Mistake>,
-    bases: Option<Arc<Bases>>,
+struct ErrorDetails {
+    decode_errors: Vec<DecodeError>,
+    bases: Option<Arc<SourceMap>>,
     /// The distinct notices, in the order in which they were recorded.
     notices: Vec<String>,
-    known: BTreeSet<String>,
+    seen_notices: BTreeSet<String>,
     /// The kind of each of `notices`.
     kinds: NoticeKinds,
 }
@@ -118,14 +118,14 @@ impl Errors {
     }
 
     /// Attaches the source map of a merged text.
-    pub(super) fn with_bases(mut self, bases: Option<Arc<Bases>>) -> Errors {
-        self.remarks.bases = bases;
+    pub(super) fn with_bases(mut self, bases: Option<Arc<SourceMap>>) -> Errors {
+        self.details.bases = bases;
         self
     }
 
     /// Resolves `origin` to a file name, that file's text, and the location in it. The file may be a base.
-    pub(crate) fn written<'a>(&'a self, origin: &'a Origin) -> (&'a str, &'a str, &'a Origin) {
-        self.remarks.bases.as_ref().and_then(|bases| bases.of(origin)).unwrap_or((&self.file, &self.text, origin))
+    pub(crate) fn locate<'a>(&'a self, origin: &'a Origin) -> (&'a str, &'a str, &'a Origin) {
+        self.details.bases.as_ref().and_then(|bases| bases.lookup(origin)).unwrap_or((&self.file, &self.text, origin))
     }
 
     /// Returns whether no errors have been recorded.
@@ -135,7 +135,7 @@ impl Errors {
 
     /// Returns whether the storage limit is reached, so that further errors are only counted.
     pub fn is_full(&self) -> bool {
-        self.problems.len() >= KEPT_AT_MOST
+        self.problems.len() >= MAX_STORED_ERRORS
     }
 
     /// Returns the errors in the order in which they were recorded.
@@ -145,35 +145,41 @@ impl Errors {
 
     /// Returns the paths of all unknown fields.
     pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
-        let unknown = self.remarks.mistakes.iter().filter(|error| error.kind == MistakeKind::UnknownField);
+        let unknown = self.details.decode_errors.iter().filter(|error| error.kind == DecodeErrorKind::UnknownField);
         unknown.map(|error| error.problem.path.as_str())
     }
 
     /// Records a decoding error at the current path.
-    pub(super) fn mistake(&mut self, kind: MistakeKind, origin: &Origin, message: String) {
+    pub(super) fn decode_error(&mut self, kind: DecodeErrorKind, origin: &Origin, message: String) {
         let (text, starts) = &self.path;
         let ends = starts.iter().copied().skip(1).chain([text.len()]);
         let segments = starts.iter().zip(ends).map(|(&start, end)| text[start..end].to_string());
-        self.mistake_at(segments.collect(), kind, origin, message);
+        self.decode_error_at(segments.collect(), kind, origin, message);
     }
 
-    pub(super) fn mistake_at(&mut self, segments: Vec<String>, kind: MistakeKind, origin: &Origin, message: String) {
+    pub(super) fn decode_error_at(
+        &mut self,
+        segments: Vec<String>,
+        kind: DecodeErrorKind,
+        origin: &Origin,
+        message: String,
+    ) {
         let index = self.problems.len();
         self.error_at(segments.join("."), origin, message);
-        self.remarks.mistakes.extend(self.problems.get(index).map(|new| Mistake {
+        self.details.decode_errors.extend(self.problems.get(index).map(|new| DecodeError {
             kind,
-            steps: segments,
+            segments,
             problem: new.clone(),
         }));
     }
 
     /// Returns all errors with their kinds. Those recorded with an explicit path and no kind count as value errors.
-    pub(super) fn mistakes(&self) -> Vec<Mistake> {
-        let mut classified = self.remarks.mistakes.iter().peekable();
+    pub(super) fn decode_errors(&self) -> Vec<DecodeError> {
+        let mut classified = self.details.decode_errors.iter().peekable();
         let classify = |problem: &Problem| {
-            classified.next_if(|error| error.problem == *problem).cloned().unwrap_or_else(|| Mistake {
-                kind: MistakeKind::Value,
-                steps: vec![problem.path.clone()],
+            classified.next_if(|error| error.problem == *problem).cloned().unwrap_or_else(|| DecodeError {
+                kind: DecodeErrorKind::Value,
+                segments: vec![problem.path.clone()],
                 problem: problem.clone(),
             })
         };
@@ -182,18 +188,18 @@ impl Errors {
 
     /// Returns the warnings, which do not make the scenario invalid.
     pub fn notices(&self) -> &[String] {
-        &self.remarks.notices
+        &self.details.notices
     }
 
     /// Removes and returns all stored errors.
     pub fn take_problems(&mut self) -> Vec<Problem> {
-        self.remarks.mistakes.clear();
+        self.details.decode_errors.clear();
         std::mem::take(&mut self.problems)
     }
 
     /// Records an invalid value at the current path.
     pub fn error(&mut self, origin: &Origin, message: impl Into<String>) {
-        self.mistake(MistakeKind::Value, origin, message.into());
+        self.decode_error(DecodeErrorKind::Value, origin, message.into());
     }
 
     /// Records an error at the current path, and returns `None` for the caller to propagate.
@@ -205,13 +211,13 @@ impl Errors {
     /// Records an error at `path`. Duplicates are dropped, because the settings of a sweep share most of their fields.
     pub fn error_at(&mut self, path: String, origin: &Origin, message: impl Into<String>) {
         if self.is_full() {
-            self.uncounted += 1;
+            self.dropped_count += 1;
             return;
         }
         let problem = Problem {
             origin: origin.clone(),
-            path: escape_control_chars(&brief(path, LONGEST_PATH)).into_owned(),
-            message: escape_control_chars(&brief(message.into(), LONGEST)).into_owned(),
+            path: escape_control_chars(&truncate_middle(path, MAX_PATH_CHARS)).into_owned(),
+            message: escape_control_chars(&truncate_middle(message.into(), MAX_MESSAGE_CHARS)).into_owned(),
         };
         if !self.problems.contains(&problem) {
             self.problems.push(problem);
@@ -220,7 +226,7 @@ impl Errors {
 
     /// Adds to the count of errors that were not stored.
     pub fn count_more(&mut self, errors: usize) {
-        self.uncounted += errors;
+        self.dropped_count += errors;
     }
 
     /// Records an error at `path`, looking up its source location in `tree`.
@@ -231,7 +237,7 @@ impl Errors {
     }
 
     /// Replaces the message of each error for which `rewrite` returns a new one.
-    pub(super) fn reword(&mut self, rewrite: impl Fn(&Problem) -> Option<String>) {
+    pub(super) fn rewrite_messages(&mut self, rewrite: impl Fn(&Problem) -> Option<String>) {
         for problem in &mut self.problems {
             problem.message = rewrite(problem).unwrap_or(std::mem::take(&mut problem.message));
         }
@@ -249,32 +255,32 @@ impl Errors {
 
     pub(super) fn add_notice(&mut self, mut notice: Notice) {
         notice.text = escape_control_chars(&notice.text).into_owned();
-        if self.remarks.known.insert(notice.text.clone()) {
-            self.remarks.notices.push(self.remarks.kinds.record(notice));
+        if self.details.seen_notices.insert(notice.text.clone()) {
+            self.details.notices.push(self.details.kinds.record(notice));
         }
     }
 
     pub(super) fn typed_notices(&self) -> Vec<Notice> {
-        self.remarks.notices.iter().map(|text| self.remarks.kinds.notice(text)).collect()
+        self.details.notices.iter().map(|text| self.details.kinds.notice(text)).collect()
     }
 
     /// Runs `inner` with `segment` appended to the current path.
     // This function is instantiated for each field of a scenario, so its body must stay small.
     pub fn within<T>(&mut self, segment: &str, inner: impl FnOnce(&mut Errors) -> T) -> T {
-        self.enter(segment);
+        self.push_segment(segment);
         let result = inner(self);
-        self.leave();
+        self.pop_segment();
         result
     }
 
     #[inline(never)]
-    fn enter(&mut self, segment: &str) {
+    fn push_segment(&mut self, segment: &str) {
         self.path.1.push(self.path.0.len());
         self.path.0.push_str(segment);
     }
 
     #[inline(never)]
-    fn leave(&mut self) {
+    fn pop_segment(&mut self) {
         self.path.0.truncate(self.path.1.pop().expect("a step was entered"));
     }
 
@@ -287,7 +293,7 @@ impl Errors {
         for problem in self.problems.iter().take(SHOWN_AT_MOST) {
             let title = problem.title();
             let is_repeated_origin = previous_origin.replace(&problem.origin) == Some(&problem.origin);
-            let (file, text, origin) = self.written(&problem.origin);
+            let (file, text, origin) = self.locate(&problem.origin);
             match origin {
                 // All errors of a data file point to the same spot in the scenario, whose excerpt is shown only once.
                 Origin::File { .. } if is_repeated_origin => out.push_str(&format!("error: {title}")),
@@ -295,7 +301,7 @@ impl Errors {
                     // Highlight only the first line, because quoting a whole object would bury the message.
                     let start = *start as usize;
                     let end = *end as usize;
-                    let marked = text.get(start..end).unwrap_or("").chars().take(LONGEST_PATH);
+                    let marked = text.get(start..end).unwrap_or("").chars().take(MAX_PATH_CHARS);
                     let end = start + marked.take_while(|c| *c != '\n').map(char::len_utf8).sum::<usize>();
                     let (excerpt_start, first_line, excerpt) = excerpt(text, start, end);
                     let group = Level::ERROR.primary_title(title.as_str()).element(
@@ -310,15 +316,15 @@ impl Errors {
             }
             out.push('\n');
         }
-        if let Some(summary) = self.more() {
+        if let Some(summary) = self.omitted_summary() {
             out.push_str(&summary);
             out.push('\n');
         }
         out
     }
 
-    fn more(&self) -> Option<String> {
-        let omitted = self.problems.len().saturating_sub(SHOWN_AT_MOST) + self.uncounted;
+    fn omitted_summary(&self) -> Option<String> {
+        let omitted = self.problems.len().saturating_sub(SHOWN_AT_MOST) + self.dropped_count;
         (omitted > 0).then(|| format!("{}: and {omitted} more", self.file))
     }
 }
@@ -350,10 +356,10 @@ impl Problem {
 impl fmt::Display for Errors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for problem in self.problems.iter().take(SHOWN_AT_MOST) {
-            let (file, _, origin) = self.written(&problem.origin);
+            let (file, _, origin) = self.locate(&problem.origin);
             writeln!(f, "{file}{origin}: {}", problem.title())?;
         }
-        if let Some(summary) = self.more() {
+        if let Some(summary) = self.omitted_summary() {
             writeln!(f, "{summary}")?;
         }
         Ok(())
@@ -363,7 +369,7 @@ impl fmt::Display for Errors {
 impl std::error::Error for Errors {}
 
 /// Replaces the middle of `text` with an ellipsis if it has more than `max_chars` characters.
-fn brief(text: String, max_chars: usize) -> String {
+fn truncate_middle(text: String, max_chars: usize) -> String {
     if text.len() <= max_chars || text.chars().count() <= max_chars {
         return text;
     }
@@ -378,7 +384,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_is_one_line_with_place_path_and_reason() {
+    fn error_shows_location_path_and_message() {
         let mut errors = Errors::new("a.json", "{\n  \"r\": 4\n}");
         let origin = Origin::File { line: 2, column: 8, start: 9, end: 10 };
         errors.within("cluster", |errors| errors.within("r", |errors| errors.error(&origin, "4 is more than n = 3")));
@@ -387,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_of_megabytes_is_shortened() {
+    fn huge_name_is_truncated() {
         let name = "x".repeat(10_000_000);
         assert_eq!(nearest(&name, ["replication"]), None);
         let mut errors = Errors::new("a.json", &name);
@@ -399,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn more_than_twenty_errors_are_counted() {
+    fn errors_beyond_twenty_are_only_counted() {
         let mut errors = Errors::new("a.json", "");
         for i in 0..23 {
             errors.error(&Origin::Nowhere, format!("wrong {i}"));
@@ -409,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_similar_name_is_suggested() {
+    fn suggests_only_similar_names() {
         assert_eq!(nearest("replicaton", ["replication", "ring"]), Some("replication"));
         assert_eq!(nearest("colour", ["replication", "ring"]), None);
     }

@@ -3,7 +3,7 @@
 use super::source::Memory;
 
 /// A file's stem (its name without `.json`) and text.
-type File = (&'static str, &'static str);
+type ExampleFile = (&'static str, &'static str);
 
 macro_rules! by_purpose {
     ($($purpose:literal: $($stem:literal)*;)*) => {
@@ -11,7 +11,7 @@ macro_rules! by_purpose {
     };
 }
 
-const PURPOSES: &[(&str, &[File])] = by_purpose! {
+const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
     "To begin with":
         "tour" "quickstart" "smallest" "curves" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
     "Questions of the cookbook":
@@ -48,22 +48,22 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
 };
 
 /// The data files that examples reference.
-const DATA: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../scenarios/trace-replay.csv"))];
+const DATA_FILES: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../scenarios/trace-replay.csv"))];
 
-fn files() -> impl Iterator<Item = &'static File> {
-    PURPOSES.iter().flat_map(|(_, files)| *files)
+fn files() -> impl Iterator<Item = &'static ExampleFile> {
+    CATEGORIES.iter().flat_map(|(_, files)| *files)
 }
 
 /// Returns an example's name: the file stem without a numbered prefix such as `ce-3-`. Files keep the prefix because
 /// users' commands contain their paths.
-fn name_of(stem: &str) -> &str {
+fn example_name(stem: &str) -> &str {
     let numbered = stem.strip_prefix("ce-").or_else(|| stem.strip_prefix('e')).and_then(|rest| rest.split_once('-'));
     numbered.filter(|(number, _)| number.parse::<u8>().is_ok()).map_or(stem, |(_, name)| name)
 }
 
 /// Returns the names of all examples, in alphabetical order.
 pub fn names() -> impl Iterator<Item = &'static str> + Clone {
-    let mut names: Vec<_> = stems().map(name_of).collect();
+    let mut names: Vec<_> = stems().map(example_name).collect();
     names.sort_unstable();
     names.into_iter()
 }
@@ -74,13 +74,13 @@ pub fn stems() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns each category with the names of its examples, starting with the introductory ones.
-pub fn purposes() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
-    PURPOSES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| name_of(stem)).collect()))
+pub fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    CATEGORIES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| example_name(stem)).collect()))
 }
 
 /// If `source` is a built-in example and an earlier release shipped `text` for it, returns the example with that text.
-pub(crate) fn as_released(source: &dyn super::Source, text: String) -> Option<Memory> {
-    let hash = super::identity::of_data;
+pub(crate) fn find_earlier_version(source: &dyn super::Source, text: String) -> Option<Memory> {
+    let hash = super::identity::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
     let line = format!("{stem} {:032x}", hash(&text));
     include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;
@@ -96,9 +96,9 @@ pub(crate) fn is_example(text: &str) -> bool {
 
 /// Looks up an example by name or file stem.
 pub fn find(name: &str) -> Option<Memory> {
-    let (_, text) = files().find(|(stem, _)| *stem == name || name_of(stem) == name)?;
+    let (_, text) = files().find(|(stem, _)| *stem == name || example_name(stem) == name)?;
     let mut example = Memory::new(name, text);
-    let needed = DATA.iter().filter(|(file, _)| text.contains(&format!("\"{file}\"")));
+    let needed = DATA_FILES.iter().filter(|(file, _)| text.contains(&format!("\"{file}\"")));
     example.files = needed.map(|(file, text)| (file.to_string(), text.as_bytes().to_vec())).collect();
     Some(example)
 }
@@ -110,14 +110,14 @@ mod tests {
     use crate::scenario::source::Source;
 
     #[test]
-    fn an_example_has_the_files_that_it_names() {
+    fn example_includes_its_data_files() {
         let example = find("trace-replay").expect("it is there");
         assert_eq!(example.files.keys().collect::<Vec<_>>(), ["trace-replay.csv"]);
         assert!(load(&example, &[]).is_ok());
     }
 
     #[test]
-    fn a_numbered_example_is_found_with_and_without_its_number() {
+    fn numbered_example_is_found_with_or_without_prefix() {
         for (stem, name) in [("ce-5-skewed-clock", "skewed-clock"), ("e4-sibling-explosion", "sibling-explosion")] {
             assert_eq!(find(stem).expect("it is there").text(), find(name).expect("it is there").text());
             assert!(names().any(|other| other == name) && names().all(|other| other != stem));

@@ -40,7 +40,7 @@ pub struct Resolved {
 }
 
 /// Returns the name, kind and value of each bound field of an expectation.
-fn bounds_of(expectation: &Expectation) -> [(&'static str, BoundKind, &Option<Bounds>); 6] {
+fn bound_fields(expectation: &Expectation) -> [(&'static str, BoundKind, &Option<Bounds>); 6] {
     [
         ("at_least", BoundKind::AtLeast, &expectation.at_least),
         ("at_most", BoundKind::AtMost, &expectation.at_most),
@@ -79,7 +79,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         }
     }
     let mut bounds = Vec::new();
-    for (name, kind, bound) in bounds_of(expectation) {
+    for (name, kind, bound) in bound_fields(expectation) {
         let Some(bound) = bound else { continue };
         let parse = |value: &Option<Scalar>| value.as_ref().map(|value| metrics::in_unit(unit, value)).transpose();
         let values = match bound {
@@ -92,7 +92,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         }
     }
     if bounds.is_empty() && errors.is_empty() {
-        let names = bounds_of(expectation).map(|(name, ..)| name).join(", ");
+        let names = bound_fields(expectation).map(|(name, ..)| name).join(", ");
         errors.push((String::new(), format!("an expectation about a metric needs a bound: one of {names}")));
     }
     let within = expectation.within.as_ref().and_then(|within| {
@@ -147,7 +147,7 @@ pub(super) fn normalize_where_values(base: &mut Spec) {
 /// Returns the first point that equals `selector` as a quantity, or `selector` itself if it matches a point exactly or
 /// matches none.
 fn matching_point<'a>(selector: &'a Scalar, points: &'a [Scalar]) -> &'a Scalar {
-    if points.iter().any(|point| names(selector, point)) {
+    if points.iter().any(|point| matches_point(selector, point)) {
         return selector;
     }
     points.iter().find(|point| same_label(&selector.label(), &point.label())).unwrap_or(selector)
@@ -157,12 +157,12 @@ fn matching_point<'a>(selector: &'a Scalar, points: &'a [Scalar]) -> &'a Scalar 
 pub fn matches(values: &[AxisValue], condition: Option<&Where>) -> bool {
     condition.into_iter().flat_map(Map::iter).all(|(axis, selector)| {
         let value = values.iter().find(|value| value.axis == axis);
-        value.is_some_and(|value| selector.as_slice().iter().any(|selector| names(selector, &value.value)))
+        value.is_some_and(|value| selector.as_slice().iter().any(|selector| matches_point(selector, &value.value)))
     })
 }
 
 /// Returns whether a value in a `where` matches an axis point, by value or by label.
-fn names(selector: &Scalar, point: &Scalar) -> bool {
+fn matches_point(selector: &Scalar, point: &Scalar) -> bool {
     // An override turns the label "3" into a number.
     selector.same_as(point) || selector.label() == point.label()
 }
@@ -172,22 +172,22 @@ pub fn counterpart<'a>(values: &[AxisValue], versus: &Versus, settings: &'a [Set
     settings.iter().find(|setting| {
         setting.values.iter().zip(values).all(|(candidate, current)| {
             match versus.where_.as_ref().and_then(|condition| condition.get(&candidate.axis)) {
-                Some(selector) => selector.as_slice().iter().any(|selector| names(selector, &candidate.value)),
+                Some(selector) => selector.as_slice().iter().any(|selector| matches_point(selector, &candidate.value)),
                 None => candidate == current,
             }
         })
     })
 }
 
-struct Checker<'a> {
+struct ExpectationValidator<'a> {
     tree: &'a Node,
     cx: &'a mut Errors,
-    number: usize,
+    index: usize,
 }
 
-impl Checker<'_> {
+impl ExpectationValidator<'_> {
     fn fail(&mut self, field: &str, message: String) {
-        let path = format!("expect.{}", self.number);
+        let path = format!("expect.{}", self.index);
         let path = if field.is_empty() { path } else { format!("{path}.{field}") };
         self.cx.error_in(self.tree, &path, message);
     }
@@ -197,15 +197,15 @@ impl Checker<'_> {
 pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
     let has_checker = settings.iter().all(|setting| setting.spec.measure.judge);
     for (index, expectation) in numbered(tree, &base.expect) {
-        let mut checker = Checker { tree, cx, number: index };
+        let mut checker = ExpectationValidator { tree, cx, index };
         if !has_checker {
-            check_needs_no_judge(&mut checker, expectation);
+            check_checker_not_required(&mut checker, expectation);
         }
         match resolve(expectation) {
             Ok(Some(resolved)) => {
                 check_percentile(&mut checker, &resolved.metric);
                 if expectation.versus.is_none() {
-                    check_shares(&mut checker, &resolved);
+                    check_fraction_bounds(&mut checker, &resolved);
                 }
             }
             Ok(None) => {}
@@ -213,7 +213,7 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
         }
         match &expectation.property {
             Some(name) => check_property(&mut checker, name, expectation, settings),
-            None => check_narrowing(&mut checker, expectation),
+            None => check_filters(&mut checker, expectation),
         }
         check_failure_rates(&mut checker, expectation, settings);
         check_along(&mut checker, base, expectation);
@@ -227,26 +227,25 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
 }
 
 /// Warns about a percentile below 1, which was probably intended as a fraction.
-fn check_percentile(checker: &mut Checker<'_>, metric: &Metric) {
+fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let name = metric.to_string();
     let Some((family, digits)) = name.split_once(".p0.") else { return };
     let digits = format!("{digits:0<2}");
     let intended = Metric::from_path(&format!("{family}.p{}.{:0<1}", &digits[..2], &digits[2..]));
     let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
-    let text =
-        format!("expect.{}: percentiles go from 0 to 100, so `{name}` is near the minimum{hint}", checker.number);
+    let text = format!("expect.{}: percentiles go from 0 to 100, so `{name}` is near the minimum{hint}", checker.index);
     checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
 }
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
-fn check_shares(checker: &mut Checker<'_>, resolved: &Resolved) {
+fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Resolved) {
     // Data can move several times, and a link can be offered more than its capacity.
     let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
     if resolved.metric.unit() == Unit::Fraction && !may_exceed_one {
         for bound in &resolved.bounds {
             let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
             let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };
-            let path = format!("expect.{}.{}", checker.number, bound.kind.word());
+            let path = format!("expect.{}.{}", checker.index, bound.kind.word());
             let text =
                 format!("{path}: a share is at most 1, so this bound cannot {outcome}; did you mean \"{value}%\"?");
             checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
@@ -267,7 +266,7 @@ pub fn numbered<'a, T>(tree: &Node, list: &'a [T]) -> Vec<(usize, &'a T)> {
 
 /// Rejects expectations that need the checker when `measure.judge` is off. Only the checker knows what replicas hold
 /// and what sessions have seen.
-fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
+fn check_checker_not_required(checker: &mut ExpectationValidator<'_>, expectation: &Expectation) {
     let needs_checker =
         |path: &Option<String>| path.as_deref().and_then(Metric::from_path).is_some_and(|metric| metric.needs_judge());
     let versus = expectation.versus.as_ref().is_some_and(|versus| needs_checker(&versus.metric));
@@ -284,7 +283,7 @@ fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
 }
 
 /// Rejects a bound on a risk in a scenario without failure rates, where the risk would be 0 and meet any bound.
-fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, settings: &[Setting]) {
+fn check_failure_rates(checker: &mut ExpectationValidator<'_>, expectation: &Expectation, settings: &[Setting]) {
     let versus = expectation.versus.as_ref().and_then(|versus| versus.metric.as_deref());
     for (field, path) in [("metric", expectation.metric.as_deref()), ("versus.metric", versus)] {
         let Some(Metric::Nines(risk)) = path.and_then(Metric::from_path) else { continue };
@@ -299,11 +298,11 @@ fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, set
 }
 
 /// Returns whether `window` has no effect because `metric` is measured over the whole run.
-pub(crate) fn is_ignored(window: &str, metric: &Metric) -> bool {
+pub(crate) fn is_window_ignored(window: &str, metric: &Metric) -> bool {
     window != "all" && metric.is_of_the_whole_run() && !metric.has_windows()
 }
 
-fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
+fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectation) {
     if expectation.must.is_some() {
         checker.fail("must", "requires `property`".into());
     }
@@ -332,8 +331,8 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
         ("versus.window", &versus.and_then(|versus| versus.window.clone()), versus_metric.as_ref().unwrap_or(&metric)),
     ];
     for (field, window, metric) in windows {
-        if let Some(window) = window.as_ref().filter(|window| is_ignored(window, metric)) {
-            let path = format!("expect.{}.{field}", checker.number);
+        if let Some(window) = window.as_ref().filter(|window| is_window_ignored(window, metric)) {
+            let path = format!("expect.{}.{field}", checker.index);
             checker.cx.notice(format!("{path}: \"{window}\" is ignored: `{metric}` is measured over the whole run"));
         }
     }
@@ -342,8 +341,8 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     }
 }
 
-fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectation, settings: &[Setting]) {
-    for (field, _, bound) in bounds_of(expectation) {
+fn check_property(checker: &mut ExpectationValidator<'_>, name: &str, expectation: &Expectation, settings: &[Setting]) {
+    for (field, _, bound) in bound_fields(expectation) {
         if bound.is_some() {
             checker.fail(field, "a property has no bounds".into());
         }
@@ -412,7 +411,7 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     }
 }
 
-fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation) {
+fn check_along(checker: &mut ExpectationValidator<'_>, base: &Spec, expectation: &Expectation) {
     let axes = &base.sweep.axes;
     let axis = expectation.along.as_ref().and_then(|along| axes.iter().find(|axis| axis.name == *along));
     if let (Some(along), None) = (&expectation.along, axis) {
@@ -420,7 +419,7 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
         checker.fail("along", format!("unknown axis \"{along}\"{hint}"));
         return;
     }
-    for (field, _, bound) in bounds_of(expectation) {
+    for (field, _, bound) in bound_fields(expectation) {
         let Some(OneOrMany::Many(values)) = bound else { continue };
         match axis {
             None => checker.fail(field, "a list of bounds needs `along`".into()),
@@ -441,7 +440,7 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
     }
 }
 
-fn check_where(checker: &mut Checker<'_>, base: &Spec, field: &str, condition: Option<&Where>) -> bool {
+fn check_where(checker: &mut ExpectationValidator<'_>, base: &Spec, field: &str, condition: Option<&Where>) -> bool {
     let mut is_valid = true;
     for (name, selector) in condition.into_iter().flat_map(Map::iter) {
         let Some(axis) = base.sweep.axes.iter().find(|axis| axis.name.0 == name) else {
@@ -452,7 +451,7 @@ fn check_where(checker: &mut Checker<'_>, base: &Spec, field: &str, condition: O
         };
         let points = points_of(axis);
         for selector in selector.as_slice() {
-            if !points.iter().any(|point| names(selector, point)) {
+            if !points.iter().any(|point| matches_point(selector, point)) {
                 let labels: Vec<String> = points.iter().map(Scalar::label).collect();
                 let hint = suggestion(&selector.label(), labels.iter().map(String::as_str));
                 checker.fail(
@@ -467,7 +466,12 @@ fn check_where(checker: &mut Checker<'_>, base: &Spec, field: &str, condition: O
 }
 
 /// Checks that an expectation applies to at least one valid setting, and that a setting to compare it with exists.
-fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings: &[Setting], skipped: &[Skipped]) {
+fn check_settings(
+    checker: &mut ExpectationValidator<'_>,
+    expectation: &Expectation,
+    settings: &[Setting],
+    skipped: &[Skipped],
+) {
     let condition = expectation.where_.as_ref();
     let matching: Vec<&Setting> = settings.iter().filter(|setting| matches(&setting.values, condition)).collect();
     if matching.is_empty() {

@@ -21,14 +21,14 @@ impl FileAxes {
             |path: &str| path.split('.').next().is_some_and(|first| first.eq_ignore_ascii_case("sweep"));
         FileAxes(overrides.iter().any(|(path, _)| is_sweep_path(path)).then(|| {
             let mut tree = tree.clone();
-            spelling::respell_axes(&mut tree, schema);
+            spelling::normalize_axes(&mut tree, schema);
             let sweep = tree.get("sweep").and_then(|sweep| Sweep::decode(sweep, &mut Errors::default()));
             sweep.map_or_else(Vec::new, |sweep| sweep.axes)
         }))
     }
 
     /// Returns whether the file defines this axis, possibly with different values.
-    pub fn has(&self, axis: &Axis) -> bool {
+    pub fn contains(&self, axis: &Axis) -> bool {
         self.0
             .as_ref()
             .is_none_or(|axes| axes.iter().any(|original| original.name == axis.name && original.path == axis.path))

@@ -8,7 +8,7 @@ fn is_lossy(link: &&Link) -> bool {
 
 impl Spec {
     /// Returns the scenario with all faults removed.
-    pub(crate) fn healthy(&self) -> Spec {
+    pub(crate) fn without_faults(&self) -> Spec {
         let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());
         healthy.network.loss.0 = 0.0;
@@ -21,7 +21,7 @@ impl Spec {
     }
 
     /// Returns an opaque value for comparing the random (unscripted) faults of two scenarios.
-    pub(crate) fn faults_by_chance(&self) -> impl PartialEq + use<> {
+    pub(crate) fn random_faults_key(&self) -> impl PartialEq + use<> {
         let network = &self.network;
         let links = network.links.iter().filter(is_lossy);
         let links = links.map(|link| Link { delay: None, bandwidth: None, fifo: None, ..link.clone() });

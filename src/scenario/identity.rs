@@ -12,7 +12,7 @@ use super::json::{self, Entry, Node};
 use super::text::crlf_to_lf;
 
 /// Hashes the text of a data file.
-pub(crate) fn of_data(text: &str) -> u128 {
+pub(crate) fn hash_data_file(text: &str) -> u128 {
     xxh3_128(crlf_to_lf(text).as_bytes())
 }
 
@@ -26,7 +26,7 @@ pub(super) struct Overrides {
     /// Whether an override replaces all expectations, as `--require` does.
     pub replaces_expectations: bool,
     /// The user-supplied paths and values, excluding those that `check` generates.
-    pub given: Vec<(String, String)>,
+    pub user_supplied: Vec<(String, String)>,
 }
 
 impl Overrides {
@@ -38,22 +38,22 @@ impl Overrides {
         }
         let mut compact = String::new();
         write_compact(&mut compact, value);
-        push_text(&mut self.compact, path);
-        push_text(&mut self.compact, &compact);
-        push_text(&mut self.verbatim, path);
-        push_text(&mut self.verbatim, text);
+        push_length_prefixed(&mut self.compact, path);
+        push_length_prefixed(&mut self.compact, &compact);
+        push_length_prefixed(&mut self.verbatim, path);
+        push_length_prefixed(&mut self.verbatim, text);
     }
 
     /// Hashes `scenario` together with these overrides.
     pub fn hash(&self, scenario: &CompactText) -> u128 {
-        hash_both(&scenario.0, &self.compact)
+        hash_with_overrides(&scenario.0, &self.compact)
     }
 
     /// Returns the hashes that releases before 0.14 may have stored for this text. They included whitespace and
     /// comments, and 0.1.0 also included line endings.
-    pub fn earlier_hashes(&self, text: &str) -> [u128; 3] {
+    pub fn legacy_hashes(&self, text: &str) -> [u128; 3] {
         let unix = crlf_to_lf(text);
-        [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_both(text, &self.verbatim))
+        [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_with_overrides(text, &self.verbatim))
     }
 }
 
@@ -104,7 +104,7 @@ fn write_object<'a>(out: &mut String, entries: impl Iterator<Item = &'a Entry>) 
     out.push('}');
 }
 
-fn hash_both(text: &str, overrides: &[u8]) -> u128 {
+fn hash_with_overrides(text: &str, overrides: &[u8]) -> u128 {
     let mut hasher = Xxh3::new();
     hasher.update(text.as_bytes());
     hasher.update(overrides);
@@ -112,7 +112,7 @@ fn hash_both(text: &str, overrides: &[u8]) -> u128 {
 }
 
 /// Appends a length-prefixed string, so that the boundary between adjacent strings is unambiguous.
-fn push_text(bytes: &mut Vec<u8>, text: &str) {
+fn push_length_prefixed(bytes: &mut Vec<u8>, text: &str) {
     bytes.extend((text.len() as u64).to_le_bytes());
     bytes.extend(text.as_bytes());
 }
@@ -140,15 +140,15 @@ mod tests {
     const SCENARIO: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
         "network": { "within_region": { "samples": { "file": "delays.csv" } } } }"#;
 
-    fn loaded(text: &str, delays: &str) -> Loaded {
+    fn load_with_delays(text: &str, delays: &str) -> Loaded {
         let mut source = Memory::new("a.json", text);
         source.files.insert("delays.csv".into(), delays.into());
         load(&source, &[]).unwrap_or_else(|errors| panic!("{errors}"))
     }
 
     #[test]
-    fn a_changed_data_file_changes_the_hash() {
-        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| loaded(SCENARIO, delays));
+    fn changed_data_file_changes_its_hash() {
+        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| load_with_delays(SCENARIO, delays));
         assert_eq!(fast.hash, slow.hash);
         assert_ne!(fast.files.hashes["delays.csv"], slow.files.hashes["delays.csv"]);
     }
@@ -156,7 +156,7 @@ mod tests {
     #[test]
     fn line_endings_do_not_change_the_hash() {
         let crlf = SCENARIO.replace('\n', "\r\n");
-        let (unix, windows) = (loaded(SCENARIO, "1ms\n2ms\n"), loaded(&crlf, "1ms\r\n2ms\r\n"));
+        let (unix, windows) = (load_with_delays(SCENARIO, "1ms\n2ms\n"), load_with_delays(&crlf, "1ms\r\n2ms\r\n"));
         assert_eq!((unix.hash, &unix.files.hashes), (windows.hash, &windows.files.hashes));
         for stored in [SCENARIO, &crlf].map(|text| xxh3_128(text.as_bytes())) {
             assert!(unix.has_hash(stored) && windows.has_hash(stored));

@@ -111,7 +111,7 @@ impl PartialEq for Entry {
 
 impl Origin {
     /// Returns whether the value may come from the command line, where no quotes distinguish strings from numbers.
-    pub(super) fn is_typed(&self) -> bool {
+    pub(super) fn may_be_command_line(&self) -> bool {
         matches!(self, Origin::Command(_) | Origin::Point { .. })
     }
 }
@@ -141,7 +141,7 @@ impl Node {
     }
 
     /// Like [`Node::get`], but treats `null` as absent.
-    pub(super) fn given(&self, name: &str) -> Option<&Node> {
+    pub(super) fn get_non_null(&self, name: &str) -> Option<&Node> {
         self.get(name).filter(|node| node.value != Value::Null)
     }
 
@@ -156,7 +156,7 @@ impl Node {
     }
 
     /// Wraps this value in an object as its only field, with the same source location.
-    pub(super) fn under(self, name: &str) -> Node {
+    pub(super) fn wrap_in(self, name: &str) -> Node {
         let mut object = Node::empty_map(self.origin.clone());
         object.set_if_absent(name, self);
         object
@@ -212,17 +212,17 @@ impl Node {
 
     /// Returns the value with the source location of all its nodes set to `origin`.
     pub fn moved_to(mut self, origin: &Origin) -> Node {
-        self.move_to(origin);
+        self.set_origin(origin);
         self
     }
 
-    fn move_to(&mut self, origin: &Origin) {
+    fn set_origin(&mut self, origin: &Origin) {
         self.origin = origin.clone();
         match &mut self.value {
-            Value::List(list) => list.iter_mut().for_each(|node| node.move_to(origin)),
+            Value::List(list) => list.iter_mut().for_each(|node| node.set_origin(origin)),
             Value::Map(entries) => entries.iter_mut().for_each(|entry| {
                 entry.origin = origin.clone();
-                entry.node.move_to(origin);
+                entry.node.set_origin(origin);
             }),
             _ => {}
         }
@@ -271,13 +271,13 @@ pub(super) fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
     match &node.value {
         Value::Map(entries) if segment == "*" && entries.len() == 1 => Some(&entries[0].node),
         Value::Map(entries) => entries.iter().find(|entry| entry.name == segment).map(|entry| &entry.node),
-        Value::List(list) => list.get(member(list, segment)?),
+        Value::List(list) => list.get(find_item(list, segment)?),
         _ => None,
     }
 }
 
 /// Finds a list item by name or by zero-based index, and returns its index.
-pub(super) fn member(list: &[Node], segment: &str) -> Option<usize> {
+pub(super) fn find_item(list: &[Node], segment: &str) -> Option<usize> {
     let has_name =
         |node: &Node| node.as_text() == Some(segment) || node.get("name").and_then(Node::as_text) == Some(segment);
     let index = || segment.parse().ok().filter(|index| *index < list.len());
@@ -312,16 +312,17 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
     };
     match parse_to_ast(body, &CollectOptions::default(), &options) {
         Ok(result) => match result.value {
-            Some(value) => Reader { line_index, errors }.node(value, 0),
+            Some(value) => TreeBuilder { line_index, errors }.build_node(value, 0),
             None => errors.refuse(&Origin::Nowhere, "empty scenario"),
         },
         Err(error) => {
             let range = error.range();
             // A text with only comments is an empty scenario, even where comments are not allowed.
-            if matches!(error.kind(), ParseErrorKind::CommentsNotAllowed) && only_comments(body) {
+            if matches!(error.kind(), ParseErrorKind::CommentsNotAllowed) && has_only_comments(body) {
                 return errors.refuse(&Origin::Nowhere, "empty scenario");
             }
-            let message = other_format(body).unwrap_or_else(|| complaint(error.kind(), body, range.start));
+            let message =
+                other_format_message(body).unwrap_or_else(|| syntax_error_message(error.kind(), body, range.start));
             errors.refuse(&line_index.origin(range), message)
         }
     }
@@ -334,7 +335,7 @@ fn has_too_many_values(text: &str) -> bool {
 }
 
 /// Returns an error message that names the format, if the text starts like something other than JSON.
-fn other_format(text: &str) -> Option<String> {
+fn other_format_message(text: &str) -> Option<String> {
     let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(['#', '/', '*']))?;
     let is_key = |key: &str| !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || "_.-$".contains(c));
     let is_followed_by = |separator: char| first.split_once(separator).is_some_and(|(key, _)| is_key(key.trim_end()));
@@ -351,7 +352,7 @@ fn other_format(text: &str) -> Option<String> {
     Some(format!("this looks like {format}, but scenarios are JSON; convert it, for example with `yq -o json`"))
 }
 
-fn complaint(kind: &ParseErrorKind, body: &str, start: usize) -> String {
+fn syntax_error_message(kind: &ParseErrorKind, body: &str, start: usize) -> String {
     let is_word = |c: &char| c.is_alphanumeric() || *c == '_' || *c == '-';
     let word: String = body.get(start..).unwrap_or("").chars().take_while(is_word).take(20).collect();
     match kind {
@@ -381,7 +382,7 @@ fn complaint(kind: &ParseErrorKind, body: &str, start: usize) -> String {
 }
 
 /// Returns whether the text contains only comments and whitespace.
-fn only_comments(text: &str) -> bool {
+fn has_only_comments(text: &str) -> bool {
     let options = ParseOptions::default();
     matches!(parse_to_ast(text, &CollectOptions::default(), &options), Ok(result) if result.value.is_none())
 }
@@ -390,19 +391,19 @@ fn only_comments(text: &str) -> bool {
 struct LineIndex {
     line_starts: Vec<usize>,
     text: Arc<str>,
-    shift: usize,
+    bom_len: usize,
 }
 
 impl LineIndex {
     fn new(text: &str, shift: usize) -> LineIndex {
         let mut line_starts = vec![0];
         line_starts.extend(text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(offset, _)| offset + 1));
-        LineIndex { line_starts, text: text.into(), shift }
+        LineIndex { line_starts, text: text.into(), bom_len: shift }
     }
 
     fn origin(&self, range: Range) -> Origin {
-        let start = (range.start + self.shift).min(self.text.len());
-        let end = (range.end + self.shift).clamp(start, self.text.len());
+        let start = (range.start + self.bom_len).min(self.text.len());
+        let end = (range.end + self.bom_len).clamp(start, self.text.len());
         let line = self.line_starts.partition_point(|offset| *offset <= start) - 1;
         // Columns count characters, except in very long lines, where bytes are counted for speed.
         let line_prefix = self.line_starts[line]..start;
@@ -412,13 +413,13 @@ impl LineIndex {
     }
 }
 
-struct Reader<'a> {
+struct TreeBuilder<'a> {
     line_index: LineIndex,
     errors: &'a mut Errors,
 }
 
-impl Reader<'_> {
-    fn node(&mut self, value: ast::Value<'_>, depth: usize) -> Option<Node> {
+impl TreeBuilder<'_> {
+    fn build_node(&mut self, value: ast::Value<'_>, depth: usize) -> Option<Node> {
         let origin = self.line_index.origin(value.range());
         if depth >= MAX_DEPTH {
             return self.errors.refuse(&origin, format!("nested deeper than {MAX_DEPTH} levels"));
@@ -429,7 +430,7 @@ impl Reader<'_> {
             ast::Value::BooleanLit(lit) => Value::Bool(lit.value),
             ast::Value::NullKeyword(_) => Value::Null,
             ast::Value::Array(array) => {
-                let nodes = array.elements.into_iter().map(|element| self.node(element, depth + 1));
+                let nodes = array.elements.into_iter().map(|element| self.build_node(element, depth + 1));
                 Value::List(nodes.collect::<Option<_>>()?)
             }
             ast::Value::Object(object) => {
@@ -437,7 +438,7 @@ impl Reader<'_> {
                 for property in object.properties {
                     let origin = self.line_index.origin(property.name.range());
                     let name = property.name.into_string();
-                    let node = self.node(property.value, depth + 1)?;
+                    let node = self.build_node(property.value, depth + 1)?;
                     entries.push(Entry { name, origin, node });
                 }
                 Value::Map(entries)
@@ -451,7 +452,7 @@ impl Reader<'_> {
 mod tests {
     use super::*;
 
-    fn error_of(text: &str, comments: bool) -> String {
+    fn parse_error(text: &str, comments: bool) -> String {
         let mut errors = Errors::new("f", text);
         assert!(parse(text, comments, &mut errors).is_none(), "{text:?} should not parse");
         errors.to_string()
@@ -467,35 +468,38 @@ mod tests {
     }
 
     #[test]
-    fn a_text_without_a_value_is_an_empty_scenario() {
+    fn blank_input_reports_empty_scenario() {
         for text in ["", "  \n", "\u{feff}", "// nothing\n", "/* a */ // b"] {
-            assert!(error_of(text, true).contains("empty scenario"), "{text:?}");
-            assert!(error_of(text, false).contains("empty scenario"), "{text:?}");
+            assert!(parse_error(text, true).contains("empty scenario"), "{text:?}");
+            assert!(parse_error(text, false).contains("empty scenario"), "{text:?}");
         }
     }
 
     #[test]
-    fn what_is_not_json_is_refused_with_its_place() {
-        assert_eq!(error_of("{ // x\n}", false), "f:1:3: comments are not allowed in .json – name the file .jsonc\n");
-        assert!(error_of("{\"a\": 1,}", false).contains("f:1:8: a trailing comma is not allowed"));
-        assert_eq!(error_of("[{} {}]", false), "f:1:4: not JSON: expected comma\n");
-        assert!(error_of("{\"a\": yes}", false).contains("unknown word `yes`"));
-        assert!(error_of("{\"a\": NaN}", false).contains("f:1:7"));
-        assert!(error_of("{\"a\": 1", false).contains("this object never ends"));
-        assert!(error_of("{} {}", false).contains("f:1:4"));
+    fn syntax_error_reports_location() {
+        assert_eq!(
+            parse_error("{ // x\n}", false),
+            "f:1:3: comments are not allowed in .json – name the file .jsonc\n"
+        );
+        assert!(parse_error("{\"a\": 1,}", false).contains("f:1:8: a trailing comma is not allowed"));
+        assert_eq!(parse_error("[{} {}]", false), "f:1:4: not JSON: expected comma\n");
+        assert!(parse_error("{\"a\": yes}", false).contains("unknown word `yes`"));
+        assert!(parse_error("{\"a\": NaN}", false).contains("f:1:7"));
+        assert!(parse_error("{\"a\": 1", false).contains("this object never ends"));
+        assert!(parse_error("{} {}", false).contains("f:1:4"));
     }
 
     #[test]
-    fn comments_and_trailing_commas_are_fine_in_jsonc() {
+    fn jsonc_allows_comments_and_trailing_commas() {
         let text = "{ // x\n \"a\": [{} /* , */, {},], }";
         assert!(parse(text, true, &mut Errors::new("f", text)).is_some());
     }
 
     #[test]
-    fn deep_nesting_is_refused_without_a_deep_stack() {
+    fn deep_nesting_fails_without_stack_overflow() {
         for deep in ["[".repeat(100_000), "{\"a\":".repeat(100_000), format!("{}{}", "[".repeat(200), "]".repeat(200))]
         {
-            assert!(error_of(&deep, false).contains("nested deeper than 128 levels"), "depth is limited");
+            assert!(parse_error(&deep, false).contains("nested deeper than 128 levels"), "depth is limited");
         }
         let allowed = format!("{}{}", "[".repeat(128), "]".repeat(128));
         assert!(parse(&allowed, false, &mut Errors::new("f", &allowed)).is_some());

@@ -8,35 +8,36 @@ use super::decode::Decode;
 use super::spec::Spec;
 
 /// The maximum line width.
-const WIDTH: usize = 120;
+const MAX_WIDTH: usize = 120;
 
 /// Formats the scenario as a file without default values. Parsing that text gives the same scenario.
 impl fmt::Display for Spec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&text(&self.encode()))
+        f.write_str(&format_pretty(&self.encode()))
     }
 }
 
 /// Formats an object, with a trailing newline.
-pub(crate) fn text(tree: &Json) -> String {
+pub(crate) fn format_pretty(tree: &Json) -> String {
     let mut text = String::from("{\n");
     let fields = tree.as_object().expect("a scenario is an object");
     for (index, (name, value)) in fields.iter().enumerate() {
         let name = format!("  {}: ", Json::from(name.as_str()));
         text.push_str(&name);
-        write(&mut text, value, 2, name.chars().count() + 1);
+        write_value(&mut text, value, 2, name.chars().count() + 1);
         text.push_str(if index + 1 < fields.len() { ",\n" } else { "\n" });
     }
     text + "}\n"
 }
 
 /// Formats a value on a single line.
-pub(super) fn inline(value: &Json) -> String {
+pub(super) fn format_inline(value: &Json) -> String {
     match value {
-        Json::Array(list) => format!("[{}]", list.iter().map(inline).collect::<Vec<_>>().join(", ")),
+        Json::Array(list) => format!("[{}]", list.iter().map(format_inline).collect::<Vec<_>>().join(", ")),
         Json::Object(fields) if fields.is_empty() => "{}".into(),
         Json::Object(fields) => {
-            let fields = fields.iter().map(|(name, value)| format!("{}: {}", Json::from(name.as_str()), inline(value)));
+            let fields =
+                fields.iter().map(|(name, value)| format!("{}: {}", Json::from(name.as_str()), format_inline(value)));
             format!("{{ {} }}", fields.collect::<Vec<_>>().join(", "))
         }
         other => other.to_string(),
@@ -44,17 +45,17 @@ pub(super) fn inline(value: &Json) -> String {
 }
 
 /// Writes a value that starts at `column`. Continuation lines are indented by at least `indent`.
-fn write(text: &mut String, value: &Json, indent: usize, column: usize) {
-    let one_line = inline(value);
+fn write_value(text: &mut String, value: &Json, indent: usize, column: usize) {
+    let one_line = format_inline(value);
     let are_objects = |list: &[Json]| !list.is_empty() && list.iter().all(Json::is_object);
-    let fits = column + one_line.chars().count() < WIDTH;
+    let fits = column + one_line.chars().count() < MAX_WIDTH;
     let item_indent = " ".repeat(indent + 2);
     match value {
         Json::Array(list) if are_objects(list) && (list.len() > 1 || !fits) => {
             text.push_str("[\n");
             for (index, item) in list.iter().enumerate() {
                 text.push_str(&item_indent);
-                write(text, item, indent + 2, indent + 2);
+                write_value(text, item, indent + 2, indent + 2);
                 text.push_str(if index + 1 < list.len() { ",\n" } else { "\n" });
             }
             text.push_str(&format!("{}]", " ".repeat(indent)));
@@ -62,26 +63,26 @@ fn write(text: &mut String, value: &Json, indent: usize, column: usize) {
         _ if fits => text.push_str(&one_line),
         Json::Array(list) => {
             let items: Vec<(String, &Json)> = list.iter().map(|item| (String::new(), item)).collect();
-            fill(text, "[", &items, "]", indent, column);
+            write_wrapped(text, "[", &items, "]", indent, column);
         }
         Json::Object(fields) => {
             let items: Vec<(String, &Json)> =
                 fields.iter().map(|(name, value)| (format!("{}: ", Json::from(name.as_str())), value)).collect();
-            fill(text, "{ ", &items, " }", indent, column);
+            write_wrapped(text, "{ ", &items, " }", indent, column);
         }
         _ => text.push_str(&one_line),
     }
 }
 
 /// Writes `items` between `open` and `close`, with as many per line as fit.
-fn fill(text: &mut String, open: &str, items: &[(String, &Json)], close: &str, indent: usize, column: usize) {
+fn write_wrapped(text: &mut String, open: &str, items: &[(String, &Json)], close: &str, indent: usize, column: usize) {
     text.push_str(open);
     let mut cursor = column + open.len();
     for (index, (name, value)) in items.iter().enumerate() {
-        let width = name.chars().count() + inline(value).chars().count() + 2;
+        let width = name.chars().count() + format_inline(value).chars().count() + 2;
         if index > 0 {
             text.push(',');
-            if cursor + 1 + width > WIDTH {
+            if cursor + 1 + width > MAX_WIDTH {
                 text.push_str(&format!("\n{}", " ".repeat(indent + 2)));
                 cursor = indent + 2;
             } else {
@@ -90,7 +91,7 @@ fn fill(text: &mut String, open: &str, items: &[(String, &Json)], close: &str, i
             }
         }
         text.push_str(name);
-        write(text, value, indent + 2, cursor + name.chars().count());
+        write_value(text, value, indent + 2, cursor + name.chars().count());
         cursor += width;
     }
     text.push_str(close);
@@ -102,7 +103,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_short_step_is_written_on_one_line_and_a_long_one_on_several() {
+    fn long_steps_wrap_and_short_steps_stay_inline() {
         let long = "x".repeat(70);
         let tree = json!({
             "version": 1,
@@ -112,7 +113,7 @@ mod tests {
                 { "at": "2s", "client": "ann", "put": { "key": "K", "value": long }, "draws": "session 1#2" },
             ],
         });
-        let lines = text(&tree);
+        let lines = format_pretty(&tree);
         let expected = format!(
             r#"{{
   "version": 1,
@@ -128,6 +129,6 @@ mod tests {
         );
         assert_eq!(lines, expected);
         assert_eq!(serde_json::from_str::<Json>(&lines).expect("it is JSON"), tree);
-        assert!(lines.lines().all(|line| line.chars().count() <= WIDTH), "{lines}");
+        assert!(lines.lines().all(|line| line.chars().count() <= MAX_WIDTH), "{lines}");
     }
 }

@@ -27,7 +27,7 @@ pub struct QuorumOverride {
 
 impl QuorumOverride {
     /// Returns the overrides of a client group.
-    pub fn of_group(group: &ClientGroup) -> QuorumOverride {
+    pub fn from_group(group: &ClientGroup) -> QuorumOverride {
         QuorumOverride {
             n: group.n,
             r: (group.r, group.read_level),
@@ -38,15 +38,15 @@ impl QuorumOverride {
 
     /// Returns every combination of R and W that a group's requests may use. There is only one unless it lists
     /// `levels`.
-    pub fn all_of_group(group: &ClientGroup) -> Vec<QuorumOverride> {
-        let [reads, writes] = QuorumOverride::listed(group);
+    pub fn all_from_group(group: &ClientGroup) -> Vec<QuorumOverride> {
+        let [reads, writes] = QuorumOverride::per_level(group);
         reads.iter().flat_map(|read| writes.iter().map(|write| QuorumOverride { w: write.w, ..*read })).collect()
     }
 
     /// Returns the group's overrides for each listed read level and for each listed write level. Without a list, the
     /// group's own R or W is used.
-    pub fn listed(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
-        let overrides = QuorumOverride::of_group(group);
+    pub fn per_level(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
+        let overrides = QuorumOverride::from_group(group);
         let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![overrides], vec![overrides]] };
         [
             r.as_ref().map_or(vec![overrides], |levels| {
@@ -59,14 +59,14 @@ impl QuorumOverride {
     }
 
     /// Returns the overrides of a scripted operation.
-    pub fn of_operation(op: &Operation<'_>) -> QuorumOverride {
+    pub fn from_operation(op: &Operation<'_>) -> QuorumOverride {
         QuorumOverride { n: *op.n, r: (*op.r, op.read_level), w: (*op.w, op.write_level), quorum: *op.quorum }
     }
 }
 
 /// The responses that a read or a write waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Answers {
+pub struct RequiredResponses {
     /// The smallest number of responses that can suffice.
     pub count: u32,
     /// The consistency level that restricts which replicas count; `None` if any replica counts.
@@ -74,42 +74,47 @@ pub struct Answers {
 }
 
 /// The replication factors of a scenario.
-pub struct Replicas<'a> {
+pub struct ReplicationFactors<'a> {
     replication: &'a Replication,
     /// The replicas in each region, by region index. Empty if replication is not configured per region.
     pub per_region: Vec<u32>,
-    regions: u32,
+    region_count: u32,
     /// Whether a step changes the replication factor, and with it the counts that levels require.
-    change: bool,
+    may_change: bool,
 }
 
-impl<'a> Replicas<'a> {
+impl<'a> ReplicationFactors<'a> {
     /// Returns the scenario's initial replication factors.
-    pub fn of(spec: &'a Spec, name_table: &NameTable) -> Replicas<'a> {
+    pub fn new(spec: &'a Spec, name_table: &NameTable) -> ReplicationFactors<'a> {
         let replication = &spec.cluster.replication;
         let regions = &name_table.regions;
-        let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.of(regions));
-        Replicas { replication, per_region, regions: regions.len() as u32, change: name_table.replicates }
+        let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.counts_for(regions));
+        ReplicationFactors {
+            replication,
+            per_region,
+            region_count: regions.len() as u32,
+            may_change: name_table.changes_replication,
+        }
     }
 
     /// Returns the replica counts for operations that override N with `n`.
-    pub fn copies(&self, n: Option<u32>) -> ReplicaCounts<'_> {
+    pub fn replica_counts(&self, n: Option<u32>) -> ReplicaCounts<'_> {
         ReplicaCounts { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
     }
 
     /// Returns the responses that reads and writes wait for. An R or W inherited from the cluster is capped at an
     /// overridden `n`.
-    pub fn answers(&self, overrides: QuorumOverride) -> [Answers; 2] {
+    pub fn required_responses(&self, overrides: QuorumOverride) -> [RequiredResponses; 2] {
         let Replication { r, w, read_level, write_level, .. } = *self.replication;
-        let copies = self.copies(overrides.n);
+        let copies = self.replica_counts(overrides.n);
         [(overrides.r, r, read_level), (overrides.w, w, write_level)].map(
             |(overridden, default_count, default_level)| match (overridden, default_level) {
-                ((Some(count), None), _) => Answers { count, level: None },
-                ((_, Some(level)), _) | (_, Some(level)) => Answers {
+                ((Some(count), None), _) => RequiredResponses { count, level: None },
+                ((_, Some(level)), _) | (_, Some(level)) => RequiredResponses {
                     count: level.min_responses(copies),
-                    level: Some(level).filter(|level| self.change || !self.is_count(level)),
+                    level: Some(level).filter(|level| self.may_change || !self.is_count(level)),
                 },
-                ((None, None), None) => Answers { count: default_count.min(copies.n), level: None },
+                ((None, None), None) => RequiredResponses { count: default_count.min(copies.n), level: None },
             },
         )
     }
@@ -118,7 +123,7 @@ impl<'a> Replicas<'a> {
     fn is_count(&self, level: &Level) -> bool {
         level.requirements().all(|need| match need.of {
             Scope::Any => true,
-            Scope::Local => self.regions == 1,
+            Scope::Local => self.region_count == 1,
             Scope::EachRegion => self.per_region.is_empty(),
             Scope::Owners | Scope::HintsToo => false,
         })
@@ -126,18 +131,18 @@ impl<'a> Replicas<'a> {
 }
 
 /// Derives N from the per-region replica counts, and R and W from their consistency levels.
-pub(super) fn with_counts(mut spec: Spec) -> Spec {
+pub(super) fn derive_quorum_counts(mut spec: Spec) -> Spec {
     let Replication { per_region, read_level, write_level, .. } = &spec.cluster.replication;
     if per_region.is_none() && read_level.is_none() && write_level.is_none() {
         return spec;
     }
     let name_table = NameTable::of(&spec);
     if let Some(copies) = per_region {
-        spec.cluster.replication.n = copies.of(&name_table.regions).into_iter().fold(0, u32::saturating_add);
+        spec.cluster.replication.n = copies.counts_for(&name_table.regions).into_iter().fold(0, u32::saturating_add);
     }
     // Sums of larger numbers could overflow, and validation rejects them anyway.
     if spec.cluster.replication.n <= u8::MAX.into() {
-        let [r, w] = Replicas::of(&spec, &name_table).answers(QuorumOverride::default());
+        let [r, w] = ReplicationFactors::new(&spec, &name_table).required_responses(QuorumOverride::default());
         let replication = &mut spec.cluster.replication;
         replication.r = if replication.read_level.is_some() { r.count } else { replication.r };
         replication.w = if replication.write_level.is_some() { w.count } else { replication.w };
@@ -147,9 +152,9 @@ pub(super) fn with_counts(mut spec: Spec) -> Spec {
 
 /// The quorum requirement of the reads, or of the writes, of a client group or a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Demand {
+pub struct QuorumRequirement {
     /// The responses that the operations wait for.
-    pub answers: Answers,
+    pub responses: RequiredResponses,
     /// N: how many nodes of the preference list the operations use.
     pub n: u32,
     /// Whether the quorum is strict or sloppy.
@@ -158,38 +163,45 @@ pub struct Demand {
     region: Option<u32>,
 }
 
-impl Demand {
+impl QuorumRequirement {
     /// Returns whether any requirement of the consistency level has this scope.
-    pub fn has(&self, scope: Scope) -> bool {
-        self.answers.level.is_some_and(|level| level.has_scope(scope))
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        self.responses.level.is_some_and(|level| level.has_scope(scope))
     }
 
     /// Returns whether some responses must come from owners.
     pub fn needs_owners(&self) -> bool {
-        self.quorum == Quorum::Strict || self.has(Scope::Owners)
+        self.quorum == Quorum::Strict || self.has_scope(Scope::Owners)
     }
 }
 
 /// The quorum requirements of all reads and writes of a scenario. Without operations, the cluster's N, R and W are
 /// used.
-pub struct Demands<'a> {
-    replicas: Replicas<'a>,
+pub struct QuorumRequirements<'a> {
+    replicas: ReplicationFactors<'a>,
     /// The distinct requirements of reads.
-    pub reads: Vec<Demand>,
+    pub reads: Vec<QuorumRequirement>,
     /// The distinct requirements of writes.
-    pub writes: Vec<Demand>,
+    pub writes: Vec<QuorumRequirement>,
 }
 
-impl<'a> Demands<'a> {
+impl<'a> QuorumRequirements<'a> {
     /// Collects the requirements of all clients of a scenario.
-    pub fn from_spec(spec: &'a Spec, name_table: &NameTable) -> Demands<'a> {
-        Demands::of_clients(spec, name_table, &KeySharingClients::everybody(spec))
+    pub fn from_spec(spec: &'a Spec, name_table: &NameTable) -> QuorumRequirements<'a> {
+        QuorumRequirements::for_clients(spec, name_table, &KeySharingClients::all(spec))
     }
 
     /// Collects the requirements of one set of clients that share keys.
-    pub(super) fn of_clients(spec: &'a Spec, name_table: &NameTable, clients: &KeySharingClients<'_>) -> Demands<'a> {
-        let mut requirements =
-            Demands { replicas: Replicas::of(spec, name_table), reads: Vec::new(), writes: Vec::new() };
+    pub(super) fn for_clients(
+        spec: &'a Spec,
+        name_table: &NameTable,
+        clients: &KeySharingClients<'_>,
+    ) -> QuorumRequirements<'a> {
+        let mut requirements = QuorumRequirements {
+            replicas: ReplicationFactors::new(spec, name_table),
+            reads: Vec::new(),
+            writes: Vec::new(),
+        };
         let region_of =
             |name: &str| name_table.regions.iter().position(|region| region == name).map(|index| index as u32);
         let contacted_coordinates = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
@@ -200,7 +212,7 @@ impl<'a> Demands<'a> {
         for group in &clients.groups {
             let region = home_region(group, name_table).and_then(region_of);
             let writes_locally = contacted_coordinates && !matches!(group.routing, Routing::ClientDriven(_));
-            for overrides in QuorumOverride::all_of_group(group) {
+            for overrides in QuorumOverride::all_from_group(group) {
                 if nobody_reads || group.reads() {
                     requirements.add_read(overrides, region);
                 }
@@ -215,7 +227,7 @@ impl<'a> Demands<'a> {
                 let Some(operation) = step.action.operation() else { continue };
                 let via = operation.via.as_ref().and_then(|via| name_table.node(via));
                 let region = via.and_then(|node| region_of(&name_table.nodes[node].region));
-                let overrides = QuorumOverride::of_operation(&operation);
+                let overrides = QuorumOverride::from_operation(&operation);
                 if !matches!(step.action, Action::Put(_) | Action::Delete(_)) {
                     requirements.add_read(overrides, region);
                 }
@@ -226,7 +238,7 @@ impl<'a> Demands<'a> {
         }
 
         // If there are no reads or no writes, fall back to the cluster's R or W.
-        let quorum = requirements.all().next().map(|requirement| requirement.quorum);
+        let quorum = requirements.iter().next().map(|requirement| requirement.quorum);
         let cluster_default = QuorumOverride { quorum, ..QuorumOverride::default() };
         if requirements.reads.is_empty() {
             requirements.add_read(cluster_default, None);
@@ -239,76 +251,82 @@ impl<'a> Demands<'a> {
 
     /// Adds a read requirement. `region` is the coordinator's region, if known.
     fn add_read(&mut self, overrides: QuorumOverride, region: Option<u32>) {
-        let [responses, _] = self.replicas.answers(overrides);
-        let requirement = self.demand(overrides, responses, region);
+        let [responses, _] = self.replicas.required_responses(overrides);
+        let requirement = self.requirement(overrides, responses, region);
         if !self.reads.contains(&requirement) {
             self.reads.push(requirement);
         }
     }
 
     fn add_write(&mut self, overrides: QuorumOverride, region: Option<u32>) {
-        let [_, responses] = self.replicas.answers(overrides);
-        let requirement = self.demand(overrides, responses, region);
+        let [_, responses] = self.replicas.required_responses(overrides);
+        let requirement = self.requirement(overrides, responses, region);
         if !self.writes.contains(&requirement) {
             self.writes.push(requirement);
         }
     }
 
-    fn demand(&self, overrides: QuorumOverride, responses: Answers, region: Option<u32>) -> Demand {
-        let n = self.replicas.copies(overrides.n).n;
+    fn requirement(
+        &self,
+        overrides: QuorumOverride,
+        responses: RequiredResponses,
+        region: Option<u32>,
+    ) -> QuorumRequirement {
+        let n = self.replicas.replica_counts(overrides.n).n;
         let quorum = overrides.quorum.unwrap_or(self.replicas.replication.quorum);
-        Demand { answers: responses, n, quorum, region }
+        QuorumRequirement { responses, n, quorum, region }
     }
 
     /// Iterates over the requirements of both reads and writes.
-    pub fn all(&self) -> impl Iterator<Item = &Demand> {
+    pub fn iter(&self) -> impl Iterator<Item = &QuorumRequirement> {
         self.reads.iter().chain(&self.writes)
     }
 
     /// Returns the largest N.
-    pub fn n(&self) -> u32 {
-        self.all().map(|requirement| requirement.n).max().expect("there is a read and a write")
+    pub fn max_n(&self) -> u32 {
+        self.iter().map(|requirement| requirement.n).max().expect("there is a read and a write")
     }
 
     /// Returns whether every quorum of `left` intersects every quorum of `right`.
-    pub fn meet(&self, left: &[Demand], right: &[Demand]) -> bool {
+    pub fn intersect(&self, left: &[QuorumRequirement], right: &[QuorumRequirement]) -> bool {
         let [left, right] = [left, right].map(|requirements| {
             requirements.iter().flat_map(|requirement| self.quotas(requirement)).collect::<Vec<_>>()
         });
-        let copies = self.replicas.copies(Some(self.n()));
-        left.iter().all(|quotas| right.iter().all(|other| quotas_meet(quotas, other, copies)))
+        let copies = self.replicas.replica_counts(Some(self.max_n()));
+        left.iter().all(|quotas| right.iter().all(|other| quotas_intersect(quotas, other, copies)))
     }
 
     /// Returns the replica quotas that a requirement imposes, for each region that its coordinator may be in.
-    pub(crate) fn quotas(&self, requirement: &Demand) -> Vec<Vec<Quota>> {
-        let Some(level) = requirement.answers.level else {
-            return vec![vec![Quota { count: requirement.answers.count, region: None, scope: Scope::Any }]];
+    pub(crate) fn quotas(&self, requirement: &QuorumRequirement) -> Vec<Vec<Quota>> {
+        let Some(level) = requirement.responses.level else {
+            return vec![vec![Quota { count: requirement.responses.count, region: None, scope: Scope::Any }]];
         };
-        let only_owners_count = requirement.quorum == Quorum::Sloppy && requirement.has(Scope::Owners);
+        let only_owners_count = requirement.quorum == Quorum::Sloppy && requirement.has_scope(Scope::Owners);
         let is_binding =
             |quota: &Quota| quota.scope != Scope::HintsToo && (!only_owners_count || quota.scope == Scope::Owners);
-        let regions = requirement.region.map_or(0..self.replicas.regions, |region| region..region + 1);
-        let copies = self.replicas.copies(Some(requirement.n));
+        let regions = requirement.region.map_or(0..self.replicas.region_count, |region| region..region + 1);
+        let copies = self.replicas.replica_counts(Some(requirement.n));
         regions.map(|region| level.quotas(copies, region).into_iter().filter(is_binding).collect()).collect()
     }
 }
 
 /// Returns the minimum number of replicas that a write of `group` waits for, or a scripted write if `group` is `None`.
 /// Returns `None` if there are no writes.
-pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
+pub fn min_replicas_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
     let levels = match group {
-        Some(group) => group.writes().then(|| QuorumOverride::all_of_group(group))?,
+        Some(group) => group.writes().then(|| QuorumOverride::all_from_group(group))?,
         None => {
             let steps = spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
-            steps.filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?))).collect()
+            steps.filter_map(|step| Some(QuorumOverride::from_operation(&step.action.operation()?))).collect()
         }
     };
-    let responses = levels.into_iter().map(|level| Replicas::of(spec, name_table).answers(level)[1]);
+    let responses =
+        levels.into_iter().map(|level| ReplicationFactors::new(spec, name_table).required_responses(level)[1]);
     responses.map(|w| if w.level.is_some_and(|level| level.has_scope(Scope::HintsToo)) { 0 } else { w.count }).min()
 }
 
 /// Returns whether every set of responses that satisfies `left` shares a replica with every set that satisfies `right`.
-pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -> bool {
+pub fn quotas_intersect(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -> bool {
     let mut regions = copies.per_region.iter().zip(0..);
     u64::from(required_responses(left)) + u64::from(required_responses(right)) > u64::from(copies.n)
         || regions
@@ -316,13 +334,13 @@ pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -
 }
 
 /// Encodes R or W as in a scenario file: the level if there is one, otherwise the count.
-pub fn written(count: u32, level: Option<Level>) -> Json {
-    levels::WrittenAnswers(count, level).encode()
+pub fn encode_level(count: u32, level: Option<Level>) -> Json {
+    levels::QuorumSizeRepr(count, level).encode()
 }
 
 /// Formats R or W as a label: the consistency level without JSON quotes if there is one, otherwise the count.
-pub fn label(count: u32, level: Option<Level>) -> String {
-    let json = written(count, level);
+pub fn level_label(count: u32, level: Option<Level>) -> String {
+    let json = encode_level(count, level);
     json.as_str().map_or_else(|| json.to_string(), String::from)
 }
 
@@ -333,11 +351,11 @@ pub(super) fn home_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable)
         Routing::RingAware(polling) => polling.among == Reach::Near,
         Routing::ClientDriven(_) => true,
     };
-    if is_local { located_region(group, name_table) } else { None }
+    if is_local { client_region(group, name_table) } else { None }
 }
 
 /// Returns the region of a group's clients, if they are all in one.
-fn located_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
+fn client_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
     match &group.location {
         Location::Region(region) => Some(region),
         Location::Rack(rack) => {
@@ -348,7 +366,7 @@ fn located_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Opti
 }
 
 /// Returns the maximum number of responses that can count towards `need`.
-pub fn max_answers(need: Need, copies: ReplicaCounts<'_>) -> u32 {
+pub fn max_responses(need: Need, copies: ReplicaCounts<'_>) -> u32 {
     let regions = || copies.per_region.iter().copied().filter(|&copies| copies > 0);
     match (need.of, need.count) {
         (Scope::HintsToo, Count::Number(_)) => 1,

@@ -11,7 +11,7 @@ use crate::kernel::time::Span;
 impl Spec {
     /// Returns a scenario that writes a key at `position` at the start, and reads it one second after the last node in
     /// `failures` has restarted with an empty disk.
-    pub(crate) fn losing_a_key(self, position: Position, failures: &[Failure]) -> Spec {
+    pub(crate) fn with_lost_key_script(self, position: Position, failures: &[Failure]) -> Spec {
         let name_table = NameTable::of(&self);
         let names: Vec<&str> = failures.iter().map(|failure| name_table.nodes[failure.node].name.as_str()).collect();
         let write = json!({ "name": "write", "at": "0s", "client": "user", "put": { "key": "K", "value": "v1" } });
@@ -21,7 +21,7 @@ impl Spec {
                 "crash": { "nodes": name, "disk": "lost" },
             })
         });
-        let read_time = failures.iter().map(Failure::until).max().unwrap_or_default() + Span::from_secs(1);
+        let read_time = failures.iter().map(Failure::end_time).max().unwrap_or_default() + Span::from_secs(1);
         let read = json!({
             "name": "read", "at": read_time.encode(), "client": "user", "get": { "key": "K" }, "expect": { "values": ["v1"] },
         });

@@ -10,7 +10,7 @@ mod popularity;
 
 use std::collections::BTreeMap;
 
-use load::{Load, Pace};
+use load::{LoadEstimate, LoadModel};
 use popularity::Popularity;
 
 use super::files::Files;
@@ -37,21 +37,21 @@ pub struct Needs {
 // The following sizes were measured. The first two are the bytes per declared key, and per key replica in the lists
 // that Merkle trees and restarts scan.
 const KEY_BYTES: f64 = 64.0;
-const LISTED: f64 = 8.0;
+const LIST_ENTRY_BYTES: f64 = 8.0;
 /// Bytes per key replica that is touched during the run.
-const COPY_BYTES: f64 = 50.0;
+const REPLICA_BYTES: f64 = 50.0;
 /// Bytes per key that clients use.
 const USED_KEY_BYTES: f64 = 300.0;
 /// Bytes of checker state per key.
-const JUDGED_KEY_BYTES: f64 = 750.0;
+const CHECKER_KEY_BYTES: f64 = 750.0;
 /// Bytes per version, and per write record in the checker.
 const VERSION_BYTES: f64 = 150.0;
-const RECORD: f64 = 150.0;
+const RECORD_BYTES: f64 = 150.0;
 /// The number of records per key, each with its version, that the checker keeps before it discards any.
 const RECORDS_PER_KEY: f64 = 16.0;
 /// Bytes of checker state per key that is only moved between nodes.
-const JUDGED_MOVED_KEY_BYTES: f64 = 1_200.0;
-const SESSION: f64 = 370.0;
+const CHECKER_MOVED_KEY_BYTES: f64 = 1_200.0;
+const SESSION_BYTES: f64 = 370.0;
 /// Bytes per node, and per peer that a node knows.
 const NODE_BYTES: f64 = 50_000.0;
 const PEER_BYTES: f64 = 8.0;
@@ -66,27 +66,27 @@ const RANGE_BYTES: f64 = 650.0;
 const CONTEXT_BYTES: f64 = 130.0;
 /// Bytes per request in flight at its client and coordinator, and per replica for its messages and timer.
 const REQUEST_BYTES: f64 = 800.0;
-const REQUEST_COPY_BYTES: f64 = 150.0;
+const REQUEST_REPLICA_BYTES: f64 = 150.0;
 /// Bytes of a group's histograms in one window: when empty, added per operation, when full, and per session.
-const TALLY_BYTES: f64 = 18_000.0;
-const TALLIED: f64 = 100.0;
-const TALLY_MAX: f64 = 250_000.0;
-const TALLIED_SESSION: f64 = 40.0;
+const HISTOGRAM_BASE_BYTES: f64 = 18_000.0;
+const HISTOGRAM_OPERATION_BYTES: f64 = 100.0;
+const HISTOGRAM_MAX_BYTES: f64 = 250_000.0;
+const HISTOGRAM_SESSION_BYTES: f64 = 40.0;
 /// Bytes of the program's code and of tables of bounded size.
 const PROGRAM_BYTES: f64 = 32e6;
 
 /// The maximum number of timeline rows when `measure.bucket` is not set.
-const ROWS_MAX: u64 = 10_000;
+const MAX_TIMELINE_ROWS: u64 = 10_000;
 
 /// Returns the shortest round bucket width that keeps the timeline within `MAX_TIMELINE_ROWS`.
-pub(super) fn bucket(spec: &Spec) -> Span {
-    let min_width = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0).div_ceil(ROWS_MAX);
+pub(super) fn default_bucket(spec: &Spec) -> Span {
+    let min_width = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0).div_ceil(MAX_TIMELINE_ROWS);
     let round = [1, 10, 60, 600, 3_600, 21_600].map(Span::from_secs).into_iter().find(|bucket| bucket.0 >= min_width);
     round.unwrap_or(Span(min_width.next_multiple_of(Span::from_secs(86_400).0)))
 }
 
 /// Returns the fraction of keys that may move between nodes or be lost by a node, assuming a balanced ring.
-fn moved_share(spec: &Spec, name_table: &NameTable) -> f64 {
+fn moved_key_fraction(spec: &Spec, name_table: &NameTable) -> f64 {
     let node_fraction = f64::from(spec.cluster.replication.n) / name_table.nodes.len().max(1) as f64;
     let selected_fraction =
         |nodes: &Selector| name_table.nodes_of(nodes).map_or(1.0, |nodes| nodes.len() as f64 * node_fraction);
@@ -140,18 +140,18 @@ struct KeySet {
 }
 
 impl KeySet {
-    fn part(self, has_checker: bool, moved_fraction: f64) -> Contribution {
+    fn into_contribution(self, has_checker: bool, moved_fraction: f64) -> Contribution {
         let KeySet { path, count, preloaded, n, used, written, records } = self;
         let used = used.min(count);
         let written = written.min(count);
         let records = records.min(count * RECORDS_PER_KEY);
         let moved = preloaded * moved_fraction;
         let store_bytes = count * KEY_BYTES
-            + preloaded * n * LISTED
+            + preloaded * n * LIST_ENTRY_BYTES
             + (used + moved) * USED_KEY_BYTES
-            + (written + moved) * n * COPY_BYTES;
+            + (written + moved) * n * REPLICA_BYTES;
         let checker_bytes =
-            used * JUDGED_KEY_BYTES + moved * JUDGED_MOVED_KEY_BYTES + records * (VERSION_BYTES + RECORD);
+            used * CHECKER_KEY_BYTES + moved * CHECKER_MOVED_KEY_BYTES + records * (VERSION_BYTES + RECORD_BYTES);
         (
             store_bytes + if has_checker { checker_bytes } else { written * VERSION_BYTES },
             path,
@@ -163,12 +163,12 @@ impl KeySet {
 /// Returns whether sessions keep a context for each key that they use, because some of their writes are not part of a
 /// read-modify-write and carry a remembered context.
 fn keeps_contexts(group: &ClientGroup) -> bool {
-    group.keys != KeyChoice::New && group.context_of_writes().is_some_and(|rule| rule != ContextRule::None)
+    group.keys != KeyChoice::New && group.write_context().is_some_and(|rule| rule != ContextRule::None)
 }
 
 /// Returns the memory contributions of the client groups and their keys.
-fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contribution> {
-    let model = Pace::from_spec(spec, files, name_table);
+fn client_contributions(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contribution> {
+    let model = LoadModel::from_spec(spec, files, name_table);
     let mut parts = Vec::new();
     let mut key_sets = BTreeMap::<_, KeySet>::new();
     let mut group_operations = Vec::new();
@@ -176,8 +176,8 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contr
         let path = |field: &str| format!("clients.{}.{field}", group.name);
         let sessions = f64::from(group.count);
         let n = f64::from(group.n.unwrap_or(spec.cluster.replication.n));
-        let Load { operations, writes, in_flight } = model.load(group);
-        parts.push((sessions * SESSION, path("count"), format!("{sessions} sessions")));
+        let LoadEstimate { operations, writes, in_flight } = model.estimate(group);
+        parts.push((sessions * SESSION_BYTES, path("count"), format!("{sessions} sessions")));
         group_operations.push(operations);
 
         let rate_field = match group.arrival {
@@ -187,7 +187,7 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contr
         };
         let field = if group.operations_per_arrival() > 1.0 { "fan_out" } else { rate_field };
         parts.push((
-            in_flight * (REQUEST_BYTES + n * REQUEST_COPY_BYTES),
+            in_flight * (REQUEST_BYTES + n * REQUEST_REPLICA_BYTES),
             path(field),
             format!("{in_flight:.0} requests in flight"),
         ));
@@ -212,29 +212,31 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contr
             key_set.preloaded = key_set.preloaded.max(keys);
         }
         key_set.n = key_set.n.max(n);
-        key_set.used += popularity.capped(operations, 1.0);
-        key_set.written += popularity.capped(writes, 1.0);
-        key_set.records += popularity.capped(writes, RECORDS_PER_KEY);
+        key_set.used += popularity.capped_operations(operations, 1.0);
+        key_set.written += popularity.capped_operations(writes, 1.0);
+        key_set.records += popularity.capped_operations(writes, RECORDS_PER_KEY);
 
         if keeps_contexts(group) {
-            let contexts = popularity.capped(operations, sessions).min(keys * sessions);
+            let contexts = popularity.capped_operations(operations, sessions).min(keys * sessions);
             // A context keeps its version alive after the replicas have replaced it.
-            let replaced = (popularity.capped(writes, sessions) - popularity.capped(writes, 1.0)).min(contexts);
-            let bytes =
-                contexts * CONTEXT_BYTES + replaced * (VERSION_BYTES + if spec.measure.judge { RECORD } else { 0.0 });
+            let replaced = (popularity.capped_operations(writes, sessions) - popularity.capped_operations(writes, 1.0))
+                .min(contexts);
+            let bytes = contexts * CONTEXT_BYTES
+                + replaced * (VERSION_BYTES + if spec.measure.judge { RECORD_BYTES } else { 0.0 });
             parts.push((bytes, path("count"), format!("{contexts:.0} contexts that sessions keep")));
         }
     }
-    let moved = moved_share(spec, name_table);
-    parts.extend(key_sets.into_values().map(|key_set| key_set.part(spec.measure.judge, moved)));
-    parts.push(histograms(spec, name_table, &group_operations));
+    let moved = moved_key_fraction(spec, name_table);
+    parts.extend(key_sets.into_values().map(|key_set| key_set.into_contribution(spec.measure.judge, moved)));
+    parts.push(histogram_contribution(spec, name_table, &group_operations));
     parts
 }
 
 /// Returns the contribution of the histograms for groups and regions in all windows. `group_operations` is the number
 /// of operations in each group.
-fn histograms(spec: &Spec, name_table: &NameTable, group_operations: &[f64]) -> Contribution {
-    let histogram_bytes = |operations: f64| (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
+fn histogram_contribution(spec: &Spec, name_table: &NameTable, group_operations: &[f64]) -> Contribution {
+    let histogram_bytes =
+        |operations: f64| (HISTOGRAM_BASE_BYTES + operations * HISTOGRAM_OPERATION_BYTES).min(HISTOGRAM_MAX_BYTES);
     let regions = name_table.regions.len();
     let windows = spec.windows.iter().count() + 1;
     let mut window_bytes: f64 = group_operations.iter().copied().map(histogram_bytes).sum();
@@ -243,7 +245,8 @@ fn histograms(spec: &Spec, name_table: &NameTable, group_operations: &[f64]) -> 
         // The sessions of different regions are interleaved, so each region is charged for all sessions.
         let sessions: f64 = spec.clients.iter().map(|group| f64::from(group.count)).sum();
         window_bytes += regions as f64
-            * (histogram_bytes(group_operations.iter().sum::<f64>() / regions as f64) + sessions * TALLIED_SESSION);
+            * (histogram_bytes(group_operations.iter().sum::<f64>() / regions as f64)
+                + sessions * HISTOGRAM_SESSION_BYTES);
         subject += &format!(" and {regions} regions");
     }
     (window_bytes * windows as f64, "clients".into(), format!("the histograms of {subject} in each window"))
@@ -254,13 +257,13 @@ fn histograms(spec: &Spec, name_table: &NameTable, group_operations: &[f64]) -> 
 /// This function reads no data files, so traces count as empty and delays from files as 0. A setting's `needs` includes
 /// the files.
 pub fn estimate(spec: &Spec) -> (u64, String, String) {
-    estimate_with(spec, &Files::default())
+    estimate_with_files(spec, &Files::default())
 }
 
-pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String) {
+pub(super) fn estimate_with_files(spec: &Spec, files: &Files) -> (u64, String, String) {
     let name_table = NameTable::of(spec);
     let nodes = name_table.nodes.len() as f64;
-    let mut parts = client_parts(spec, files, &name_table);
+    let mut parts = client_contributions(spec, files, &name_table);
     parts.push((PROGRAM_BYTES, String::new(), "the program".into()));
     let time = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0) as f64;
     let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
@@ -290,7 +293,7 @@ pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String)
 impl Needs {
     /// Formats the error message for an estimate that exceeds the limit.
     pub fn message(bytes: u64, description: &str) -> String {
-        let needed = size(bytes);
+        let needed = format_size(bytes);
         let required_gib = bytes.div_ceil(1 << 30).max(1);
         format!(
             "the run needs about {needed} of memory, most of it for {description}; use `--max-memory {required_gib}GiB` to run it"
@@ -298,13 +301,13 @@ impl Needs {
     }
 
     /// Formats the full error for a run that needs more than `limit` bytes.
-    pub(crate) fn refusal(&self, limit: u64) -> String {
-        format!("{}\nthe memory limit is {}", self.said.trim_end(), size(limit))
+    pub(crate) fn limit_error(&self, limit: u64) -> String {
+        format!("{}\nthe memory limit is {}", self.said.trim_end(), format_size(limit))
     }
 }
 
 /// Formats a size in the largest binary unit that it reaches.
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     let units = [(30, "GiB"), (20, "MiB"), (10, "KiB")];
     let (shift, unit) = units.into_iter().find(|(shift, _)| bytes >> shift > 0).unwrap_or((0, "B"));
     format!("{} {unit}", format!("{:.1}", bytes as f64 / f64::from(1 << shift)).trim_end_matches(".0"))
@@ -316,7 +319,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     #[test]
-    fn a_large_memory_estimate_is_reported_with_the_field_that_causes_it() {
+    fn large_estimate_names_the_responsible_field() {
         let text = "{ \"version\": 1, \"duration\": \"1s\", \"cluster\": { \"nodes\": 5 },\n  \"clients\": [ { \"name\": \"users\", \
              \"arrival\": { \"closed\": {} },\n    \"keys\": { \"uniform\": { \"count\": COUNT } } } ] }";
         let estimate = |count: &str| {

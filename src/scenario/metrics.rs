@@ -16,7 +16,7 @@ use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
 use crate::protocol::coverage::CoveragePoint;
 
 /// Returns the names of all metrics in result files, and those of `nines`.
-pub(crate) fn paths() -> Vec<String> {
+pub(crate) fn all_names() -> Vec<String> {
     let risk_metrics = RiskKind::ALL.iter().map(|risk| Metric::Nines(*risk));
     Metric::all().into_iter().chain(risk_metrics).map(|metric| metric.to_string()).collect()
 }
@@ -45,10 +45,10 @@ pub fn parse(path: &str) -> Result<Metric, String> {
             "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {prefix}` for a group of clients?"
         ));
     }
-    if let Some(intended) = with_own_statistic(path) {
+    if let Some(intended) = with_canonical_statistic(path) {
         return Err(format!("unknown metric {path:?}; did you mean `{intended}`?"));
     }
-    let known = paths();
+    let known = all_names();
     let known = || known.iter().map(String::as_str);
     // The rarest word in the name is the best clue to the intended metric.
     let containing = |word: &str| known().filter(|known| word.len() > 3 && known.contains(word)).collect::<Vec<_>>();
@@ -86,7 +86,7 @@ fn mentioned_topic(text: &str) -> Option<Topic> {
 
 /// Returns the intended metric if `path` spells its statistic differently, such as `median` for `p50`. The most similar
 /// name would be a different statistic.
-fn with_own_statistic(path: &str) -> Option<Metric> {
+fn with_canonical_statistic(path: &str) -> Option<Metric> {
     let (family, suffix) = path.rsplit_once('.')?;
     let suffix = suffix.to_lowercase().replace('_', ".");
     let digits = suffix.trim_matches(|c: char| !c.is_ascii_digit());
@@ -106,16 +106,16 @@ fn with_own_statistic(path: &str) -> Option<Metric> {
 }
 
 /// Parses a metric name with its filters. The error includes a suggestion.
-pub(crate) fn query(text: &str) -> Result<Query, InputError> {
-    text.parse().map_err(explained)
+pub(crate) fn parse_query(text: &str) -> Result<Query, InputError> {
+    text.parse().map_err(error_with_hint)
 }
 
 /// Like [`parse_query`], but does not check that runs measure the metric.
-pub(crate) fn written_query(text: &str) -> Result<Query, InputError> {
-    Query::as_written(text).map_err(explained)
+pub(crate) fn parse_query_unchecked(text: &str) -> Result<Query, InputError> {
+    Query::as_written(text).map_err(error_with_hint)
 }
 
-fn explained(error: QueryError) -> InputError {
+fn error_with_hint(error: QueryError) -> InputError {
     let with_hint = if let QueryError::UnknownMetric(path) = &error { parse(path).err() } else { None };
     InputError::new(with_hint.unwrap_or_else(|| error.to_string()))
 }
@@ -125,16 +125,20 @@ fn explained(error: QueryError) -> InputError {
 /// # Errors
 /// Fails if the bound cannot be parsed in that unit.
 pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
-    let wrong_unit = || format!("not in the metric's unit (got {}, allowed {})", shown(bound), unit.allowed());
+    let wrong_unit = || format!("not in the metric's unit (got {}, allowed {})", format_bound(bound), unit.allowed());
     // For ambiguous input, keep the parser's message, which lists both interpretations.
     let to_message = |error: InputError| if error.is_ambiguous() { error.to_string() } else { wrong_unit() };
     match (unit, bound) {
         (Unit::Ms, Scalar::Text(text)) => {
             let (sign, text) = text.strip_prefix('-').map_or((1.0, text.as_str()), |rest| (-1.0, rest));
-            scalars::duration(text).map(|span| sign * span.as_ms()).map_err(to_message)
+            scalars::try_parse_duration(text).map(|span| sign * span.as_ms()).map_err(to_message)
         }
-        (Unit::Bytes, Scalar::Text(text)) => scalars::size(text).map(|size| size.0 as f64).map_err(to_message),
-        (Unit::PerSecond, Scalar::Text(text)) => scalars::rate(text).map(|rate| rate.per_second()).map_err(to_message),
+        (Unit::Bytes, Scalar::Text(text)) => {
+            scalars::try_parse_size(text).map(|size| size.0 as f64).map_err(to_message)
+        }
+        (Unit::PerSecond, Scalar::Text(text)) => {
+            scalars::try_parse_rate(text).map(|rate| rate.per_second()).map_err(to_message)
+        }
         (Unit::Ms | Unit::Bytes | Unit::PerSecond, _) => Err(wrong_unit()),
         (Unit::Fraction | Unit::Ratio | Unit::Risk, Scalar::Text(text)) if text.contains('%') => {
             parse_number(text).map_err(to_message)
@@ -173,7 +177,7 @@ impl Expectation {
     }
 }
 
-fn shown(bound: &Scalar) -> String {
+fn format_bound(bound: &Scalar) -> String {
     match bound {
         Scalar::Text(text) => format!("{text:?}"),
         other => other.label(),
@@ -185,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bound_is_in_the_metrics_unit() {
+    fn bound_must_use_metric_unit() {
         assert_eq!(in_unit(Unit::Ms, &Scalar::Text("5ms".into())), Ok(5.0));
         assert_eq!(in_unit(Unit::PerSecond, &Scalar::Text("60/min".into())), Ok(1.0));
         assert!(in_unit(Unit::Ms, &Scalar::Number("5".into())).is_err());
@@ -193,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_expected_in_its_unit() {
+    fn expect_value_round_trips_in_each_unit() {
         let round_trip = |value: f64, unit: Unit| {
             let mut expectation = Expectation::of_property("all", None);
             expectation.expect_value(value, unit);
@@ -208,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_metric_gets_the_nearest_name_as_a_hint() {
+    fn unknown_metric_suggests_nearest_name() {
         let message = parse("get.latency.p99_9").expect_err("there is no such metric");
         assert!(message.contains("did you mean `get.latency.p99"), "{message}");
         assert_eq!(

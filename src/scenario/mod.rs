@@ -82,7 +82,7 @@ use identity::{CompactText, Overrides};
 use json::{Node, Origin};
 use memory_estimate::Needs;
 pub(crate) use nullable::published_schema;
-use source::{Source, errors_of};
+use source::{Source, new_errors};
 use spec::Spec;
 use sweep::AxisValue;
 
@@ -117,7 +117,7 @@ pub struct Loaded {
     pub text: String,
     /// Whether requests queue for a single storage worker only because that is the default.
     pub(crate) assumes_one_worker: bool,
-    pub(crate) shown: show::Shown,
+    pub(crate) show_config: show::ShowConfig,
     overrides: Overrides,
     /// The kinds of the notices of the scenario and of all its settings.
     pub(crate) notice_kinds: crate::cluster::notice::NoticeKinds,
@@ -130,7 +130,7 @@ impl Loaded {
     }
 
     /// Returns the fields of `cluster` that the file sets explicitly, excluding store defaults and other defaults.
-    pub(crate) fn written_cluster_fields(&self) -> Vec<String> {
+    pub(crate) fn explicit_cluster_fields(&self) -> Vec<String> {
         let Ok(Some(jsonc_parser::JsonValue::Object(mut file))) =
             jsonc_parser::parse_to_value(&self.text, &Default::default())
         else {
@@ -140,8 +140,8 @@ impl Loaded {
     }
 
     /// Returns the path and value of each user-supplied override, in order.
-    pub(crate) fn given_overrides(&self) -> &[(String, String)] {
-        &self.overrides.given
+    pub(crate) fn user_overrides(&self) -> &[(String, String)] {
+        &self.overrides.user_supplied
     }
 
     /// Returns whether any overrides were applied.
@@ -151,12 +151,12 @@ impl Loaded {
 
     /// Returns whether `stored` is the hash that this or an earlier release computes for the text and overrides.
     pub(crate) fn has_hash(&self, stored: u128) -> bool {
-        stored == self.hash || self.earlier_hashes().any(|hash| hash == stored)
+        stored == self.hash || self.legacy_hashes().any(|hash| hash == stored)
     }
 
     /// Returns the hashes that earlier releases may have computed for the text and overrides.
-    pub(crate) fn earlier_hashes(&self) -> impl Iterator<Item = u128> + use<> {
-        self.overrides.earlier_hashes(&self.text).into_iter()
+    pub(crate) fn legacy_hashes(&self) -> impl Iterator<Item = u128> + use<> {
+        self.overrides.legacy_hashes(&self.text).into_iter()
     }
 }
 
@@ -202,7 +202,7 @@ pub struct Draft<'a> {
     schema: Arc<Json>,
     overrides: Overrides,
     /// The path and value of each override whose value contains a comma.
-    with_commas: Vec<(String, String)>,
+    comma_overrides: Vec<(String, String)>,
     file_axes: FileAxes,
 }
 
@@ -212,7 +212,7 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// Fails if the text is not valid JSON or an override has an invalid path.
     pub fn read(source: &'a dyn Source, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
-        let mut cx = errors_of(source);
+        let mut cx = new_errors(source);
         if !cx.is_empty() {
             return Err(cx);
         }
@@ -224,7 +224,7 @@ impl<'a> Draft<'a> {
         }
         let compact_text = CompactText::new(&tree);
         let schema = shared_schema();
-        spelling::respell(&mut tree, &schema);
+        spelling::normalize_tree(&mut tree, &schema);
         let file_axes = FileAxes::new(&tree, overrides, &schema);
         let mut draft = Draft {
             source,
@@ -232,41 +232,41 @@ impl<'a> Draft<'a> {
             tree,
             schema,
             overrides: Overrides::default(),
-            with_commas: Vec::new(),
+            comma_overrides: Vec::new(),
             file_axes,
         };
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
-            let node = command_value(value, &origin);
+            let node = parse_override_value(value, &origin);
             draft.overrides.push(path, value, &node);
             let field = if source.is_before_0_11() {
                 path.clone()
             } else {
-                short_forms::path_for(&node, path, &draft.tree, &draft.schema)
+                short_forms::target_path(&node, path, &draft.tree, &draft.schema)
             };
             if value.contains(',') {
-                draft.with_commas.push((spelling::respell_path(&field, &draft.schema), value.clone()));
+                draft.comma_overrides.push((spelling::normalize_path(&field, &draft.schema), value.clone()));
             }
             if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
             }
             if path.split('.').next() != Some("show") {
-                draft.overrides.given.push((path.clone(), value.clone()));
+                draft.overrides.user_supplied.push((path.clone(), value.clone()));
             }
         }
-        spelling::respell_axes(&mut draft.tree, &draft.schema);
+        spelling::normalize_axes(&mut draft.tree, &draft.schema);
         if cx.is_empty() {
             return Ok(draft);
         }
         // Also collect decoding errors, so that everything is reported together.
-        mistakes::explain(&draft.tree, &draft.schema, &mut cx);
+        mistakes::report_with_fixes(&draft.tree, &draft.schema, &mut cx);
         Err(cx)
     }
 
     /// Like [`Loaded::has_hash`], but does not read data files.
     pub(crate) fn has_hash(&self, stored: u128) -> bool {
         self.overrides.hash(&self.compact_text) == stored
-            || self.overrides.earlier_hashes(self.source.text()).contains(&stored)
+            || self.overrides.legacy_hashes(self.source.text()).contains(&stored)
     }
 
     /// Returns whether the scenario sets a non-null value at `path`.
@@ -277,12 +277,12 @@ impl<'a> Draft<'a> {
     /// Returns whether two paths refer to the same field, regardless of spelling.
     #[cfg(feature = "cli")]
     pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
-        let [left, right] = [left, right].map(|path| spelling::respell_path(path, &self.schema));
-        path_lookup::canonical(&self.tree, &left) == path_lookup::canonical(&self.tree, &right)
+        let [left, right] = [left, right].map(|path| spelling::normalize_path(path, &self.schema));
+        path_lookup::canonical_path(&self.tree, &left) == path_lookup::canonical_path(&self.tree, &right)
     }
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
-        let is_version_1_axis = !version::is_second(&self.tree) && self.file_axes.has(axis);
+        let is_version_1_axis = !version::is_version_2(&self.tree) && self.file_axes.contains(axis);
         sweep::AxisRules {
             replaces_objects: self.source.is_before_0_11() || is_version_1_axis && !self.source.is_of_0_11(),
             switches: switches::SwitchRule::new(self.source, is_version_1_axis),
@@ -295,8 +295,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Formats the scenario as JSON text, with overrides applied and `store` replaced by that store's defaults.
-    pub(crate) fn expanded(&self) -> String {
-        layout::text(&stores::expanded(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
+    pub(crate) fn to_expanded_text(&self) -> String {
+        layout::format_pretty(&stores::apply_store_defaults(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
     }
 
     /// Returns the scenario as JSON, with overrides applied and spelling normalized.
@@ -309,19 +309,19 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// Fails if the path is invalid, for example because it descends into a scalar.
     pub fn set(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
-        self.set_by(paths::set_as_given, path, value, reason)
+        self.set_with(paths::set_explicit, path, value, reason)
     }
 
     /// Sets a value that the program encoded itself, so its spelling needs no normalization.
     pub(crate) fn set_encoded(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
-        self.set_by(paths::set_as_spelled, path, value, reason)
+        self.set_with(paths::set_normalized, path, value, reason)
     }
 
-    fn set_by(&mut self, set: paths::Setter, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
+    fn set_with(&mut self, set: paths::Setter, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
         let origin = Origin::Point { axis: "check".into(), point: reason.into() };
         self.overrides.push(path, &value.to_json().to_string(), value);
         set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
-            let mut cx = errors_of(self.source);
+            let mut cx = new_errors(self.source);
             cx.error_at(path.to_string(), &origin, message);
             cx
         })
@@ -344,7 +344,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Decodes the scenario without applying its axes or reading its data files. Returns `None` if decoding fails.
-    pub(crate) fn base(&self) -> Option<Spec> {
+    pub(crate) fn decode_base(&self) -> Option<Spec> {
         decode_with_defaults(&self.tree, self.source).map(|(spec, _)| spec)
     }
 
@@ -353,26 +353,26 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// Returns all errors found, each with its source location, path and message.
     pub fn understand(&self) -> Result<Loaded, Errors> {
-        let mut cx = errors_of(self.source);
-        match self.understand_into(&mut cx) {
+        let mut cx = new_errors(self.source);
+        match self.validate_into(&mut cx) {
             Some(loaded) if cx.is_empty() => Ok(loaded),
             _ => {
                 let policies = self.source.policies();
-                cx.reword(|problem| policies.with_hint(&problem.message));
-                extends::name_bases(&self.tree, self.source, &mut cx);
+                cx.rewrite_messages(|problem| policies.with_hint(&problem.message));
+                extends::annotate_inherited_fields(&self.tree, self.source, &mut cx);
                 Err(cx)
             }
         }
     }
 
-    fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
-        let Draft { source, compact_text, tree, schema, overrides, with_commas, file_axes } = self;
+    fn validate_into(&self, cx: &mut Errors) -> Option<Loaded> {
+        let Draft { source, compact_text, tree, schema, overrides, comma_overrides: with_commas, file_axes } = self;
         let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
             // If the errors have unambiguous fixes, validate the fixed tree too, to report rule violations in the same
             // pass.
-            let mut fixed = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
-            spelling::respell_axes(&mut fixed.tree, schema);
-            fixed.base()?;
+            let mut fixed = Draft { tree: mistakes::report_with_fixes(tree, schema, cx)?, ..self.clone() };
+            spelling::normalize_axes(&mut fixed.tree, schema);
+            fixed.decode_base()?;
             for problem in fixed.understand().err()?.take_problems() {
                 cx.error_at(problem.path, &problem.origin, problem.message);
             }
@@ -386,9 +386,9 @@ impl<'a> Draft<'a> {
             );
         }
         sweep::check_axes(&base, tree, cx);
-        axis_notices::of_null_values(tree, cx);
+        axis_notices::warn_null_values(tree, cx);
         for bases in source.bases().into_iter().flatten() {
-            axis_notices::of_an_unused_seed(tree, &base.sweep, bases, cx);
+            axis_notices::warn_unused_seed(tree, &base.sweep, bases, cx);
             for notice in &bases.notices {
                 cx.notice(notice);
             }
@@ -402,12 +402,13 @@ impl<'a> Draft<'a> {
             cx.notice(notice);
         }
         let comma_notices =
-            with_commas.iter().filter_map(|(path, value)| commas::notice(path, value, || base.encode_node()));
+            with_commas.iter().filter_map(|(path, value)| commas::ambiguity_notice(path, value, || base.encode_node()));
         for notice in comma_notices {
             cx.notice(notice);
         }
         let mut files = Files::default();
-        let Expanded { mut settings, notices, mut skipped } = expand(&base, only_setting, self, &mut files, cx)?;
+        let ExpandedSweep { mut settings, notices, mut skipped } =
+            expand_sweep(&base, only_setting, self, &mut files, cx)?;
         match base.sweep.axes[..] {
             [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
@@ -415,7 +416,7 @@ impl<'a> Draft<'a> {
         peer_timeout::add_notice(&settings, cx);
         let dropped_points = file_axes.dropped_points(&base.sweep.axes);
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
-        let shown = self.shown(&base, &settings, cx);
+        let shown = self.resolve_show(&base, &settings, cx);
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
         // The description is printed, and a terminal would interpret control characters.
         let about = base.about.replace(char::is_control, " ");
@@ -435,7 +436,7 @@ impl<'a> Draft<'a> {
             dropped_points,
             text,
             assumes_one_worker,
-            shown,
+            show_config: shown,
             overrides,
             notice_kinds: Default::default(),
         };
@@ -448,8 +449,8 @@ impl<'a> Draft<'a> {
 
     /// Resolves `show` and `series`. An override may remove something that an entry refers to. Such an entry is dropped
     /// with a notice instead of an error, so that `--set sweep=null` works for any file.
-    fn shown(&self, base: &Spec, settings: &[Setting], cx: &mut Errors) -> show::Shown {
-        let (shown, errors) = show::Shown::from_spec(base, settings, self.source);
+    fn resolve_show(&self, base: &Spec, settings: &[Setting], cx: &mut Errors) -> show::ShowConfig {
+        let (shown, errors) = show::ShowConfig::from_spec(base, settings, self.source);
         let is_overridden = self.overrides != Overrides::default();
         let original = if is_overridden && !errors.is_empty() { load(self.source, &[]).ok() } else { None };
         for (path, error) in errors {
@@ -493,9 +494,9 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
         return None;
     }
     spares::resolve(&mut spec);
-    spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
+    spec.derives_peer_timeout = version::is_version_2(tree) && peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
-        write_coordinator::derive(&mut spec, &with_defaults);
+        write_coordinator::derive_default(&mut spec, &with_defaults);
     }
     Some((spec, with_defaults))
 }
@@ -503,13 +504,13 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
 /// Sets a field as `--set` does.
 fn apply_override(tree: &mut Node, field: &str, value: Node, source: &dyn Source, schema: &Json) -> Result<(), String> {
     match switches::kept_settings_at(&value, field, tree, schema) {
-        Some(kept) if !source.is_before_0_14() => Ok(paths::vary(tree, field, kept, schema)?),
+        Some(kept) if !source.is_before_0_14() => Ok(paths::set_keeping_provenance(tree, field, kept, schema)?),
         _ => paths::set(tree, field, value, schema),
     }
 }
 
 /// Parses a command-line value as JSON, falling back to a plain string.
-fn command_value(text: &str, origin: &Origin) -> Node {
+fn parse_override_value(text: &str, origin: &Origin) -> Node {
     let mut ignored_errors = Errors::default();
     match json::parse(text, false, &mut ignored_errors) {
         Some(node) => node.moved_to(origin),
@@ -517,7 +518,7 @@ fn command_value(text: &str, origin: &Origin) -> Node {
     }
 }
 
-struct Expanded {
+struct ExpandedSweep {
     settings: Vec<Setting>,
     /// The notices of each setting, excluding those common to all settings.
     notices: Vec<Vec<Notice>>,
@@ -526,42 +527,42 @@ struct Expanded {
 
 /// Decodes and validates every combination of axis points, skipping those that violate a rule. If there are no axes,
 /// `only_setting` is the already decoded scenario.
-fn expand(
+fn expand_sweep(
     base: &Spec,
     mut only_setting: Option<(Spec, Node)>,
     draft @ &Draft { source, ref tree, ref schema, .. }: &Draft<'_>,
     files: &mut Files,
     cx: &mut Errors,
-) -> Option<Expanded> {
+) -> Option<ExpandedSweep> {
     let mut settings = Vec::new();
     let mut notices = Vec::new();
     let mut skipped: Vec<Skipped> = Vec::new();
-    let mut all_violations = errors_of(source);
+    let mut all_violations = new_errors(source);
     let mut common_violations: Option<Vec<Problem>> = None;
-    let mut undecodable = mistakes::Combinations::default();
-    let mut shadowed = source.bases().and_then(|bases| axis_notices::Replaced::new(tree, bases.as_ref().ok()?));
+    let mut undecodable = mistakes::SweepErrors::default();
+    let mut shadowed = source.bases().and_then(|bases| axis_notices::ShadowTracker::new(tree, bases.as_ref().ok()?));
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = draft.combination(number, &base.sweep, cx) else { continue };
         if let Some(shadowed) = &mut shadowed {
-            shadowed.see(&combination.tree);
+            shadowed.observe(&combination.tree);
         }
         let store = stores::Store::from_tree(&combination.tree);
         let Some((mut spec, with_defaults)) =
             only_setting.take().or_else(|| decode_with_defaults(&combination.tree, source))
         else {
-            undecodable.explain(&combination.tree, schema, cx);
+            undecodable.report(&combination.tree, schema, cx);
             continue;
         };
         if !cx.is_empty() {
             continue;
         }
         combination.tree = with_defaults;
-        let mut rules = errors_of(source);
+        let mut rules = new_errors(source);
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
             spec.expanded_store = store;
-            let memory = complete(&mut spec, &combination.tree, source, files, cx);
-            for gap in store.iter().flat_map(|store| store.gaps_of_scenario(&spec)) {
+            let memory = finalize_setting(&mut spec, &combination.tree, source, files, cx);
+            for gap in store.iter().flat_map(|store| store.scenario_gap_notices(&spec)) {
                 rules.notice_of_kind(NoticeKind::Gap, &gap);
             }
             notices.push(rules.typed_notices());
@@ -597,7 +598,7 @@ fn expand(
         }
         return None;
     }
-    if undecodable.has_any() {
+    if undecodable.has_errors() {
         return None;
     }
     if let Some(shadowed) = shadowed {
@@ -605,15 +606,15 @@ fn expand(
     }
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
-    lift_common_notices(&mut notices, cx);
-    Some(Expanded { settings, notices, skipped })
+    hoist_common_notices(&mut notices, cx);
+    Some(ExpandedSweep { settings, notices, skipped })
 }
 
 /// Reads the data files of a valid setting and fills in derived defaults. Returns the setting's memory estimate.
-fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
-    spec.assume_default_delays(tree);
+fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
+    spec.mark_default_delays_assumed(tree);
     if paths::get(tree, "measure.bucket").is_none() {
-        spec.measure.bucket = memory_estimate::bucket(spec);
+        spec.measure.bucket = memory_estimate::default_bucket(spec);
     }
     files.read(spec, tree, source, cx);
     // Traces add their own clients.
@@ -621,14 +622,15 @@ fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files
     if cx.is_empty() {
         spec.derive_peer_timeout(files);
     }
-    let (bytes, path, description) = memory_estimate::estimate_with(&build::sample::simulated(spec, files), files);
-    let mut errors = errors_of(source);
+    let (bytes, path, description) =
+        memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);
+    let mut errors = new_errors(source);
     errors.error_in(tree, &path, Needs::message(bytes, &description));
     Needs { bytes, said: errors.to_string() }
 }
 
 /// Moves the notices that all settings share to the scenario, so that they are reported once.
-fn lift_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
+fn hoist_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
     let texts = by_setting.iter().map(|notices| BTreeSet::from_iter(notices.iter().map(|notice| notice.text.clone())));
     let common = texts.reduce(|common, texts| &common & &texts).unwrap_or_default();
     for notice in by_setting[0].iter().filter(|notice| common.contains(&notice.text)) {
@@ -653,7 +655,7 @@ pub fn schema() -> Json {
     let mut defs = defs.into_json();
     // Listing these names lets editors complete and check fields that are plain strings in the Rust types. Metrics with
     // parentheses have unboundedly many names, and coverage points are too numerous.
-    let metrics: Vec<String> = metrics::paths().into_iter().filter(|name| !name.contains('(')).collect();
+    let metrics: Vec<String> = metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
     for definition in ["Expectation", "Versus"] {
         defs[definition]["properties"]["metric"]["anyOf"] =
             json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);

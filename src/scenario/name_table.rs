@@ -36,7 +36,7 @@ pub struct NameTable {
     /// Inconsistencies among the names, each as a path and a reason.
     pub conflicts: Vec<(String, String)>,
     /// Whether a script step changes the replication factor.
-    pub(super) replicates: bool,
+    pub(super) changes_replication: bool,
 }
 
 /// The maximum number of nodes in a run.
@@ -49,13 +49,15 @@ impl NameTable {
         let mut name_table = NameTable::default();
         let entries: Vec<(String, NodeSpec)> = match &cluster.nodes {
             Nodes::Count(count) => (1..=(*count).min(MAX_NODES as u32))
-                .map(|number| (String::new(), plain(format!("n{number}"), true)))
+                .map(|number| (String::new(), default_node_spec(format!("n{number}"), true)))
                 .collect(),
-            Nodes::List(list) => list.iter().flat_map(|entry| expand(&entry.0)).take(MAX_NODES as usize).collect(),
+            Nodes::List(list) => {
+                list.iter().flat_map(|entry| expand_entry(&entry.0)).take(MAX_NODES as usize).collect()
+            }
         };
         let members = entries.len();
         let spares = (0..cluster.spares.min(MAX_NODES as u32))
-            .map(|number| (String::new(), plain(format!("n{}", members + 1 + number as usize), false)));
+            .map(|number| (String::new(), default_node_spec(format!("n{}", members + 1 + number as usize), false)));
         let entries: Vec<(String, NodeSpec)> = entries.into_iter().chain(spares).collect();
 
         name_table.regions = cluster.regions.iter().map(|name| name.to_string()).collect();
@@ -92,7 +94,7 @@ impl NameTable {
             .collect();
         let mut region_counts = BTreeMap::new();
         for (index, (path, node)) in entries.iter().enumerate() {
-            let (region, rack) = name_table.region_and_rack(index, path, node, &mut region_counts);
+            let (region, rack) = name_table.assign_region_and_rack(index, path, node, &mut region_counts);
             name_table.nodes.push(NodeInfo {
                 name: node.name.to_string(),
                 region,
@@ -102,15 +104,15 @@ impl NameTable {
             });
         }
         name_table.groups = spec.clients.iter().map(|group| group.name.to_string()).collect();
-        name_table.with_script_of(spec)
+        name_table.with_script(spec)
     }
 
     /// Recomputes the fields that depend on the script.
-    pub(crate) fn with_script_of(mut self, spec: &Spec) -> NameTable {
-        self.replicates = false;
+    pub(crate) fn with_script(mut self, spec: &Spec) -> NameTable {
+        self.changes_replication = false;
         self.scripted.clear();
         for step in &spec.script {
-            self.replicates |= matches!(step.action, Action::Replicate(_));
+            self.changes_replication |= matches!(step.action, Action::Replicate(_));
             if let Some(client) = &step.client
                 && let Err(index) = self.scripted.binary_search(&client.0)
             {
@@ -121,7 +123,7 @@ impl NameTable {
     }
 
     /// Returns a node's region and rack. Those that it does not specify are assigned round robin.
-    fn region_and_rack(
+    fn assign_region_and_rack(
         &mut self,
         index: usize,
         path: &str,
@@ -175,7 +177,7 @@ impl NameTable {
                 region: if self.regions.len() > 1 { Some(Name(node.region.clone())) } else { None },
                 rack: if self.racks.len() > 1 { Some(Name(node.rack.clone())) } else { None },
                 capacity: node.capacity,
-                ..plain(node.name.clone(), node.member)
+                ..default_node_spec(node.name.clone(), node.member)
             })
         });
         let nodes = Nodes::List(nodes.collect());
@@ -188,7 +190,7 @@ impl NameTable {
     }
 
     /// Returns the selector prefix `region` or `rack` if a region or rack has this name.
-    pub(super) fn place_prefix(&self, name: &str) -> Option<&'static str> {
+    pub(super) fn selector_prefix(&self, name: &str) -> Option<&'static str> {
         if self.regions.iter().any(|region| region == name) {
             Some("region")
         } else {
@@ -197,12 +199,12 @@ impl NameTable {
     }
 
     /// Returns the index of a scripted client.
-    pub(super) fn scripted_number(&self, name: &str) -> Option<usize> {
+    pub(super) fn scripted_client_index(&self, name: &str) -> Option<usize> {
         self.scripted.binary_search_by(|client| client.as_str().cmp(name)).ok()
     }
 
     /// Returns both nodes if they exist and differ in rack or region.
-    pub(crate) fn in_different_racks(&self, left: &str, right: &str) -> Option<[&NodeInfo; 2]> {
+    pub(crate) fn nodes_if_racks_differ(&self, left: &str, right: &str) -> Option<[&NodeInfo; 2]> {
         let [left, right] = [&self.nodes[self.node(left)?], &self.nodes[self.node(right)?]];
         if (&left.rack, &left.region) == (&right.rack, &right.region) {
             return None;
@@ -221,7 +223,7 @@ impl NameTable {
     }
 
     /// Returns the number of initial members in `region` that store data.
-    pub(crate) fn holders_in(&self, region: &str) -> usize {
+    pub(crate) fn data_nodes_in(&self, region: &str) -> usize {
         self.nodes.iter().filter(|node| node.member && node.capacity > 0.0 && node.region == region).count()
     }
 
@@ -260,12 +262,12 @@ impl NameTable {
     }
 }
 
-fn plain(name: String, member: bool) -> NodeSpec {
+fn default_node_spec(name: String, member: bool) -> NodeSpec {
     NodeSpec { member, ..NodeSpec::new(Name(name)) }
 }
 
 /// Expands a node entry into `count` nodes, each with the path of the entry.
-fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
+fn expand_entry(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
     let path = format!("cluster.nodes.{}", node.name);
     match node.count {
         1 => vec![(path, node.clone())],
@@ -278,7 +280,7 @@ fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
 }
 
 /// Maps each step name to the index of the first step that has it.
-pub(super) fn step_numbers(spec: &Spec) -> BTreeMap<&str, usize> {
+pub(super) fn step_indices(spec: &Spec) -> BTreeMap<&str, usize> {
     let mut indices = BTreeMap::new();
     for (index, name) in
         spec.script.iter().enumerate().filter_map(|(position, step)| Some((position, step.name.as_deref()?)))
@@ -291,7 +293,7 @@ pub(super) fn step_numbers(spec: &Spec) -> BTreeMap<&str, usize> {
 /// Returns whether `predicate` holds for any action in the script, or any action that `failures` may generate.
 pub fn any_action(spec: &Spec, predicate: impl Fn(&Action) -> bool) -> bool {
     spec.script.iter().any(|step| predicate(&step.action))
-        || spec.failures.iter().flat_map(Failures::actions).any(|action| predicate(&action))
+        || spec.failures.iter().flat_map(Failures::placeholder_actions).any(|action| predicate(&action))
 }
 
 #[cfg(test)]
@@ -328,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rack_that_a_node_names_belongs_to_the_region_of_that_node() {
+    fn explicit_rack_belongs_to_its_nodes_region() {
         let name_table = name_table(
             r#""nodes": ["a", "b", { "name": "c", "region": "west", "rack": "r1" },
                 { "name": "d", "region": "east", "rack": "x" }, { "name": "e", "region": "west", "rack": "x" }],
@@ -339,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selector_is_the_union_of_its_parts() {
+    fn selector_is_union_of_terms() {
         let name_table = name_table(r#""nodes": ["A", "B", { "name": "C", "count": 2, "rack": "cold" }]"#);
         let nodes = |parts: &[&str]| {
             let parts = parts.iter().map(|part| super::super::names::parse_select(part).expect("a selector")).collect();
@@ -353,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_that_nodes_name_need_not_be_listed() {
+    fn regions_are_inferred_from_nodes() {
         let name_table = name_table(
             r#""nodes": [{ "name": "a", "region": "one" }, { "name": "b", "region": "two" }, { "name": "c", "region": "one" }]"#,
         );

@@ -83,13 +83,13 @@ pub enum Select {
 }
 
 /// The maximum nesting depth of `2 of …`.
-const MAX_DRAWS: usize = 16;
+const MAX_SELECTOR_DEPTH: usize = 16;
 
 /// Parses one term of a selector, or returns why it is invalid.
 pub fn parse_select(text: &str) -> Result<Select, String> {
     let to_name = |rest: &str| parse_name(rest).map_err(|message| format!("{message} in the selector {text:?}"));
-    if text.matches(" of ").nth(MAX_DRAWS).is_some() {
-        return Err(format!("a selector has `of` at most {MAX_DRAWS} times"));
+    if text.matches(" of ").nth(MAX_SELECTOR_DEPTH).is_some() {
+        return Err(format!("a selector has `of` at most {MAX_SELECTOR_DEPTH} times"));
     }
     if let Some((count, inner)) = text.split_once(" of ") {
         let count = count.trim().parse::<u32>().ok().filter(|count| *count > 0);

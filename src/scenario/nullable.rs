@@ -34,13 +34,13 @@ fn allow_nulls(schema: &mut Json, bare: &[Json]) {
                     allow_nulls(field, &[]);
                     let name = json!(name);
                     if !required.contains(&name) || bare.contains(&name) {
-                        or_null(field);
+                        make_nullable(field);
                     }
                 }
             }
             ("items" | "additionalProperties", item @ Json::Object(_)) => {
                 allow_nulls(item, &[]);
-                or_null(item);
+                make_nullable(item);
             }
             ("oneOf", Json::Array(cases)) => {
                 let bare: Vec<Json> =
@@ -49,14 +49,14 @@ fn allow_nulls(schema: &mut Json, bare: &[Json]) {
                     allow_nulls(case, &bare);
                 }
             }
-            ("allOf", groups) => ignore_nulls(groups),
+            ("allOf", groups) => treat_null_as_absent(groups),
             _ => {}
         }
     }
 }
 
 /// Wraps `schema` to also accept `null`. The description and default stay outside, where editors look for them.
-fn or_null(schema: &mut Json) {
+fn make_nullable(schema: &mut Json) {
     let Json::Object(keywords) = schema.take() else { return };
     let (mut outer, inner): (Map<_, _>, Map<_, _>) =
         keywords.into_iter().partition(|(keyword, _)| keyword == "description" || keyword == "default");
@@ -65,12 +65,12 @@ fn or_null(schema: &mut Json) {
 }
 
 /// Makes a `null` field count as absent in a group of mutually exclusive fields.
-fn ignore_nulls(group: &mut Json) {
+fn treat_null_as_absent(group: &mut Json) {
     match group {
-        Json::Array(cases) => cases.iter_mut().for_each(ignore_nulls),
+        Json::Array(cases) => cases.iter_mut().for_each(treat_null_as_absent),
         Json::Object(keywords) => match keywords.get("required").and_then(|names| names[0].as_str()) {
             Some(name) => _ = keywords.insert("not".into(), json!({ "properties": { name: { "type": "null" } } })),
-            None => keywords.values_mut().for_each(ignore_nulls),
+            None => keywords.values_mut().for_each(treat_null_as_absent),
         },
         _ => {}
     }

@@ -8,7 +8,7 @@ use super::input_error::InputError;
 use super::json::{Node, Value};
 use super::quantity::{self, ParseContext, QuantityError};
 
-const PERCENTAGE: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
+const PERCENTAGE_PATTERN: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 
 /// Parses a non-negative number in any supported notation, or a percentage.
 pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
@@ -23,7 +23,7 @@ pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
 }
 
 /// Records an error for a value that should be a JSON number.
-fn refuse_text<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
+fn reject_non_number<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
     match node.as_text().map(|text| (text, quantity::parse_number(text, ParseContext::default()))) {
         Some((text, Err(QuantityError::Ambiguous([left, right])))) => {
             cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {left} or {right}"))
@@ -34,10 +34,10 @@ fn refuse_text<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) ->
 }
 
 /// Decodes a number or percentage. Rejects negative and non-finite values.
-fn number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
+fn decode_number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
     let Value::Number(text) = &node.value else {
         let percentage = node.as_text().filter(|text| text.contains('%')).and_then(|text| parse_number(text).ok());
-        return percentage.or_else(|| refuse_text(node, cx, "not a number", allowed));
+        return percentage.or_else(|| reject_non_number(node, cx, "not a number", allowed));
     };
     let mut reject = |problem: &str| cx.refuse(&node.origin, format!("{problem} (got {text}, allowed {allowed})"));
     match text.parse::<f64>() {
@@ -51,14 +51,14 @@ fn number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
 /// A non-negative number, such as a factor or a weight.
 impl Decode for f64 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        number(node, cx, "a number ≥ 0")
+        decode_number(node, cx, "a number ≥ 0")
     }
     fn encode(&self) -> Json {
         // Write integers without a decimal point.
         if self.fract() == 0.0 && *self < 1e15 { json!(*self as u64) } else { json!(self) }
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": ["number", "string"], "minimum": 0, "pattern": PERCENTAGE })
+        json!({ "type": ["number", "string"], "minimum": 0, "pattern": PERCENTAGE_PATTERN })
     }
 }
 
@@ -68,7 +68,7 @@ pub struct Fraction(pub f64);
 
 impl Decode for Fraction {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let value = number(node, cx, "0 to 1")?;
+        let value = decode_number(node, cx, "0 to 1")?;
         if value > 1.0 {
             let hint = if (2.0..=100.0).contains(&value) && node.as_text().is_none() {
                 format!(" – did you mean {}?", value / 100.0)
@@ -83,17 +83,17 @@ impl Decode for Fraction {
         self.0.encode()
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": ["number", "string"], "minimum": 0, "maximum": 1, "pattern": PERCENTAGE })
+        json!({ "type": ["number", "string"], "minimum": 0, "maximum": 1, "pattern": PERCENTAGE_PATTERN })
     }
 }
 
-fn whole(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
+fn decode_integer(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
     let allowed = if max == u64::MAX {
         "a whole number 0 … 2^64−1".to_string()
     } else {
         format!("a whole number 0 … {max}")
     };
-    let Value::Number(text) = &node.value else { return refuse_text(node, cx, "not a count", &allowed) };
+    let Value::Number(text) = &node.value else { return reject_non_number(node, cx, "not a count", &allowed) };
     match quantity::parse_number(text, ParseContext::default()).map(|number| number.times(1)) {
         Ok(Ok(value)) if value <= u128::from(max) => Some(value as u64),
         Ok(Ok(_)) => wrong(node, cx, "too large", &allowed),
@@ -104,7 +104,7 @@ fn whole(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
 /// A small count.
 impl Decode for u8 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        whole(node, cx, u64::from(u8::MAX)).map(|value| value as u8)
+        decode_integer(node, cx, u64::from(u8::MAX)).map(|value| value as u8)
     }
     fn encode(&self) -> Json {
         json!(self)
@@ -117,7 +117,7 @@ impl Decode for u8 {
 /// A count.
 impl Decode for u32 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        whole(node, cx, u64::from(u32::MAX)).map(|value| value as u32)
+        decode_integer(node, cx, u64::from(u32::MAX)).map(|value| value as u32)
     }
     fn encode(&self) -> Json {
         json!(self)
@@ -130,7 +130,7 @@ impl Decode for u32 {
 /// A count that may be large.
 impl Decode for u64 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        whole(node, cx, u64::MAX)
+        decode_integer(node, cx, u64::MAX)
     }
     fn encode(&self) -> Json {
         json!(self)

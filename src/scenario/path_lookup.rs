@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::json::{Node, Value, child, member};
+use super::json::{Node, Value, child, find_item};
 
 /// Returns the value at `path`.
 pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
@@ -10,11 +10,11 @@ pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
 }
 
 /// Canonicalizes a path for comparison: list items are addressed by index, and `*` becomes the variant that it matches.
-pub(super) fn canonical(tree: &Node, path: &str) -> String {
+pub(super) fn canonical_path(tree: &Node, path: &str) -> String {
     let mut node = Some(tree);
     let segments = path.split('.').map(|segment| {
         let found = match node.map(|node| &node.value) {
-            Some(Value::List(list)) => member(list, segment).map(|index| index.to_string()),
+            Some(Value::List(list)) => find_item(list, segment).map(|index| index.to_string()),
             Some(Value::Map(entries)) if segment == "*" && entries.len() == 1 => Some(entries[0].name.clone()),
             _ => None,
         };
@@ -28,7 +28,7 @@ pub(super) fn canonical(tree: &Node, path: &str) -> String {
 pub(super) fn default_at<'a>(schema: &'a Json, segments: &[&str]) -> Option<&'a Json> {
     let mut current = schema;
     for (index, segment) in segments.iter().enumerate() {
-        let field = field_of(schema, current, segment, 0)?;
+        let field = child_schema(schema, current, segment, 0)?;
         if index + 1 == segments.len() {
             return field.get("default");
         }
@@ -39,18 +39,19 @@ pub(super) fn default_at<'a>(schema: &'a Json, segments: &[&str]) -> Option<&'a 
 
 /// Returns whether the schema has a field at `path`.
 pub(super) fn is_field(schema: &Json, path: &str) -> bool {
-    path.split('.').try_fold(schema, |current, segment| field_of(schema, current, segment, 0)).is_some()
+    path.split('.').try_fold(schema, |current, segment| child_schema(schema, current, segment, 0)).is_some()
 }
 
-fn field_of<'a>(root: &'a Json, current: &'a Json, segment: &str, depth: u32) -> Option<&'a Json> {
+fn child_schema<'a>(root: &'a Json, current: &'a Json, segment: &str, depth: u32) -> Option<&'a Json> {
     if depth > 8 {
         return None;
     }
     if let Some(name) = current.get("$ref").and_then(Json::as_str).and_then(|name| name.strip_prefix("#/$defs/")) {
-        return field_of(root, root.get("$defs")?.get(name)?, segment, depth + 1);
+        return child_schema(root, root.get("$defs")?.get(name)?, segment, depth + 1);
     }
     let property = current.get("properties").and_then(|properties| properties.get(segment));
-    let case = || current.get("oneOf")?.as_array()?.iter().find_map(|case| field_of(root, case, segment, depth + 1));
+    let case =
+        || current.get("oneOf")?.as_array()?.iter().find_map(|case| child_schema(root, case, segment, depth + 1));
     let item = || current.get("items");
     property.or_else(case).or_else(item)
 }

@@ -9,12 +9,12 @@ use serde_json::Value as Json;
 use super::containers::member_name;
 use super::errors::suggestion;
 use super::input_error::InputError;
-use super::json::{Entry, Node, Origin, Value, member};
+use super::json::{Entry, Node, Origin, Value, find_item};
 use super::path_lookup::{default_at, is_field};
 pub use super::path_lookup::{fields, get};
-use super::short_forms::name_only_group;
-use super::spec::forget_origins;
-use super::spelling::respell_at;
+use super::short_forms::name_sole_client_group;
+use super::spec::invalidate_origins;
+use super::spelling::normalize_at;
 use super::stores::Store;
 use super::version;
 #[doc(hidden)]
@@ -28,24 +28,29 @@ pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputErr
 /// # Errors
 /// Returns a message that names the segment at which the path cannot be followed.
 pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
-    Ok(set_as_given(tree, path, value, schema)?)
+    Ok(set_explicit(tree, path, value, schema)?)
 }
 
 /// [`set`] with a typed error.
-pub(super) fn set_as_given(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
-    let path = respell_at(path, &mut value, schema);
-    forget_origins(tree, &path);
-    set_as_spelled(tree, &path, value, schema)
+pub(super) fn set_explicit(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
+    let path = normalize_at(path, &mut value, schema);
+    invalidate_origins(tree, &path);
+    set_normalized(tree, &path, value, schema)
 }
 
 /// Sets the value at `path`, keeping the replaced value's entry in `origins`.
-pub(super) fn vary(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
-    let path = respell_at(path, &mut value, schema);
-    set_as_spelled(tree, &path, value, schema)
+pub(super) fn set_keeping_provenance(
+    tree: &mut Node,
+    path: &str,
+    mut value: Node,
+    schema: &Json,
+) -> Result<(), InputError> {
+    let path = normalize_at(path, &mut value, schema);
+    set_normalized(tree, &path, value, schema)
 }
 
 /// Sets the value at `path`. Both must already be normalized.
-pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
+pub(super) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
     let segments: Vec<&str> = path.split('.').collect();
     if segments.iter().any(|segment| segment.is_empty()) {
         return Err(InputError::new(format!("not a path: {path:?}"))
@@ -54,7 +59,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
     // In version 1, `*` matches the schema's default variant even if the store has a different one.
     let with_defaults =
-        if segments.contains(&"*") && version::is_second(tree) { Some(version::with_defaults(tree)) } else { None };
+        if segments.contains(&"*") && version::is_version_2(tree) { Some(version::with_defaults(tree)) } else { None };
     // A field that exists only in the schema's default variant still selects that variant.
     let has_remaining_path = |form: &Node, index: usize| {
         form.as_text().is_none_or(|form| {
@@ -98,9 +103,9 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
                 &mut entries[position].node
             }
             Value::List(list) => {
-                let Some(position) = member(list, segment) else {
+                let Some(position) = find_item(list, segment) else {
                     let names: Vec<String> =
-                        list.iter().enumerate().map(|(index, node)| list_name(index, node)).collect();
+                        list.iter().enumerate().map(|(index, node)| item_name(index, node)).collect();
                     let hint = suggestion(segment, names.iter().map(String::as_str));
                     return Err(InputError::new(format!("`{parent}` has no member {segment:?}{hint}")));
                 };
@@ -115,11 +120,11 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     {
         super::short_forms::expand_faults(chaos);
     }
-    name_only_group(tree);
+    name_sole_client_group(tree);
     Ok(())
 }
 
-fn list_name(index: usize, node: &Node) -> String {
+fn item_name(index: usize, node: &Node) -> String {
     node.as_text().map_or_else(|| member_name(index, node), str::to_string)
 }
 
@@ -187,53 +192,53 @@ mod tests {
         parse(text, false, &mut Errors::default()).expect("the text is JSON")
     }
 
-    fn after(text: &str, path: &str, value: &str) -> Result<String, InputError> {
+    fn apply_set(text: &str, path: &str, value: &str) -> Result<String, InputError> {
         let mut changed = tree(text);
-        set_as_given(&mut changed, path, tree(value), &super::super::schema())?;
+        set_explicit(&mut changed, path, tree(value), &super::super::schema())?;
         Ok(changed.to_json().to_string())
     }
 
     #[test]
-    fn a_path_sets_the_whole_value_and_makes_what_is_missing() {
-        let set = after(r#"{"cluster":{"nodes":5}}"#, "cluster.replication.r", "1");
+    fn set_replaces_value_and_creates_parents() {
+        let set = apply_set(r#"{"cluster":{"nodes":5}}"#, "cluster.replication.r", "1");
         assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"nodes":5,"replication":{"r":1}}}"#));
-        let set = after(r#"{"script":[{"name":"p1","put":{}},{}]}"#, "script.p1.put.w", "3");
+        let set = apply_set(r#"{"script":[{"name":"p1","put":{}},{}]}"#, "script.p1.put.w", "3");
         assert_eq!(set.as_deref(), Ok(r#"{"script":[{"name":"p1","put":{"w":3}},{}]}"#));
-        let set = after(r#"{"script":[{},{"expect":{}}]}"#, "script.1", "null");
+        let set = apply_set(r#"{"script":[{},{"expect":{}}]}"#, "script.1", "null");
         assert_eq!(set.as_deref(), Ok(r#"{"script":[{},null]}"#));
     }
 
     #[test]
     fn setting_a_field_expands_a_shorthand_into_an_object() {
-        let ring = |ring: &str, path: &str| after(&format!(r#"{{"cluster":{{"ring":{ring}}}}}"#), path, "8");
+        let ring = |ring: &str, path: &str| apply_set(&format!(r#"{{"cluster":{{"ring":{ring}}}}}"#), path, "8");
         let expected = Ok(r#"{"cluster":{"ring":{"random_tokens":{"per_node":8}}}}"#.to_string());
         assert_eq!(ring(r#""random_tokens""#, "cluster.ring.*.per_node"), expected);
         assert_eq!(ring(r#"{"random_tokens":{}}"#, "cluster.ring.*.per_node"), expected);
         assert_eq!(ring(r#""random_tokens""#, "cluster.ring.random_tokens.per_node"), expected);
         assert_eq!(ring(r#""modulo""#, "cluster.ring.random_tokens.per_node"), expected);
         assert!(ring(r#""modulo""#, "cluster.ring.per_node").is_err());
-        let set = after("{}", "cluster.ring.*.per_node", "8");
+        let set = apply_set("{}", "cluster.ring.*.per_node", "8");
         assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"ring":{"equal_partitions":{"per_node":8}}}}"#));
-        let set = after(r#"{"cluster":{"hints":"on"}}"#, "cluster.hints.ttl", "\"1s\"");
+        let set = apply_set(r#"{"cluster":{"hints":"on"}}"#, "cluster.hints.ttl", "\"1s\"");
         assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"hints":{"ttl":"1s"}}}"#));
-        let set = after(r#"{"cluster":{"nodes":["A"]}}"#, "cluster.nodes.A.capacity", "2");
+        let set = apply_set(r#"{"cluster":{"nodes":["A"]}}"#, "cluster.nodes.A.capacity", "2");
         assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"nodes":[{"name":"A","capacity":2}]}}"#));
     }
 
     #[test]
-    fn an_invalid_path_is_reported_with_the_step_that_fails() {
-        let off = after(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
+    fn invalid_path_reports_failing_segment() {
+        let off = apply_set(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
         assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\" – set it to \"on\" or to an object first");
-        assert!(after("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
-        let with_store = after(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
+        assert!(apply_set("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
+        let with_store = apply_set(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
         assert_eq!(
             with_store.as_deref(),
             Ok(r#"{"store":"riak-3","network":{"connections":{"close_on_crash":false}}}"#)
         );
-        let missing = after(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
+        let missing = apply_set(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
         assert_eq!(missing.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
-        assert!(after(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
-        assert!(after("{}", "a..b", "1").is_err());
+        assert!(apply_set(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
+        assert!(apply_set("{}", "a..b", "1").is_err());
     }
 
     #[test]
@@ -247,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_is_located_at_its_value_or_its_nearest_ancestor() {
+    fn location_falls_back_to_nearest_ancestor() {
         let tree = tree("{\"script\": [\n{\"name\": \"p1\",\n\"put\": {}}]}");
         assert_eq!(nearest_place(&tree, "script.p1.put.w").to_string(), ":3:8");
         assert_eq!(nearest_place(&tree, "script.0").to_string(), ":2:1");

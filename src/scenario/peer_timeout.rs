@@ -10,8 +10,8 @@ use crate::cluster::notice::NoticeKind;
 use crate::kernel::time::Span;
 
 const PATH: &str = "cluster.coordination.peer_timeout";
-const SHORTEST: Span = Span::from_ms(100);
-const STEP: Span = Span::from_ms(50);
+const MIN_TIMEOUT: Span = Span::from_ms(100);
+const ROUNDING_STEP: Span = Span::from_ms(50);
 
 /// Returns whether neither the file nor its store sets the field. `tree` must include the store's defaults.
 pub(super) fn is_omitted(tree: &Node) -> bool {
@@ -29,11 +29,11 @@ impl Spec {
             return;
         };
         // Round to whole microseconds, so that floating-point error does not push a P99 of 25 ms to the next step.
-        let timeout = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(STEP.0);
+        let timeout = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(ROUNDING_STEP.0);
         let coordination = &mut self.cluster.coordination;
         // Cap at half the request timeout, which leaves the other half for a stand-in to respond.
-        let limits = coordination.timeout.0.into_iter().chain(coordination.timeout_of_puts()).map(|span| span.0 / 2);
-        coordination.peer_timeout = OrNever(Some(Span(limits.fold(timeout, u64::min)).max(SHORTEST)));
+        let limits = coordination.timeout.0.into_iter().chain(coordination.write_timeout()).map(|span| span.0 / 2);
+        coordination.peer_timeout = OrNever(Some(Span(limits.fold(timeout, u64::min)).max(MIN_TIMEOUT)));
     }
 
     /// Like [`Spec::derive_peer_timeout`], for a scenario that has only been decoded. Does nothing if it is invalid.
@@ -62,7 +62,7 @@ pub(super) fn add_notice(settings: &[Setting], cx: &mut Errors) {
         Some((min, max)) if min < max => {
             cx.notice(format!("{PATH}: its default differs between the settings, from {min} to {max}"))
         }
-        Some((_, timeout)) if timeout != SHORTEST => {
+        Some((_, timeout)) if timeout != MIN_TIMEOUT => {
             cx.notice_of_kind(
                 NoticeKind::DerivedDefault,
                 &format!("{PATH} is {timeout}, to suit the delays between nodes"),
@@ -73,7 +73,7 @@ pub(super) fn add_notice(settings: &[Setting], cx: &mut Errors) {
 }
 
 /// Describes a change in the derived timeout between two compared scenarios, which no explicit edit accounts for.
-pub(crate) fn change([old, new]: [&Spec; 2]) -> Option<String> {
+pub(crate) fn describe_change([old, new]: [&Spec; 2]) -> Option<String> {
     let (before, after) = old.cluster.coordination.peer_timeout.0.zip(new.cluster.coordination.peer_timeout.0)?;
     if !old.derives_peer_timeout && !new.derives_peer_timeout || before == after {
         return None;

@@ -14,7 +14,7 @@ use std::rc::Rc;
 
 use super::effects::key_sharing::KeySharingClients;
 use super::effects::{Timeline, Timing};
-use super::levels::{Demand, Demands};
+use super::levels::{QuorumRequirement, QuorumRequirements};
 use super::name_table::{NameTable, any_action};
 use super::spec::*;
 use crate::check::assumptions::{Guarantee, Threat};
@@ -24,12 +24,12 @@ use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
 /// Returns the smallest R, the smallest W and the largest N among the scenario's operations, and whether all of them
 /// use strict quorums.
 pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
-    let requirements = Demands::from_spec(spec, &NameTable::of(spec));
-    let min_count = |requirements: &[Demand]| {
-        requirements.iter().map(|requirement| requirement.answers.count).min().expect("there is a read and a write")
+    let requirements = QuorumRequirements::from_spec(spec, &NameTable::of(spec));
+    let min_count = |requirements: &[QuorumRequirement]| {
+        requirements.iter().map(|requirement| requirement.responses.count).min().expect("there is a read and a write")
     };
-    let is_strict = requirements.all().all(|requirement| requirement.quorum == Quorum::Strict);
-    (min_count(&requirements.reads), min_count(&requirements.writes), requirements.n(), is_strict)
+    let is_strict = requirements.iter().all(|requirement| requirement.quorum == Quorum::Strict);
+    (min_count(&requirements.reads), min_count(&requirements.writes), requirements.max_n(), is_strict)
 }
 
 /// Returns whether any client may write.
@@ -42,18 +42,18 @@ fn is_write(action: &Action) -> bool {
 }
 
 /// The configuration as seen by one set of clients that share keys, with the facts that most preconditions depend on.
-struct Facts<'a> {
+struct KeySetFacts<'a> {
     spec: &'a Spec,
     clients: KeySharingClients<'a>,
     name_table: Rc<NameTable>,
     script: Rc<ScriptFacts>,
     timing: Rc<Timing<'a>>,
-    demands: Demands<'a>,
+    requirements: QuorumRequirements<'a>,
     intersects: bool,
     /// Whether all operations need responses from owners.
     strict: bool,
     /// Whether the cluster is assumed to keep running after the simulated run ends.
-    is_endless: bool,
+    runs_forever: bool,
 }
 
 /// Facts that follow from the timing of the script.
@@ -66,37 +66,37 @@ struct ScriptFacts {
 
 impl ScriptFacts {
     fn from_spec(spec: &Spec, name_table: &NameTable) -> ScriptFacts {
-        let timeline = Timeline::of(spec, name_table);
+        let timeline = Timeline::new(spec, name_table);
         let operations = (0..spec.script.len()).filter(|index| spec.script[*index].action.is_operation());
         ScriptFacts {
-            heals: timeline.heals(),
+            heals: timeline.all_faults_heal(),
             has_overlapping_writes: writers::has_overlapping_writes(spec, &timeline),
             operations_end: operations.map(|index| timeline.latest_end(index)).max().unwrap_or(0),
         }
     }
 }
 
-impl<'a> Facts<'a> {
-    fn per_key_set(spec: &'a Spec) -> Vec<Facts<'a>> {
+impl<'a> KeySetFacts<'a> {
+    fn per_key_set(spec: &'a Spec) -> Vec<KeySetFacts<'a>> {
         let name_table = Rc::new(NameTable::of(spec));
         let script = Rc::new(ScriptFacts::from_spec(spec, &name_table));
-        let timing = Rc::new(Timing::of(spec));
+        let timing = Rc::new(Timing::new(spec));
         let parts = KeySharingClients::partition(spec).into_iter().map(|clients| {
-            let requirements = Demands::of_clients(spec, &name_table, &clients);
-            let intersects = requirements.meet(&requirements.reads, &requirements.writes);
-            let strict = requirements.all().all(Demand::needs_owners);
-            let facts = Facts {
+            let requirements = QuorumRequirements::for_clients(spec, &name_table, &clients);
+            let intersects = requirements.intersect(&requirements.reads, &requirements.writes);
+            let strict = requirements.iter().all(QuorumRequirement::needs_owners);
+            let facts = KeySetFacts {
                 spec,
                 clients,
                 name_table: Rc::clone(&name_table),
                 script: Rc::clone(&script),
                 timing: Rc::clone(&timing),
-                demands: requirements,
+                requirements,
                 intersects,
                 strict,
-                is_endless: false,
+                runs_forever: false,
             };
-            Facts { intersects: intersects || facts.has_constant_keys(), ..facts }
+            KeySetFacts { intersects: intersects || facts.has_constant_keys(), ..facts }
         });
         parts.collect()
     }
@@ -113,7 +113,10 @@ impl<'a> Facts<'a> {
     }
 
     fn may_lack_copies(&self) -> bool {
-        self.loses_data() || self.changes_membership() || self.spec.failures.is_some() || self.has(Threat::CopiesChange)
+        self.may_lose_data()
+            || self.changes_membership()
+            || self.spec.failures.is_some()
+            || self.has(Threat::CopiesChange)
     }
 
     /// Returns the scripted operations, if they use these keys.
@@ -127,18 +130,18 @@ impl<'a> Facts<'a> {
     }
 
     fn has_levels(&self) -> bool {
-        self.demands.all().any(|requirement| requirement.answers.level.is_some())
+        self.requirements.iter().any(|requirement| requirement.responses.level.is_some())
     }
 
     /// Returns whether reads write their result back to enough replicas that every later read contacts one of them.
     fn writes_back(&self) -> bool {
         let repair = self.spec.cluster.read_repair.as_on();
         repair.is_some_and(|repair| repair.mode == RepairMode::Blocking && repair.chance >= 1.0)
-            && self.demands.meet(&self.demands.reads, &self.demands.reads)
+            && self.requirements.intersect(&self.requirements.reads, &self.requirements.reads)
     }
 
     /// Returns the maximum number of entries in a vector clock, if there is a limit.
-    fn entries_max(&self) -> Option<u32> {
+    fn max_clock_entries(&self) -> Option<u32> {
         match &self.spec.cluster.versioning {
             Versioning::VectorClock(clock) => clock.max_entries.0,
             _ => None,
@@ -149,15 +152,16 @@ impl<'a> Facts<'a> {
     /// under new identities.
     fn prunes_clocks(&self) -> bool {
         let client_driven = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
-        let only_owners_coordinate = self.demands.writes.iter().all(|write| write.quorum == Quorum::Strict)
+        let only_owners_coordinate = self.requirements.writes.iter().all(|write| write.quorum == Quorum::Strict)
             && self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted
             && !self.changes_membership()
             && !self.has(Threat::CopiesChange)
             && self.spec.failures.is_none();
         let nodes = self.name_table().nodes.len();
-        let actors = client_driven + if only_owners_coordinate { nodes.min(self.demands.n() as usize) } else { nodes };
-        self.entries_max()
-            .is_some_and(|max| actors > max as usize || self.loses_data() || self.loses_unflushed_writes())
+        let actors =
+            client_driven + if only_owners_coordinate { nodes.min(self.requirements.max_n() as usize) } else { nodes };
+        self.max_clock_entries()
+            .is_some_and(|max| actors > max as usize || self.may_lose_data() || self.loses_unflushed_writes())
     }
 
     fn keeps_old_identity(&self) -> bool {
@@ -187,24 +191,24 @@ impl Spec {
 
     /// Returns whether a property is guaranteed for the named client group. `None` or an unknown name means all
     /// clients.
-    pub(crate) fn guarantees_to(&self, group: Option<&str>, property: Property) -> bool {
+    pub(crate) fn is_guaranteed_for(&self, group: Option<&str>, property: Property) -> bool {
         let threats = self.threats();
-        !property.threats().any(|threat| threats.reach(group, threat))
+        !property.threats().any(|threat| threats.affects_group(group, threat))
     }
 
     pub(crate) fn threats(&self) -> Threats<'_> {
-        Threats(Facts::per_key_set(self))
+        Threats(KeySetFacts::per_key_set(self))
     }
 }
 
 /// The property preconditions that a scenario violates.
-pub(crate) struct Threats<'a>(Vec<Facts<'a>>);
+pub(crate) struct Threats<'a>(Vec<KeySetFacts<'a>>);
 
 impl Threats<'_> {
     /// Also includes violations that would take longer than the run to occur.
-    pub fn in_the_long_run(mut self) -> Self {
+    pub fn including_long_term(mut self) -> Self {
         for facts in &mut self.0 {
-            facts.is_endless = true;
+            facts.runs_forever = true;
         }
         self
     }
@@ -219,7 +223,7 @@ impl Threats<'_> {
 
     /// Returns whether only a short `settle` keeps a property from being guaranteed. A run that violates it ended too
     /// early.
-    pub fn lacks_only_time(&self, property: Property) -> bool {
+    pub fn needs_only_longer_settle(&self, property: Property) -> bool {
         let mut present = property.threats().filter(|threat| self.has(*threat)).peekable();
         present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))
     }
@@ -230,7 +234,7 @@ impl Threats<'_> {
     }
 
     /// Returns whether `threat` applies to the keys of the named group. `None` or an unknown name means all clients.
-    pub fn reach(&self, group: Option<&str>, threat: Threat) -> bool {
+    pub fn affects_group(&self, group: Option<&str>, threat: Threat) -> bool {
         let group_facts =
             group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
         group_facts.map_or_else(|| self.has(threat), |facts| facts.has(threat))

@@ -2,5 +2,5 @@
 
 mod axis;
 
-pub use axis::{AxisUnit, label_meant, same_label};
+pub use axis::{AxisUnit, find_label, same_label};
 pub(crate) use dynamo_sim_data::quantity::*;

@@ -10,12 +10,12 @@ use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::Unit;
 
-const FORM: &str = "needs the form METRIC<VALUE, like 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
+const SYNTAX_ERROR: &str = "needs the form METRIC<VALUE, like 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
 
-pub(super) const SIGN_STARTS: [char; 5] = ['<', '>', '=', '≤', '≥'];
+pub(super) const OPERATOR_CHARS: [char; 5] = ['<', '>', '=', '≤', '≥'];
 
 /// The comparison operators. Each comes before any operator that is a prefix of it.
-const SIGNS: [(&str, BoundKind); 8] = [
+const OPERATORS: [(&str, BoundKind); 8] = [
     ("<=", BoundKind::AtMost),
     (">=", BoundKind::AtLeast),
     ("==", BoundKind::Equals),
@@ -40,19 +40,19 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
         return Ok(json!({ "property": text }));
     }
     let operator_start =
-        text.find(SIGN_STARTS).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
+        text.find(OPERATOR_CHARS).ok_or_else(|| InputError::new(format!("{SYNTAX_ERROR}, in quotes in a shell")))?;
     let (subject, rest) = text.split_at(operator_start);
-    let (kind, value) = SIGNS
+    let (kind, value) = OPERATORS
         .iter()
         .find_map(|(operator, kind)| Some((*kind, rest.strip_prefix(operator)?.trim())))
-        .ok_or_else(|| InputError::new(FORM))?;
+        .ok_or_else(|| InputError::new(SYNTAX_ERROR))?;
     if value.is_empty() || value.contains(['<', '>', '=']) {
-        return Err(InputError::new(FORM));
+        return Err(InputError::new(SYNTAX_ERROR));
     }
-    let Query { metric, narrow } = metrics::written_query(subject)?;
+    let Query { metric, narrow } = metrics::parse_query_unchecked(subject)?;
     let scalar = match metric.unit() {
-        Unit::Fraction => Scalar::Number(parse_share(value)?.to_string()),
-        Unit::Risk if value.ends_with('%') => Scalar::Number(parse_share(value)?.to_string()),
+        Unit::Fraction => Scalar::Number(parse_fraction(value)?.to_string()),
+        Unit::Risk if value.ends_with('%') => Scalar::Number(parse_fraction(value)?.to_string()),
         _ => match value.parse::<f64>() {
             Ok(number) if number.is_finite() => Scalar::Number(number.to_string()),
             _ => Scalar::Text(value.into()),
@@ -84,7 +84,7 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
 ///
 /// # Errors
 /// Fails if the text is not a number in that range.
-pub fn parse_share(text: &str) -> Result<f64, InputError> {
+pub fn parse_fraction(text: &str) -> Result<f64, InputError> {
     match crate::scenario::numbers::parse_number(text).ok() {
         Some(fraction) if (0.0..=1.0).contains(&fraction) => Ok(fraction),
         Some(fraction) if (1.0..=100.0).contains(&fraction) && !text.contains('%') => {
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bound_becomes_an_expectation() {
+    fn parses_bound_into_expectation() {
         for (text, expectation) in [
             ("get.latency.p999<20ms", json!({ "metric": "get.latency.p999", "below": "20ms" })),
             ("stale.fraction <= 0.1 %", json!({ "metric": "stale.fraction", "at_most": 0.001 })),
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_bound_is_refused_with_a_hint() {
+    fn invalid_bound_is_rejected_with_hint() {
         for (text, hint) in [
             ("get.latency.p999", "in quotes"),
             ("get.latency.p999<", "needs the form"),

@@ -5,25 +5,29 @@ use std::path::Path;
 use super::edit::rename_files;
 use super::errors::Errors;
 use super::json::{self, Origin};
-use super::source::{Source, errors_of};
-use super::{apply_override, command_value, layout, schema, spelling};
+use super::source::{Source, new_errors};
+use super::{apply_override, layout, parse_override_value, schema, spelling};
 
 /// Applies overrides to a scenario's text. If `folder` is given, data file paths are resolved against it.
 ///
 /// # Errors
 /// Fails if the text is not valid JSON or an override has an invalid path.
-pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Option<&Path>) -> Result<String, Errors> {
-    let mut errors = errors_of(source);
+pub fn rewrite_with_overrides(
+    source: &dyn Source,
+    overrides: &[(String, String)],
+    folder: Option<&Path>,
+) -> Result<String, Errors> {
+    let mut errors = new_errors(source);
     if !errors.is_empty() {
         return Err(errors);
     }
     let Some(mut tree) = json::parse(source.text(), source.comments(), &mut errors) else { return Err(errors) };
     let schema = schema();
-    spelling::respell(&mut tree, &schema);
+    spelling::normalize_tree(&mut tree, &schema);
     for (path, value) in overrides {
         let origin = Origin::Command(format!("{path}={value}").into());
-        let value = command_value(value, &origin);
-        let field = super::short_forms::path_for(&value, path, &tree, &schema);
+        let value = parse_override_value(value, &origin);
+        let field = super::short_forms::target_path(&value, path, &tree, &schema);
         if let Err(message) = apply_override(&mut tree, &field, value, source, &schema) {
             errors.error_at(path.clone(), &origin, message);
             return Err(errors);
@@ -31,12 +35,12 @@ pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Op
     }
     let mut tree = tree.to_json();
     folder.inspect(|folder| rename_files(&mut tree, &mut |file| folder.join(file).to_string_lossy().into()));
-    Ok(layout::text(&tree))
+    Ok(layout::format_pretty(&tree))
 }
 
 /// Renames the data files in a scenario text that this program generated.
 pub fn with_files_renamed(json: &str, mut rename: impl FnMut(&str) -> String) -> String {
     let mut tree = serde_json::from_str(json).expect("the program writes JSON");
     rename_files(&mut tree, &mut rename);
-    layout::text(&tree)
+    layout::format_pretty(&tree)
 }

@@ -17,16 +17,16 @@ use super::text::excerpt;
 use crate::kernel::time::Span;
 
 /// The patterns that the schema offers to editors. [`quantity`] accepts more spellings.
-const NUMBER: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
-const TIME_NAMES: &str = "(ns|us|ms|s|min|h|d|µs|sec)";
-const SIZE_NAMES: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
+const NUMBER_PATTERN: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
+const TIME_UNIT_PATTERN: &str = "(ns|us|ms|s|min|h|d|µs|sec)";
+const SIZE_UNIT_PATTERN: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
 
 /// Parses a duration into whole nanoseconds, or returns why it is invalid.
 pub fn parse_duration(text: &str) -> Result<Span, String> {
-    Ok(duration(text)?)
+    Ok(try_parse_duration(text)?)
 }
 
-pub(super) fn duration(text: &str) -> Result<Span, InputError> {
+pub(super) fn try_parse_duration(text: &str) -> Result<Span, InputError> {
     let parsed = Dimension::Time.parse(text, ParseContext::default());
     match parsed.map_err(|error| Dimension::Time.to_input_error(&error, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
@@ -38,7 +38,7 @@ pub(super) fn duration(text: &str) -> Result<Span, InputError> {
 }
 
 /// Formats `amount` exactly, in the largest unit that does not exceed it. `units` are powers of ten, largest first.
-fn decimal_text(amount: u64, units: &[(u64, &str)], zero_unit: &str) -> String {
+fn format_decimal(amount: u64, units: &[(u64, &str)], zero_unit: &str) -> String {
     let Some((unit, name)) = units.iter().find(|(unit, _)| amount >= *unit) else { return format!("0{zero_unit}") };
     let whole = amount / unit;
     let rest = amount % unit;
@@ -52,15 +52,15 @@ fn decimal_text(amount: u64, units: &[(u64, &str)], zero_unit: &str) -> String {
 
 /// Formats a duration exactly, in the most readable unit.
 pub fn duration_text(span: Span) -> String {
-    decimal_text(span.0, &[(1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us"), (1, "ns")], "s")
+    format_decimal(span.0, &[(1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us"), (1, "ns")], "s")
 }
 
-fn size_text(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     let binary = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
     match binary.into_iter().find(|(unit, _)| bytes > 0 && bytes.is_multiple_of(*unit) && !bytes.is_multiple_of(1_000))
     {
         Some((unit, name)) => format!("{}{name}", bytes / unit),
-        None => decimal_text(bytes, &[(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB"), (1, "B")], "B"),
+        None => format_decimal(bytes, &[(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB"), (1, "B")], "B"),
     }
 }
 
@@ -85,7 +85,7 @@ impl Decode for Span {
     }
     fn schema(defs: &mut Definitions) -> Json {
         let description = "A duration: a number and a unit.";
-        defs.text("Duration", &format!("^{NUMBER}{TIME_NAMES}$"), description)
+        defs.text("Duration", &format!("^{NUMBER_PATTERN}{TIME_UNIT_PATTERN}$"), description)
     }
 }
 
@@ -107,7 +107,7 @@ impl Decode for SignedSpan {
         json!(format!("{sign}{}", duration_text(Span(self.0.unsigned_abs()))))
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": "string", "pattern": format!("^-?{NUMBER}{TIME_NAMES}$") })
+        json!({ "type": "string", "pattern": format!("^-?{NUMBER_PATTERN}{TIME_UNIT_PATTERN}$") })
     }
 }
 
@@ -136,10 +136,10 @@ impl Rate {
 
 /// Parses a rate, or returns why it is invalid.
 pub fn parse_rate(text: &str) -> Result<Rate, String> {
-    Ok(rate(text)?)
+    Ok(try_parse_rate(text)?)
 }
 
-pub(super) fn rate(text: &str) -> Result<Rate, InputError> {
+pub(super) fn try_parse_rate(text: &str) -> Result<Rate, InputError> {
     let (events, per) = quantity::parse_rate(text).map_err(|error| error.to_input_error(text, "rate", RATE_SYNTAX))?;
     if events.digits == u128::MAX {
         return Err(InputError::new("too large").got(excerpt(text)));
@@ -156,7 +156,11 @@ impl Decode for Rate {
         json!(format!("{}/{}", self.events, unit.1[0]))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Rate", &format!("^{NUMBER}/(us|ms|s|min|h|d|µs|sec)$"), "A rate: decimal, slash and unit of time.")
+        defs.text(
+            "Rate",
+            &format!("^{NUMBER_PATTERN}/(us|ms|s|min|h|d|µs|sec)$"),
+            "A rate: decimal, slash and unit of time.",
+        )
     }
 }
 
@@ -166,10 +170,10 @@ pub struct Size(pub u64);
 
 /// Parses a size, or returns why it is invalid.
 pub fn parse_size(text: &str) -> Result<Size, String> {
-    Ok(size(text)?)
+    Ok(try_parse_size(text)?)
 }
 
-pub(super) fn size(text: &str) -> Result<Size, InputError> {
+pub(super) fn try_parse_size(text: &str) -> Result<Size, InputError> {
     let bytes = Dimension::Size.parse(text, ParseContext::default());
     whole_bytes(bytes.map_err(|error| Dimension::Size.to_input_error(&error, text))?, text).map(Size)
 }
@@ -179,10 +183,10 @@ impl Decode for Size {
         from_text(node, cx, "not a size", SIZE_SYNTAX, parse_size)
     }
     fn encode(&self) -> Json {
-        json!(size_text(self.0))
+        json!(format_size(self.0))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Size", &format!("^{NUMBER}({SIZE_NAMES})$"), "A size: number and unit.")
+        defs.text("Size", &format!("^{NUMBER_PATTERN}({SIZE_UNIT_PATTERN})$"), "A size: number and unit.")
     }
 }
 
@@ -205,10 +209,14 @@ impl Decode for Throughput {
         from_text(node, cx, "not a throughput", THROUGHPUT_SYNTAX, |text| Ok(parse_throughput(text)?))
     }
     fn encode(&self) -> Json {
-        json!(format!("{}/s", size_text(self.0)))
+        json!(format!("{}/s", format_size(self.0)))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Throughput", &format!("^{NUMBER}({SIZE_NAMES}|kbit|Mbit|Gbit|Mb|Gb)/s$"), "A size per second.")
+        defs.text(
+            "Throughput",
+            &format!("^{NUMBER_PATTERN}({SIZE_UNIT_PATTERN}|kbit|Mbit|Gbit|Mb|Gb)/s$"),
+            "A size per second.",
+        )
     }
 }
 
@@ -342,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_are_written_exactly_and_short() {
+    fn durations_format_exactly_and_compactly() {
         for (ns, text) in [(0, "0s"), (1, "1ns"), (1_500, "1.5us"), (20_000_001, "20.000001ms"), (3_000_000_000, "3s")]
         {
             assert_eq!(duration_text(Span(ns)), text);
@@ -352,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_never_suggests_another_quantity() {
+    fn error_never_suggests_a_different_quantity() {
         assert_eq!(parse_duration("5m"), Err("\"5m\" is ambiguous; write \"5ms\" or \"5min\"".into()));
         for input in ["500ps", "300y", "5 mss", "", "ms"] {
             assert!(!parse_duration(input).expect_err(input).contains("did you mean"));
@@ -360,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_numeric_token_is_read_as_a_cassandra_murmur3_token() {
+    fn numeric_token_parses_as_murmur3_token() {
         let token = |text: &str| {
             let node = Node::new(Value::Number(text.into()), crate::scenario::json::Origin::Nowhere);
             Token::decode(&node, &mut Errors::default()).map(|token| token.0.0)
@@ -372,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_rates_and_positions_are_read() {
+    fn parses_sizes_rates_and_positions() {
         assert_eq!((parse_size("1.5kB"), parse_size("2MiB")), (Ok(Size(1_500)), Ok(Size(2 << 20))));
         assert!(parse_size("1.5B").is_err() && parse_size("1e30B").is_err());
         assert_eq!(["100Mb/s", "1GB/h"].map(parse_throughput), [12_500_000, 277_778].map(Throughput).map(Ok));

@@ -4,16 +4,16 @@ use serde_json::Value as Json;
 
 /// The subschemas that may describe the value at one path. A choice has several.
 #[derive(Clone)]
-pub(super) struct Shapes<'a> {
+pub(super) struct SchemaCursor<'a> {
     root: &'a Json,
-    pub all: Vec<&'a Json>,
+    pub schemas: Vec<&'a Json>,
     /// The names of the `$defs` types among the subschemas.
     pub types: Vec<&'a str>,
 }
 
-impl<'a> Shapes<'a> {
-    pub fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> Shapes<'a> {
-        let mut shapes = Shapes { root, all: Vec::new(), types: Vec::new() };
+impl<'a> SchemaCursor<'a> {
+    pub fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> SchemaCursor<'a> {
+        let mut shapes = SchemaCursor { root, schemas: Vec::new(), types: Vec::new() };
         for schema in schemas {
             shapes.add(schema);
         }
@@ -22,10 +22,10 @@ impl<'a> Shapes<'a> {
 
     fn add(&mut self, schema: &'a Json) {
         let Json::Object(keywords) = schema else { return };
-        if self.all.iter().any(|seen| std::ptr::eq(*seen, schema)) {
+        if self.schemas.iter().any(|seen| std::ptr::eq(*seen, schema)) {
             return;
         }
-        self.all.push(schema);
+        self.schemas.push(schema);
         for (keyword, inner) in keywords {
             match (keyword.as_str(), inner) {
                 ("$ref", Json::String(target)) => {
@@ -40,12 +40,12 @@ impl<'a> Shapes<'a> {
     }
 
     /// Returns the value of `keyword` in each subschema that has it.
-    pub fn with(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
-        self.all.iter().filter_map(move |shape| shape.get(keyword))
+    pub fn keyword_values(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
+        self.schemas.iter().filter_map(move |shape| shape.get(keyword))
     }
 
     pub fn fields(&self) -> impl Iterator<Item = (&'a String, &'a Json)> {
-        self.with("properties").filter_map(Json::as_object).flatten()
+        self.keyword_values("properties").filter_map(Json::as_object).flatten()
     }
 
     /// Returns the declared spelling of the field `name`, or `None` if it is unknown or arbitrary keys are allowed
@@ -55,60 +55,60 @@ impl<'a> Shapes<'a> {
             .fields()
             .map(|(declared, _)| declared.as_str())
             .find(|declared| declared.eq_ignore_ascii_case(name))?;
-        if self.with("additionalProperties").any(Json::is_object) {
+        if self.keyword_values("additionalProperties").any(Json::is_object) {
             return None;
         }
         Some(declared)
     }
 
-    pub fn field(&self, name: &str) -> Shapes<'a> {
-        let declared = self.with("properties").filter_map(|fields| fields.get(name));
-        Shapes::new(self.root, declared.chain(self.with("additionalProperties")))
+    pub fn field(&self, name: &str) -> SchemaCursor<'a> {
+        let declared = self.keyword_values("properties").filter_map(|fields| fields.get(name));
+        SchemaCursor::new(self.root, declared.chain(self.keyword_values("additionalProperties")))
     }
 
-    pub fn item(&self, index: usize) -> Shapes<'a> {
-        let tuple_items = self.with("prefixItems").filter_map(|items| items.get(index));
-        Shapes::new(self.root, self.with("items").chain(tuple_items))
+    pub fn item(&self, index: usize) -> SchemaCursor<'a> {
+        let tuple_items = self.keyword_values("prefixItems").filter_map(|items| items.get(index));
+        SchemaCursor::new(self.root, self.keyword_values("items").chain(tuple_items))
     }
 
     /// Descends by one path segment: a field, a list item, or `*` for any variant.
-    pub fn step(&self, segment: &str) -> Shapes<'a> {
-        let inner = self.field(segment).all.into_iter().chain(self.item(0).all);
+    pub fn descend(&self, segment: &str) -> SchemaCursor<'a> {
+        let inner = self.field(segment).schemas.into_iter().chain(self.item(0).schemas);
         if segment == "*" {
-            return Shapes::new(self.root, inner.chain(self.fields().map(|(_, field)| field)));
+            return SchemaCursor::new(self.root, inner.chain(self.fields().map(|(_, field)| field)));
         }
-        Shapes::new(self.root, inner)
+        SchemaCursor::new(self.root, inner)
     }
 
-    pub fn at(&self, segments: &[String]) -> Shapes<'a> {
-        segments.iter().fold(self.clone(), |shapes, segment| shapes.step(segment))
+    pub fn descend_path(&self, segments: &[String]) -> SchemaCursor<'a> {
+        segments.iter().fold(self.clone(), |shapes, segment| shapes.descend(segment))
     }
 
     /// Returns whether the fields are variants of a choice, of which a value has exactly one.
     pub fn is_choice(&self) -> bool {
-        self.with("properties").count() > 1
+        self.keyword_values("properties").count() > 1
     }
 
-    pub fn is(&self, declared_type: &str) -> bool {
+    pub fn is_type(&self, declared_type: &str) -> bool {
         self.types.contains(&declared_type)
     }
 
     pub fn is_percentiles(&self) -> bool {
-        self.is("PercentilesOfDuration") || self.is("PercentilesOfSize")
+        self.is_type("PercentilesOfDuration") || self.is_type("PercentilesOfSize")
     }
 
-    pub fn allowed_words(&self) -> impl Iterator<Item = &'a str> {
-        let listed = self.with("enum").filter_map(Json::as_array).flatten();
-        listed.chain(self.with("const")).filter_map(Json::as_str)
+    pub fn allowed_keywords(&self) -> impl Iterator<Item = &'a str> {
+        let listed = self.keyword_values("enum").filter_map(Json::as_array).flatten();
+        listed.chain(self.keyword_values("const")).filter_map(Json::as_str)
     }
 
     pub fn has_type(&self, name: &str) -> bool {
-        self.with("type").any(|kind| kind == name || kind[0] == name)
+        self.keyword_values("type").any(|kind| kind == name || kind[0] == name)
     }
 
     /// Returns whether a string here may be a user-defined name.
-    pub fn takes_names(&self) -> bool {
-        self.all.iter().any(|shape| accepts_any_name(shape))
+    pub fn accepts_names(&self) -> bool {
+        self.schemas.iter().any(|shape| accepts_any_name(shape))
     }
 }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 
 use super::json::{Entry, Node, Origin, Value};
-use super::shapes::Shapes;
+use super::shapes::SchemaCursor;
 use super::spec::{Chaos, percentiles};
 use super::{paths, requirement, spelling};
 use crate::kernel::sort;
@@ -27,12 +27,12 @@ const ACTIONS: [(&str, &str); 6] = [
 ];
 
 /// Expands an abbreviated path. Any other path is returned unchanged.
-pub(crate) fn long_path(path: &str) -> String {
+pub(crate) fn expand_path(path: &str) -> String {
     let eq = |segment: &str, name: &str| segment.eq_ignore_ascii_case(name);
     let path = without_brackets(path);
     let path = with_omitted_prefix(&path).unwrap_or(path);
     if let Some((distribution, name)) = path.rsplit_once(".percentiles.") {
-        return format!("{distribution}.percentiles.{}", percentiles::field_name(name));
+        return format!("{distribution}.percentiles.{}", percentiles::canonical_field_name(name));
     }
     match path.split('.').collect::<Vec<_>>()[..] {
         ["cluster", "replication", "n", region] if is_region(region) => {
@@ -49,7 +49,7 @@ pub(crate) fn long_path(path: &str) -> String {
 pub(crate) fn with_omitted_prefix(path: &str) -> Option<String> {
     let (first, rest) = path.split_at(path.find('.').unwrap_or(path.len()));
     let schema = super::shared_schema();
-    let root = Shapes::new(&schema, [&*schema]);
+    let root = SchemaCursor::new(&schema, [&*schema]);
     if root.field_name(first).is_some() {
         return None;
     }
@@ -75,17 +75,18 @@ fn without_brackets(path: &str) -> String {
 
 /// Returns the path that an override or axis actually sets. A short form abbreviates one field of an object, so it sets
 /// only that field of the existing object: `keys=1000` keeps a Zipf distribution.
-pub(super) fn path_for(value: &Node, path: &str, tree: &Node, schema: &Json) -> String {
-    let normalized = spelling::respell_path(path, schema);
-    let shapes = normalized.split('.').fold(Shapes::new(schema, [schema]), |shapes, segment| shapes.step(segment));
+pub(super) fn target_path(value: &Node, path: &str, tree: &Node, schema: &Json) -> String {
+    let normalized = spelling::normalize_path(path, schema);
+    let shapes =
+        normalized.split('.').fold(SchemaCursor::new(schema, [schema]), |shapes, segment| shapes.descend(segment));
     let field = |existing: &Node| match (&value.value, &existing.value) {
-        (_, Value::Map(forms)) if is_count_of_keys(&shapes, value) => {
-            let form = forms.iter().find(|form| form.node.given("count").is_some())?;
+        (_, Value::Map(forms)) if is_key_count(&shapes, value) => {
+            let form = forms.iter().find(|form| form.node.get_non_null("count").is_some())?;
             Some(format!("{}.count", form.name))
         }
         (Value::Text(_) | Value::List(_), _) => {
-            let (_, field) = ACTIONS.iter().find(|(action, _)| shapes.is(action))?;
-            existing.given(field).map(|_| field.to_string())
+            let (_, field) = ACTIONS.iter().find(|(action, _)| shapes.is_type(action))?;
+            existing.get_non_null(field).map(|_| field.to_string())
         }
         _ => None,
     };
@@ -101,16 +102,18 @@ pub(super) fn has_other_fields(tree: &Node, field: &str) -> bool {
         || entries.iter().any(|entry| entry.name != name && entry.node.value != Value::Null)
 }
 
-fn is_count_of_keys(shapes: &Shapes<'_>, node: &Node) -> bool {
-    let is_unquoted_number = |text: &str| node.origin.is_typed() && text.starts_with(|c: char| c.is_ascii_digit());
-    (matches!(node.value, Value::Number(_)) || node.as_text().is_some_and(is_unquoted_number)) && shapes.is("KeyChoice")
+fn is_key_count(shapes: &SchemaCursor<'_>, node: &Node) -> bool {
+    let is_unquoted_number =
+        |text: &str| node.origin.may_be_command_line() && text.starts_with(|c: char| c.is_ascii_digit());
+    (matches!(node.value, Value::Number(_)) || node.as_text().is_some_and(is_unquoted_number))
+        && shapes.is_type("KeyChoice")
 }
 
 /// Derives an axis name from its path: the fewest trailing segments that distinguish it from the other `paths`.
 pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
-    let full_path = long_path(path).to_lowercase();
+    let full_path = expand_path(path).to_lowercase();
     let others: Vec<_> =
-        paths.into_iter().map(|path| long_path(path).to_lowercase()).filter(|other| *other != full_path).collect();
+        paths.into_iter().map(|path| expand_path(path).to_lowercase()).filter(|other| *other != full_path).collect();
     let suffixes = full_path.rmatch_indices('.').map(|(dot, _)| &full_path[dot..]);
     let mut distinct = suffixes.enumerate().filter(|(_, suffix)| !others.iter().any(|other| other.ends_with(suffix)));
     let suffix =
@@ -119,13 +122,13 @@ pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>
 }
 
 /// Expands `node` if it is a short form of the type that `shapes` describes. Does not recurse.
-pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
-    if is_count_of_keys(shapes, node) {
-        *node = node.clone().under("count").under("uniform");
+pub(super) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
+    if is_key_count(shapes, node) {
+        *node = node.clone().wrap_in("count").wrap_in("uniform");
         return;
     }
     match &mut node.value {
-        Value::Text(text) if shapes.is("Expectation") => {
+        Value::Text(text) if shapes.is_type("Expectation") => {
             // Treat an unknown word without an operator or dot as a misspelled property, which gets a suggestion later.
             let is_property = text.trim().chars().all(|c| c.is_alphanumeric() || c == '_');
             let expanded = requirement::parse(text).ok().or(is_property.then(|| json!({ "property": text.trim() })));
@@ -133,38 +136,39 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
                 *node = Node::from_json(&expanded, &node.origin);
             }
         }
-        Value::Text(word) if shapes.is("Chaos") && word.eq_ignore_ascii_case("off") => {
-            node.value = Value::Map(only_classes(&[], &node.origin));
+        Value::Text(word) if shapes.is_type("Chaos") && word.eq_ignore_ascii_case("off") => {
+            node.value = Value::Map(enable_only_classes(&[], &node.origin));
         }
-        Value::Text(word) if shapes.is("Chaos") && word.eq_ignore_ascii_case("on") => {
+        Value::Text(word) if shapes.is_type("Chaos") && word.eq_ignore_ascii_case("on") => {
             node.value = Value::Map(Vec::new())
         }
-        Value::List(listed) if shapes.is("Chaos") && listed.iter().all(|class| class.as_text().is_some()) => {
-            node.value = Value::Map(only_classes(listed, &node.origin));
+        Value::List(listed) if shapes.is_type("Chaos") && listed.iter().all(|class| class.as_text().is_some()) => {
+            node.value = Value::Map(enable_only_classes(listed, &node.origin));
         }
         Value::Text(_) | Value::List(_) => {
-            if let Some((_, field)) = ACTIONS.iter().find(|(action, _)| shapes.is(action)) {
-                *node = node.clone().under(field);
+            if let Some((_, field)) = ACTIONS.iter().find(|(action, _)| shapes.is_type(action)) {
+                *node = node.clone().wrap_in(field);
             }
         }
-        Value::Map(entries) if shapes.is("Chaos") && unlisted_class(entries).is_none() => expand_faults(entries),
+        Value::Map(entries) if shapes.is_type("Chaos") && unlisted_class(entries).is_none() => expand_faults(entries),
         Value::Map(entries)
-            if shapes.is("RegionalCopies")
+            if shapes.is_type("RegionalCopies")
                 && !entries.is_empty()
                 && entries.iter().all(|entry| is_region(&entry.name)) =>
         {
-            *node = node.clone().under("per_region")
+            *node = node.clone().wrap_in("per_region")
         }
-        Value::Map(entries) if shapes.is("ClientGroup") => expand_rate(entries),
+        Value::Map(entries) if shapes.is_type("ClientGroup") => expand_rate(entries),
         Value::Map(entries) if shapes.is_percentiles() => {
             for entry in entries {
-                entry.name = percentiles::field_name(&entry.name);
+                entry.name = percentiles::canonical_field_name(&entry.name);
             }
         }
-        Value::Map(_) if shapes.is("Axis") => expand_objects(node),
+        Value::Map(_) if shapes.is_type("Axis") => expand_object_values(node),
         // An object with `path` or `points` is a single axis that lacks its brackets, not a map from paths to values.
         Value::Map(entries)
-            if shapes.item(0).is("Axis") && !entries.iter().any(|entry| matches!(&*entry.name, "path" | "points")) =>
+            if shapes.item(0).is_type("Axis")
+                && !entries.iter().any(|entry| matches!(&*entry.name, "path" | "points")) =>
         {
             entries.retain(|entry| entry.node.value != Value::Null);
             // More than `MAX_AXES` axes are rejected later, and comparing all their paths would be slow.
@@ -173,19 +177,20 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
             let mut named: Vec<_> = entries.drain(..).map(|entry| (name(&entry), entry)).collect();
             // JSON objects have no order, and tools that rewrite a file may change it.
             sort::by_key(&mut named, |(name, _)| name.clone());
-            node.value = Value::List(named.into_iter().map(axis).collect());
+            node.value = Value::List(named.into_iter().map(build_axis).collect());
         }
         _ => {}
     }
 }
 
 /// Returns the fields of `chaos` that enable the listed fault classes and disable all others.
-fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
+fn enable_only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
     let mut entries: Vec<_> =
         listed.iter().filter_map(|class| Some(text_entry(class.as_text()?, "on", &class.origin))).collect();
     let is_listed = |name: &str| listed.iter().filter_map(Node::as_text).any(|class| class.eq_ignore_ascii_case(name));
-    entries
-        .extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| text_entry(name, "off", origin)));
+    entries.extend(
+        Chaos::DEFAULT_CLASSES.into_iter().filter(|name| !is_listed(name)).map(|name| text_entry(name, "off", origin)),
+    );
     entries
 }
 
@@ -198,8 +203,9 @@ fn text_entry(name: &str, word: &str, origin: &Origin) -> Entry {
 pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
     let faults =
         &chaos.iter().find(|entry| entry.name.eq_ignore_ascii_case("faults") && entry.node.value != Value::Null)?.node;
-    let is_listed =
-        |name: &str| members(faults).iter().filter_map(Node::as_text).any(|fault| fault.eq_ignore_ascii_case(name));
+    let is_listed = |name: &str| {
+        items_or_self(faults).iter().filter_map(Node::as_text).any(|fault| fault.eq_ignore_ascii_case(name))
+    };
     chaos
         .iter()
         .filter(|entry| matches!(entry.node.value, Value::Map(_)))
@@ -208,7 +214,7 @@ pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
 }
 
 /// Returns the items of a list, or else the value itself as a single item.
-fn members(node: &Node) -> &[Node] {
+fn items_or_self(node: &Node) -> &[Node] {
     if let Value::List(list) = &node.value { list } else { std::slice::from_ref(node) }
 }
 
@@ -219,14 +225,17 @@ pub(super) fn expand_faults(chaos: &mut Vec<Entry>) {
     let Some(faults) = chaos.iter().find(|entry| has_name(entry, "faults")).map(|entry| entry.node.clone()) else {
         return;
     };
-    let listed = members(&faults);
+    let listed = items_or_self(&faults);
     let Some(names) = listed.iter().map(Node::as_text).collect::<Option<Vec<_>>>() else { return };
     chaos.retain(|entry| {
-        let is_replaced =
-            Chaos::USUAL.iter().chain(&Chaos::ON_REQUEST).chain(&["faults"]).any(|name| has_name(entry, name));
+        let is_replaced = Chaos::DEFAULT_CLASSES
+            .iter()
+            .chain(&Chaos::OPT_IN_CLASSES)
+            .chain(&["faults"])
+            .any(|name| has_name(entry, name));
         !is_replaced || matches!(entry.node.value, Value::Map(_)) && names.iter().any(|name| has_name(entry, name))
     });
-    for class in only_classes(listed, &faults.origin) {
+    for class in enable_only_classes(listed, &faults.origin) {
         if !chaos.iter().any(|entry| has_name(entry, &class.name)) {
             chaos.push(class);
         }
@@ -244,25 +253,25 @@ fn expand_rate(group: &mut Vec<Entry>) {
     if !group.iter().any(|entry| has_name(entry, "arrival")) {
         for entry in group.iter_mut().filter(|entry| has_name(entry, "rate")) {
             entry.name = "arrival".into();
-            entry.node = entry.node.clone().under("rate").under("open");
+            entry.node = entry.node.clone().wrap_in("rate").wrap_in("open");
         }
     }
 }
 
-fn axis((name, Entry { name: path, origin, node: values }): (String, Entry)) -> Node {
+fn build_axis((name, Entry { name: path, origin, node: values }): (String, Entry)) -> Node {
     let mut axis = Node::from_json(&json!({ "name": name, "path": path }), &origin);
     axis.set_if_absent("values", values);
     axis
 }
 
 /// Turns the `values` of an axis into labelled `points`, if some are objects or lists.
-fn expand_objects(axis: &mut Node) {
+fn expand_object_values(axis: &mut Node) {
     let (Some(path), Some(Node { value: Value::List(values), origin })) =
         (axis.get("path").and_then(Node::as_text), axis.get("values"))
     else {
         return;
     };
-    if axis.given("points").is_some()
+    if axis.get_non_null("points").is_some()
         || !values.iter().any(|value| matches!(value.value, Value::Map(_) | Value::List(_)))
     {
         return;
@@ -271,8 +280,8 @@ fn expand_objects(axis: &mut Node) {
         if value.value == Value::Null {
             return value.clone();
         }
-        let mut point = Node::from_json(&json!({ "label": label(value) }), &value.origin);
-        point.set_if_absent("set", value.clone().under(path));
+        let mut point = Node::from_json(&json!({ "label": value_label(value) }), &value.origin);
+        point.set_if_absent("set", value.clone().wrap_in(path));
         point
     });
     let points = Node::new(Value::List(points.collect()), origin.clone());
@@ -283,16 +292,16 @@ fn expand_objects(axis: &mut Node) {
 }
 
 /// Formats a value without punctuation, like `get 95 update 5`. Fields are sorted, because objects are unordered.
-fn label(value: &Node) -> String {
+fn value_label(value: &Node) -> String {
     match &value.value {
         Value::Map(entries) if !entries.is_empty() => {
             let fields =
-                BTreeSet::from_iter(entries.iter().map(|entry| format!("{} {}", entry.name, label(&entry.node))));
+                BTreeSet::from_iter(entries.iter().map(|entry| format!("{} {}", entry.name, value_label(&entry.node))));
             Vec::from_iter(fields).join(" ")
         }
         Value::List(list) if !list.is_empty() => {
             let has_lists = list.iter().any(|item| matches!(item.value, Value::List(_) | Value::Map(_)));
-            list.iter().map(label).collect::<Vec<_>>().join(if has_lists { " / " } else { " " })
+            list.iter().map(value_label).collect::<Vec<_>>().join(if has_lists { " / " } else { " " })
         }
         Value::Text(text) | Value::Number(text) => text.clone(),
         _ => value.to_json().to_string(),
@@ -300,7 +309,7 @@ fn label(value: &Node) -> String {
 }
 
 /// Names the client group `users` if it is the only one and has no name.
-pub(super) fn name_only_group(tree: &mut Node) {
+pub(super) fn name_sole_client_group(tree: &mut Node) {
     let Some(Node { value: Value::List(groups), .. }) = tree.get_mut("clients") else { return };
     let mut groups = groups.iter_mut().filter(|group| group.value != Value::Null);
     if let (Some(only), None) = (groups.next(), groups.next()) {
@@ -314,7 +323,7 @@ pub(super) fn add_to_schema(defs: &mut Json) {
         let short = defs[action]["properties"][field].clone();
         also_allow(&mut defs[action], short);
     }
-    let classes = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat();
+    let classes = [&Chaos::DEFAULT_CLASSES[..], &Chaos::OPT_IN_CLASSES].concat();
     let listed =
         json!({ "type": "array", "items": { "enum": classes }, "description": "Only these classes of faults." });
     defs["Chaos"]["properties"]["faults"] = listed.clone();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 pub(crate) use dynamo_sim_data::files::cache::ParseCache;
 
-use super::errors::{Bases, Errors};
+use super::errors::{Errors, SourceMap};
 use super::json::MAX_BYTES;
 use super::policies::Policies;
 use super::text::{DecodedText, decode, read_file};
@@ -25,7 +25,7 @@ pub trait Source: Sync {
     }
     /// Returns the default name of the experiment, which is the file stem.
     fn stem(&self) -> &str {
-        stem_of(self.name())
+        file_stem(self.name())
     }
     /// Returns a notice about anything that had to be guessed while reading the text.
     fn notice(&self) -> Option<&str> {
@@ -42,7 +42,7 @@ pub trait Source: Sync {
     }
     /// If the text was merged from several files, returns its source map or the errors in those files.
     #[doc(hidden)]
-    fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
+    fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         None
     }
     /// Returns whether the scenario was stored by a release before 0.11. In those releases, a short form in an override
@@ -70,14 +70,14 @@ pub trait Source: Sync {
 }
 
 /// Creates the error collection for a scenario, starting with any errors from merging its bases.
-pub(super) fn errors_of(source: &dyn Source) -> Errors {
+pub(super) fn new_errors(source: &dyn Source) -> Errors {
     match source.bases().cloned().transpose() {
         Ok(bases) => Errors::new(source.name(), source.text()).with_bases(bases),
         Err(errors) => errors,
     }
 }
 
-pub(crate) fn stem_of(file: &str) -> &str {
+pub(crate) fn file_stem(file: &str) -> &str {
     let name = file.rsplit(['/', '\\']).next().unwrap_or("");
     match name.strip_suffix(".jsonc").or_else(|| name.strip_suffix(".json")) {
         // The stem becomes the name of a directory, so it cannot be `.` or `..`.
@@ -164,7 +164,7 @@ impl CachingSource {
     }
 
     /// Wraps a source without a cache of parsed files, so that each distribution built from it owns its samples.
-    pub fn without_sharing(source: Arc<dyn Source + Send>) -> CachingSource {
+    pub fn uncached(source: Arc<dyn Source + Send>) -> CachingSource {
         let policies = source.policies();
         CachingSource(source, policies, None)
     }
@@ -192,7 +192,7 @@ impl Source for CachingSource {
     fn parsed_files(&self) -> Option<&ParseCache> {
         self.2.as_ref().map(|cache| self.0.parsed_files().unwrap_or(cache))
     }
-    fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
+    fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         self.0.bases()
     }
     fn is_before_0_11(&self) -> bool {

@@ -10,7 +10,7 @@ pub(super) const ANY_SPARE: &str = "spare";
 /// Replaces each `spare`, in script order, with the first spare node that no other step adds. If none is left, the name
 /// stays and validation reports it.
 pub(super) fn resolve(spec: &mut Spec) {
-    let added = BTreeSet::from_iter(spec.script.iter_mut().filter_map(new_member).map(|name| name.clone()));
+    let added = BTreeSet::from_iter(spec.script.iter_mut().filter_map(joining_node_name).map(|name| name.clone()));
     if !added.contains(ANY_SPARE) {
         return;
     }
@@ -20,13 +20,13 @@ pub(super) fn resolve(spec: &mut Spec) {
     }
 
     let unused = names.nodes.iter().filter(|node| !node.member && !added.contains(&node.name));
-    let placeholders = spec.script.iter_mut().filter_map(new_member).filter(|name| *name == ANY_SPARE);
+    let placeholders = spec.script.iter_mut().filter_map(joining_node_name).filter(|name| *name == ANY_SPARE);
     for (placeholder, node) in placeholders.zip(unused) {
         placeholder.clone_from(&node.name);
     }
 }
 
-fn new_member(step: &mut Step) -> Option<&mut String> {
+fn joining_node_name(step: &mut Step) -> Option<&mut String> {
     match &mut step.action {
         Action::Join(join) => Some(&mut join.node.0),
         Action::Replace(replace) => Some(&mut replace.with.0),

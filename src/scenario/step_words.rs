@@ -7,24 +7,24 @@ use crate::measure::humanize::{compact_number, pluralize, precise_percent, span,
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
 /// The maximum number of selector terms listed in a description.
-const NAMED_MAX: usize = 6;
+const MAX_LISTED_TERMS: usize = 6;
 
 /// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a step that does not affect the cluster.
-pub(crate) fn sentence(step: &Step, spec: &Spec) -> Option<String> {
+pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
     let (description, suffix) = match &step.action {
-        Action::Crash(crash) => crash_words(crash, step.for_.is_none() && has_restarts, spec),
-        Action::Wipe(wipe) => (wipe_words(wipe), " (the nodes stay up)".into()),
+        Action::Crash(crash) => describe_crash(crash, step.for_.is_none() && has_restarts, spec),
+        Action::Wipe(wipe) => (describe_wipe(wipe), " (the nodes stay up)".into()),
         Action::Cut(cut)
             if !spec.clients.is_empty() && cut.between.as_ref().is_some_and(|sides| are_only_nodes(sides)) =>
         {
-            (action_words(&step.action)?, " (clients reach every side)".into())
+            (describe_action(&step.action)?, " (clients reach every side)".into())
         }
-        other => (action_words(other)?, String::new()),
+        other => (describe_action(other)?, String::new()),
     };
     let is_open_ended = step.action.may_last() && !(has_restarts && matches!(step.action, Action::Crash(_)));
     let name = step.name.as_ref().map_or(String::new(), |name| format!("`{name}`: "));
-    Some(format!("{name}{description} {}{suffix}", time_words(step, is_open_ended)))
+    Some(format!("{name}{description} {}{suffix}", describe_timing(step, is_open_ended)))
 }
 
 /// Returns a short table label for the duration of a step, such as `n2 down`, if there is one.
@@ -44,8 +44,8 @@ fn are_only_nodes(sides: &[Selector]) -> bool {
     parts.all(|part| matches!(part, Select::Node(_) | Select::All | Select::Replicas(_) | Select::Some(..)))
 }
 
-fn who(selector: &Selector) -> String {
-    fn one(part: &Select) -> String {
+fn describe_selector(selector: &Selector) -> String {
+    fn describe_term(part: &Select) -> String {
         match part {
             Select::Node(name) => name.to_string(),
             Select::All => "all nodes".into(),
@@ -55,24 +55,27 @@ fn who(selector: &Selector) -> String {
             Select::Client(name) => format!("client {name}"),
             Select::Clients => "all clients".into(),
             Select::Some(count, inner) if **inner == Select::All => pluralize(count, "random node"),
-            Select::Some(count, inner) => format!("{} of {}", pluralize(count, "node"), one(inner)),
+            Select::Some(count, inner) => format!("{} of {}", pluralize(count, "node"), describe_term(inner)),
         }
     }
-    truncated_list(selector.0.iter().map(one).collect::<Vec<_>>().iter().map(String::as_str), NAMED_MAX)
+    truncated_list(
+        selector.0.iter().map(describe_term).collect::<Vec<_>>().iter().map(String::as_str),
+        MAX_LISTED_TERMS,
+    )
 }
 
 /// Formats the selector as a subject, followed by the singular or plural form of the verb.
-fn doing(selector: &Selector, [singular, plural]: [&str; 2]) -> String {
+fn subject_and_verb(selector: &Selector, [singular, plural]: [&str; 2]) -> String {
     let is_singular = matches!(
         selector.0[..],
         [Select::Node(_) | Select::Rack(_) | Select::Region(_) | Select::Client(_) | Select::Some(1, _)]
     );
-    format!("{} {}", who(selector), if is_singular { singular } else { plural })
+    format!("{} {}", describe_selector(selector), if is_singular { singular } else { plural })
 }
 
-fn crash_words(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, String) {
+fn describe_crash(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, String) {
     // A node without power does not reject requests, so real clients would wait for it.
-    let is_detected_immediately = spec.clients.iter().any(ClientGroup::knows_failures_at_once);
+    let is_detected_immediately = spec.clients.iter().any(ClientGroup::detects_failures_immediately);
     let mut details = Vec::new();
     if crash.announced {
         details.push("clean shutdown");
@@ -92,19 +95,22 @@ fn crash_words(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, String)
 
     let detail_list = details.join(", ");
     let verb = if is_instant { ["crashes", "crash"] } else { ["is down", "are down"] };
-    (doing(&crash.nodes, verb), if detail_list.is_empty() { detail_list } else { format!(" ({detail_list})") })
+    (
+        subject_and_verb(&crash.nodes, verb),
+        if detail_list.is_empty() { detail_list } else { format!(" ({detail_list})") },
+    )
 }
 
-fn wipe_words(wipe: &Wipe) -> String {
+fn describe_wipe(wipe: &Wipe) -> String {
     let lost = match (&wipe.keys, wipe.fraction) {
         (Some(keys), _) => pluralize(keys.len(), "key"),
         (None, Some(fraction)) => format!("{} of the keys", precise_percent(fraction.0)),
         (None, None) => "all data".into(),
     };
-    format!("{} {lost}", doing(&wipe.nodes, ["loses", "lose"]))
+    format!("{} {lost}", subject_and_verb(&wipe.nodes, ["loses", "lose"]))
 }
 
-fn slow_words(slow: &Slow) -> String {
+fn describe_slowdown(slow: &Slow) -> String {
     let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, factor)| *factor != 1.0);
     let parts: Vec<_> =
         parts.map(|(resource, factor)| format!("{} times slower {resource}", compact_number(factor))).collect();
@@ -113,17 +119,21 @@ fn slow_words(slow: &Slow) -> String {
         [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
         _ => parts.join(" and "),
     };
-    format!("{} {effect}", doing(&slow.nodes, ["has", "have"]))
+    format!("{} {effect}", subject_and_verb(&slow.nodes, ["has", "have"]))
 }
 
-fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Selector>) -> String {
+fn describe_endpoints(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Selector>) -> String {
     match between {
-        Some(sides) => format!("between {}", sides.iter().map(who).collect::<Vec<_>>().join(" | ")),
-        None => format!("from {} to {}", from.map_or("all".into(), who), to.map_or("all".into(), who)),
+        Some(sides) => format!("between {}", sides.iter().map(describe_selector).collect::<Vec<_>>().join(" | ")),
+        None => format!(
+            "from {} to {}",
+            from.map_or("all".into(), describe_selector),
+            to.map_or("all".into(), describe_selector)
+        ),
     }
 }
 
-fn link_words(link: &LinkFault) -> String {
+fn describe_link_fault(link: &LinkFault) -> String {
     let effects = [
         link.loss.map(|loss| format!("lose {} of messages", precise_percent(loss.0))),
         link.duplicate.map(|fraction| format!("duplicate {} of messages", precise_percent(fraction.0))),
@@ -131,36 +141,39 @@ fn link_words(link: &LinkFault) -> String {
         link.extra.as_ref().map(|_| "have an extra delay".into()),
     ];
     let effects = effects.into_iter().flatten().collect::<Vec<_>>().join(" and ");
-    format!("links {} {effects}", ends(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
+    format!("links {} {effects}", describe_endpoints(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
 }
 
-fn action_words(action: &Action) -> Option<String> {
+fn describe_action(action: &Action) -> Option<String> {
     Some(match action {
-        Action::Restart(step) => doing(&step.nodes, ["restarts", "restart"]),
-        Action::Pause(step) => doing(&step.nodes, ["is paused", "are paused"]),
-        Action::Slow(slow) => slow_words(slow),
+        Action::Restart(step) => subject_and_verb(&step.nodes, ["restarts", "restart"]),
+        Action::Pause(step) => subject_and_verb(&step.nodes, ["is paused", "are paused"]),
+        Action::Slow(slow) => describe_slowdown(slow),
         Action::DiskError(error) => {
             let access = match error.on {
                 FailingAccess::Read => "reads",
                 FailingAccess::Write => "writes",
                 FailingAccess::Both => "reads and writes",
             };
-            format!("{} of disk {access} fail on {}", precise_percent(error.chance.0), who(&error.nodes))
+            format!("{} of disk {access} fail on {}", precise_percent(error.chance.0), describe_selector(&error.nodes))
         }
         Action::Skew(skew) => {
             let offset = span(Span(skew.by.0.unsigned_abs()));
             let direction = if skew.by.0 < 0 { "behind" } else { "ahead" };
-            format!("{} {offset} {direction}", doing(&skew.nodes, ["has a clock", "have clocks"]))
+            format!("{} {offset} {direction}", subject_and_verb(&skew.nodes, ["has a clock", "have clocks"]))
         }
         Action::Cut(cut) => {
-            format!("the network is cut {}", ends(cut.between.as_ref(), cut.from.as_ref(), cut.to.as_ref()))
+            format!(
+                "the network is cut {}",
+                describe_endpoints(cut.between.as_ref(), cut.from.as_ref(), cut.to.as_ref())
+            )
         }
-        Action::Link(link) => link_words(link),
+        Action::Link(link) => describe_link_fault(link),
         Action::Join(step) => format!("{} joins", step.node),
         Action::Leave(step) => format!("{} leaves", step.node),
         Action::Replace(step) => format!("{} replaces {}", step.with, step.node),
-        Action::Cleanup(step) => doing(&step.nodes, ["is cleaned up", "are cleaned up"]),
-        Action::Repair(step) => doing(&step.nodes, ["is repaired", "are repaired"]),
+        Action::Cleanup(step) => subject_and_verb(&step.nodes, ["is cleaned up", "are cleaned up"]),
+        Action::Repair(step) => subject_and_verb(&step.nodes, ["is repaired", "are repaired"]),
         Action::Replicate(_) => "N changes".into(),
         Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", compact_number(load.factor)),
         Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", precise_percent(load.hot.0)),
@@ -179,7 +192,7 @@ fn action_words(action: &Action) -> Option<String> {
 }
 
 /// Describes when a step happens. If `is_open_ended` is set, a step without `for` lasts until the end of the run.
-fn time_words(step: &Step, is_open_ended: bool) -> String {
+fn describe_timing(step: &Step, is_open_ended: bool) -> String {
     let format_time = |time: Span| if time == Span::ZERO { "0 s".into() } else { timestamp(SimTime(time.0)) };
     let is_instant = !is_open_ended && step.for_.is_none() && step.in_turn.is_none() && step.repeat.is_none();
     let preposition = if is_instant { "" } else { "from " };

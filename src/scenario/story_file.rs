@@ -13,19 +13,19 @@ use crate::kernel::time::Span;
 const SERVICE_TIMES: [(&str, &str); 5] =
     [("", "cpu"), ("/storage", "read"), ("/storage", "write"), ("/storage", "throughput"), ("/storage/cache", "hit")];
 
-pub(crate) struct StoryFile(Json);
+pub(crate) struct ExecutionTemplate(Json);
 
 /// The expectation that a generated file states about a property or metric.
 #[derive(Clone, Copy)]
-pub(crate) enum Expected<'a> {
+pub(crate) enum ExpectedOutcome<'a> {
     Property(&'a str),
     Violation(&'a str),
     Zero(&'a str),
 }
 
-impl StoryFile {
+impl ExecutionTemplate {
     /// Creates the template. Each message takes `hop`, and background work takes `slow`. `spec` is the decoded `draft`.
-    pub fn new(draft: &Draft<'_>, spec: &Spec, hop: Span, slow: Span) -> StoryFile {
+    pub fn new(draft: &Draft<'_>, spec: &Spec, hop: Span, slow: Span) -> ExecutionTemplate {
         let pick_fields = |from: &Json, fields: &[&str]| -> Json {
             fields.iter().filter_map(|field| Some((*field, from.get(field)?.clone()))).collect()
         };
@@ -53,7 +53,7 @@ impl StoryFile {
         if names.regions.len() > 1 {
             json["network"]["between_regions"] = delay(hop * 2);
         }
-        StoryFile(json)
+        ExecutionTemplate(json)
     }
 
     pub fn without_script(&self) -> String {
@@ -61,7 +61,7 @@ impl StoryFile {
     }
 
     /// Returns the file's text with the durations, keys and script of `execution`.
-    pub fn with_script(&self, execution: &Spec, expected: Expected<'_>, about: &str) -> String {
+    pub fn with_script(&self, execution: &Spec, expected: ExpectedOutcome<'_>, about: &str) -> String {
         let mut file = json!({ "version": self.0["version"], "about": about });
         let execution = execution.encode();
         for (field, value) in self.0.as_object().into_iter().flatten() {
@@ -71,10 +71,10 @@ impl StoryFile {
             file[field] = execution[field].clone();
         }
         file["expect"] = match expected {
-            Expected::Property(name) => json!([name]),
-            Expected::Violation(name) => json!([{ "property": name, "must": "break" }]),
-            Expected::Zero(name) => json!([{ "metric": name, "equals": 0 }]),
+            ExpectedOutcome::Property(name) => json!([name]),
+            ExpectedOutcome::Violation(name) => json!([{ "property": name, "must": "break" }]),
+            ExpectedOutcome::Zero(name) => json!([{ "metric": name, "equals": 0 }]),
         };
-        layout::text(&file)
+        layout::format_pretty(&file)
     }
 }

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
-use super::short_forms::{MAX_AXES, has_other_fields, long_path, path_for};
+use super::short_forms::{MAX_AXES, expand_path, has_other_fields, target_path};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::switches::{SwitchRule, kept_settings_at};
 use super::text::escape_control_chars;
@@ -17,9 +17,10 @@ use crate::measure::Metric;
 /// The maximum number of settings in a sweep.
 pub const MAX_SETTINGS: u64 = 10_000;
 /// The maximum total number of JSON values in all settings. Each setting is a copy of the scenario.
-const MAX_VALUES_OF_SETTINGS: u64 = 1 << 25;
+const MAX_TOTAL_VALUES: u64 = 1 << 25;
 
-const NAMED_AXES: &str = r#"in a list, each has its own: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
+const DUPLICATE_NAME_HINT: &str =
+    r#"in a list, each has its own: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
 
 /// The value or label of one axis in a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,7 +40,7 @@ pub fn is_column(name: &str) -> bool {
 
 /// Returns a free name for an axis that clashes with a built-in column, so that adding a column never invalidates a
 /// scenario.
-pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+pub(crate) fn disambiguate_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{name}_axis");
     while is_column(&name) || is_taken(&name) {
         name.push_str("_axis");
@@ -48,12 +49,12 @@ pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
 }
 
 /// Returns an axis name as written in the scenario, without the suffix that avoids a clash with a column.
-pub(crate) fn written_name(axis: &str) -> &str {
+pub(crate) fn original_axis_name(axis: &str) -> &str {
     axis.strip_suffix("_axis").filter(|name| is_column(name)).unwrap_or(axis)
 }
 
 /// Finds the axis that `name` refers to among the axis names in results. `name` may be the name in the scenario file.
-pub(crate) fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn find_axis<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let is_match = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
     // A renamed axis has more suffixes than an axis to which the user gave the suffixed name.
     axes.into_iter().filter(is_match).max_by_key(|axis| (*axis == name, axis.len()))
@@ -75,23 +76,23 @@ pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
 }
 
 /// Returns the name of the axis that sets the field at `path`, in the form that `--axis` accepts.
-pub(crate) fn axis_at<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
+pub(crate) fn find_axis_by_dotted_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
     // Text without a dot is a name, not a path.
-    if path.contains('.') { axis_with_path(path, axes) } else { None }
+    if path.contains('.') { find_axis_by_path(path, axes) } else { None }
 }
 
 /// Resolves the name or path of an axis to its name. A name takes precedence, and unknown text is returned unchanged.
 pub(crate) fn resolve_axis(name_or_path: &str, base: &Spec) -> String {
-    if axis_called(name_or_path, base.sweep.axes.iter().map(|axis| &*axis.name)).is_some() {
+    if find_axis(name_or_path, base.sweep.axes.iter().map(|axis| &*axis.name)).is_some() {
         return name_or_path.into();
     }
-    axis_with_path(name_or_path, &axis_paths(base)).unwrap_or(name_or_path).into()
+    find_axis_by_path(name_or_path, &axis_paths(base)).unwrap_or(name_or_path).into()
 }
 
-fn axis_with_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
-    let path = long_path(path);
-    let found = axes.iter().find(|(_, axis_path)| long_path(axis_path).eq_ignore_ascii_case(&path));
-    found.map(|(name, _)| written_name(name))
+fn find_axis_by_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
+    let path = expand_path(path);
+    let found = axes.iter().find(|(_, axis_path)| expand_path(axis_path).eq_ignore_ascii_case(&path));
+    found.map(|(name, _)| original_axis_name(name))
 }
 
 /// Renames the axes that clash with built-in columns, and updates all references to them.
@@ -106,7 +107,7 @@ pub(super) fn rename_clashing_axes(
         if !is_column(&old) {
             continue;
         }
-        let new = renamed(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
+        let new = disambiguate_name(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
         cx.notice(format!(
             "sweep.axes.{old}: results already have a column {old:?}, so this axis is called {new:?} there"
         ));
@@ -138,7 +139,7 @@ pub struct Combination {
 pub fn describe(values: &[AxisValue]) -> String {
     values
         .iter()
-        .map(|value| format!("{}={}", written_name(&value.axis), escape_control_chars(&value.value.label())))
+        .map(|value| format!("{}={}", original_axis_name(&value.axis), escape_control_chars(&value.value.label())))
         .collect::<Vec<_>>()
         .join(", ")
 }
@@ -168,14 +169,14 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
         return cx.error_in(tree, "sweep.axes", format!("{size} combinations (allowed at most {MAX_SETTINGS})"));
     }
     let values = tree.value_count();
-    if size * values > MAX_VALUES_OF_SETTINGS {
+    if size * values > MAX_TOTAL_VALUES {
         let message = format!("{size} combinations of a scenario with {values} values (allowed at most 2^25 in all)");
         return cx.error_in(tree, "sweep.axes", message);
     }
     for (axis_index, axis) in axes.iter().enumerate() {
         let path = format!("sweep.axes.{}", axis.name);
         if axes[..axis_index].iter().any(|earlier| earlier.name == axis.name) {
-            cx.error_in(tree, &path, format!("two axes have the name {:?}; {NAMED_AXES}", axis.name.0));
+            cx.error_in(tree, &path, format!("two axes have the name {:?}; {DUPLICATE_NAME_HINT}", axis.name.0));
         }
         let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.names());
         for field in point_paths.chain(axis.path.as_deref()).filter_map(|path| path.split('.').next()) {
@@ -208,9 +209,15 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
 
 /// Returns the combination at `index`. Returns `None`, with an error in `cx`, if an axis has an invalid path.
 pub fn combination(index: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
-    let is_version_1 = !super::version::is_second(tree);
+    let is_version_1 = !super::version::is_version_2(tree);
     let switches = if is_version_1 { SwitchRule::ResetInVersion1 } else { SwitchRule::Keep };
-    combination_of(index, sweep, (tree, &|_| AxisRules { replaces_objects: is_version_1, switches }), schema, cx)
+    combination_with_rules(
+        index,
+        sweep,
+        (tree, &|_| AxisRules { replaces_objects: is_version_1, switches }),
+        schema,
+        cx,
+    )
 }
 
 /// How the values of an axis are applied. This depends on the file's format version and the release that stored it.
@@ -221,7 +228,7 @@ pub(super) struct AxisRules {
 }
 
 /// Like [`combination`], but with separate `rules` for each axis.
-pub(super) fn combination_of(
+pub(super) fn combination_with_rules(
     index: u64,
     sweep: &Sweep,
     (tree, rules): (&Node, &dyn Fn(&Axis) -> AxisRules),
@@ -244,10 +251,13 @@ pub(super) fn combination_of(
         let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: label.into() };
         // Cases and alternative fits keep the provenance of the value that they replace: twice an assumed load is still
         // assumed.
-        let set =
-            if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
-        for (path, node) in settings_of(axis, point_index, &value, &origin) {
-            let mut field = path_for(&node, path, &tree, schema);
+        let set = if axis.cases || axis.name.0 == "fit" && axis.points.is_some() {
+            paths::set_keeping_provenance
+        } else {
+            paths::set_explicit
+        };
+        for (path, node) in point_assignments(axis, point_index, &value, &origin) {
+            let mut field = target_path(&node, path, &tree, schema);
             if field != path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
                     cx.notice(format!(
@@ -259,7 +269,7 @@ pub(super) fn combination_of(
                 field = path.into();
             }
             if let Some(override_origin) =
-                paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value))
+                paths::get(&tree, &field).and_then(|value| shadowed_override(axis, path, value))
                 && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
             {
                 let reason =
@@ -273,7 +283,7 @@ pub(super) fn combination_of(
                         cx.notice(format!("sweep.axes.{}: {notice}", axis.name));
                         set(&mut tree, &field, node, schema)
                     }
-                    None => paths::vary(&mut tree, &field, kept, schema),
+                    None => paths::set_keeping_provenance(&mut tree, &field, kept, schema),
                 },
                 None => set(&mut tree, &field, node, schema),
             };
@@ -293,25 +303,25 @@ fn switches_on(axis: &Axis, path: &str, tree: &Node, schema: &Json) -> bool {
     let mut assignments = points
         .iter()
         .enumerate()
-        .flat_map(|(point_index, value)| settings_of(axis, point_index, value, &Origin::Nowhere));
+        .flat_map(|(point_index, value)| point_assignments(axis, point_index, value, &Origin::Nowhere));
     assignments
         .any(|(assigned_path, node)| assigned_path == path && kept_settings_at(&node, path, tree, schema).is_some())
 }
 
 /// Returns the origin of a command-line override that has no effect because every point of the axis sets the same
 /// field.
-fn overridden_by_axis(axis: &Axis, path: &str, existing: &Node) -> Option<Origin> {
+fn shadowed_override(axis: &Axis, path: &str, existing: &Node) -> Option<Origin> {
     let origin = &existing.origin;
     let Origin::Command(text) = origin else { return None };
     let is_same_path =
-        text.split_once('=').is_some_and(|(assigned_path, _)| long_path(assigned_path).eq_ignore_ascii_case(path));
+        text.split_once('=').is_some_and(|(assigned_path, _)| expand_path(assigned_path).eq_ignore_ascii_case(path));
     let is_set_by_all_points =
         axis.points.iter().flatten().all(|point| point.set.iter().any(|(assigned_path, _)| assigned_path == path));
     if is_same_path && is_set_by_all_points { Some(origin.clone()) } else { None }
 }
 
 /// Returns the paths and values that one point of an axis sets.
-fn settings_of<'a>(axis: &'a Axis, point_index: usize, value: &Scalar, origin: &Origin) -> Vec<(&'a str, Node)> {
+fn point_assignments<'a>(axis: &'a Axis, point_index: usize, value: &Scalar, origin: &Origin) -> Vec<(&'a str, Node)> {
     if let (Some(path), Some(_)) = (&axis.path, &axis.values) {
         let node = match value {
             Scalar::Number(text) => Value::Number(text.clone()),

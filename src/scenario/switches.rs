@@ -9,26 +9,26 @@ use serde_json::Value as Json;
 
 use super::json::{Entry, Node, Value};
 use super::policies::Policies;
-use super::shapes::Shapes;
+use super::shapes::SchemaCursor;
 use super::source::Source;
 use super::spec::Chaos;
 use super::{paths, spelling};
 
 /// Returns the settings to keep if `value` switches on a mechanism that has settings in `existing`.
-pub(super) fn kept_settings(value: &Node, existing: &Node, shapes: &Shapes<'_>) -> Option<Node> {
-    let is_switch = shapes.is("Chaos") || shapes.allowed_words().any(|word| word == "on");
+pub(super) fn kept_settings(value: &Node, existing: &Node, shapes: &SchemaCursor<'_>) -> Option<Node> {
+    let is_switch = shapes.is_type("Chaos") || shapes.allowed_keywords().any(|word| word == "on");
     if !is_switch || !is_on(value) {
         return None;
     }
     let mut kept = existing.clone();
-    shapes.respell(&mut kept);
+    shapes.normalize(&mut kept);
     let Value::Map(entries) = &mut kept.value else { return None };
 
     // Drop settings that are equivalent to `off`, or the switch would have no effect.
-    if shapes.is("AntiEntropy") {
+    if shapes.is_type("AntiEntropy") {
         entries.retain(|entry| entry.name != "every" || entry.node.as_text() != Some("never"));
-    } else if shapes.is("Chaos") && disables_all_faults(entries) {
-        entries.retain(|entry| !Chaos::USUAL.contains(&entry.name.as_str()));
+    } else if shapes.is_type("Chaos") && disables_all_faults(entries) {
+        entries.retain(|entry| !Chaos::DEFAULT_CLASSES.contains(&entry.name.as_str()));
     }
     if entries.is_empty() { None } else { Some(kept) }
 }
@@ -38,8 +38,8 @@ pub(super) fn kept_settings_at(value: &Node, path: &str, tree: &Node, schema: &J
     if !is_on(value) {
         return None;
     }
-    let path = spelling::respell_path(path, schema);
-    let shapes = path.split('.').fold(Shapes::new(schema, [schema]), |shapes, segment| shapes.step(segment));
+    let path = spelling::normalize_path(path, schema);
+    let shapes = path.split('.').fold(SchemaCursor::new(schema, [schema]), |shapes, segment| shapes.descend(segment));
     kept_settings(value, paths::get(tree, &path)?, &shapes)
 }
 
@@ -47,7 +47,7 @@ fn is_on(value: &Node) -> bool {
     match &value.value {
         Value::Bool(is_on) => *is_on,
         Value::Text(text) => {
-            text.eq_ignore_ascii_case("on") || value.origin.is_typed() && text.eq_ignore_ascii_case("true")
+            text.eq_ignore_ascii_case("on") || value.origin.may_be_command_line() && text.eq_ignore_ascii_case("true")
         }
         Value::Null | Value::Number(_) | Value::List(_) | Value::Map(_) => false,
     }
@@ -56,8 +56,8 @@ fn is_on(value: &Node) -> bool {
 fn disables_all_faults(chaos: &[Entry]) -> bool {
     let class = |name: &str| chaos.iter().find(|entry| entry.name == name && entry.node.value != Value::Null);
     let is_off = |entry: &Entry| entry.node.as_text() == Some("off");
-    Chaos::USUAL.iter().all(|name| class(name).is_some_and(is_off))
-        && Chaos::ON_REQUEST.iter().filter_map(|name| class(name)).all(is_off)
+    Chaos::DEFAULT_CLASSES.iter().all(|name| class(name).is_some_and(is_off))
+        && Chaos::OPT_IN_CLASSES.iter().filter_map(|name| class(name)).all(is_off)
 }
 
 /// What `on` does to the existing settings of a mechanism.
@@ -91,9 +91,9 @@ impl SwitchRule {
 }
 
 /// Wraps a source so that `on` resets settings, as in releases before 0.14. Its bases are not merged in yet.
-pub(crate) struct WithResettingSwitches(pub Arc<dyn Source + Send>);
+pub(crate) struct LegacySwitchSource(pub Arc<dyn Source + Send>);
 
-impl Source for WithResettingSwitches {
+impl Source for LegacySwitchSource {
     fn name(&self) -> &str {
         self.0.name()
     }

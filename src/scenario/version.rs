@@ -8,14 +8,14 @@ use super::stores;
 /// The constant defaults of version 2, by path. The default that depends on other fields is in `peer_timeout`.
 const DEFAULTS: [(&[&str], &str); 2] = [(&["cluster", "versioning"], "dotted"), (&["untested"], "inconclusive")];
 
-pub(super) fn is_second(tree: &Node) -> bool {
+pub(super) fn is_version_2(tree: &Node) -> bool {
     matches!(tree.get("version"), Some(Node { value: Value::Number(text), .. }) if text == "2")
 }
 
 /// Returns the tree with the defaults of its store and format version filled in.
 pub(super) fn with_defaults(tree: &Node) -> Node {
-    let mut tree = stores::expanded(tree).unwrap_or_else(|| tree.clone());
-    if !is_second(&tree) {
+    let mut tree = stores::apply_store_defaults(tree).unwrap_or_else(|| tree.clone());
+    if !is_version_2(&tree) {
         return tree;
     }
     let version = tree.get_mut("version").expect("it is 2");

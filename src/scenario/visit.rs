@@ -63,7 +63,7 @@ pub fn outermost<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, Dist
         }
     }
     for entry in spec.failures.iter().flat_map(|failures| failures.entries()) {
-        add(entry.wait_path(), DistAt::Duration(entry.wait), false);
+        add(entry.downtime_path(), DistAt::Duration(entry.downtime), false);
     }
     if let Some(Chaos { link: Mechanism::On(ChaosLink { extra: Some(extra), .. }), .. }) = &spec.chaos {
         add("chaos.link.extra".into(), DistAt::Duration(extra), true);
@@ -76,14 +76,14 @@ pub fn distributions<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, 
     let mut found = Vec::new();
     for (path, dist, _) in outermost(spec, step_paths) {
         match dist {
-            DistAt::Duration(dist) => walk(path, dist, &mut found, DistAt::Duration),
-            DistAt::Size(dist) => walk(path, dist, &mut found, DistAt::Size),
+            DistAt::Duration(dist) => collect_nested(path, dist, &mut found, DistAt::Duration),
+            DistAt::Size(dist) => collect_nested(path, dist, &mut found, DistAt::Size),
         }
     }
     found
 }
 
-fn walk<'a, T: Quantity>(
+fn collect_nested<'a, T: Quantity>(
     path: String,
     dist: &'a DistSpec<T>,
     found: &mut Vec<(String, DistAt<'a>)>,
@@ -95,14 +95,14 @@ fn walk<'a, T: Quantity>(
     match dist {
         DistSpec::Mixture(parts) => {
             for (index, part) in parts.iter().enumerate() {
-                walk(format!("{variant_path}.{index}.of"), &part.of, found, wrap);
+                collect_nested(format!("{variant_path}.{index}.of"), &part.of, found, wrap);
             }
         }
-        DistSpec::Shifted(shifted) => walk(format!("{variant_path}.of"), &shifted.of, found, wrap),
-        DistSpec::Scaled(scaled) => walk(format!("{variant_path}.of"), &scaled.of, found, wrap),
+        DistSpec::Shifted(shifted) => collect_nested(format!("{variant_path}.of"), &shifted.of, found, wrap),
+        DistSpec::Scaled(scaled) => collect_nested(format!("{variant_path}.of"), &scaled.of, found, wrap),
         DistSpec::ByLeg(legs) => {
             for (leg, dist) in legs.iter() {
-                walk(format!("{variant_path}.{leg}"), dist, found, DistAt::Duration);
+                collect_nested(format!("{variant_path}.{leg}"), dist, found, DistAt::Duration);
             }
         }
         _ => {}

@@ -10,8 +10,9 @@ use crate::protocol::config::WriteCoordinator;
 use crate::protocol::level::Scope;
 
 /// Makes the contacted node coordinate writes if `write_coordinator` is not set and its default would violate a rule.
-pub(super) fn derive(spec: &mut Spec, tree: &Node) {
-    if paths::get(tree, WRITE_COORDINATOR).is_some_and(|node| node.value != Value::Null) || !names_a_local_level(spec) {
+pub(super) fn derive_default(spec: &mut Spec, tree: &Node) {
+    if paths::get(tree, WRITE_COORDINATOR).is_some_and(|node| node.value != Value::Null) || !has_local_write_level(spec)
+    {
         return;
     }
     // Only validation knows whether any write actually uses that level.
@@ -22,10 +23,10 @@ pub(super) fn derive(spec: &mut Spec, tree: &Node) {
     }
 }
 
-fn names_a_local_level(spec: &Spec) -> bool {
+fn has_local_write_level(spec: &Spec) -> bool {
     let step_overrides =
-        spec.script.iter().filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?)));
-    let overrides = spec.clients.iter().flat_map(QuorumOverride::all_of_group).chain(step_overrides);
+        spec.script.iter().filter_map(|step| Some(QuorumOverride::from_operation(&step.action.operation()?)));
+    let overrides = spec.clients.iter().flat_map(QuorumOverride::all_from_group).chain(step_overrides);
     overrides
         .filter_map(|overrides| overrides.w.1)
         .chain(spec.cluster.replication.write_level)

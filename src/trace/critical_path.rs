@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use serde_json::{Value as Json, json};
 
 use super::filter::LineTags;
-use super::{Kind, Text, Trace};
+use super::{Kind, LineContent, Trace};
 use crate::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
 use crate::cluster::observation::Finished;
 use crate::kernel::sort;
@@ -14,14 +14,14 @@ use crate::protocol::operation::Outcome;
 
 impl Trace<'_> {
     /// Enables critical path lines after each successful operation.
-    pub(crate) fn explain_latencies(&mut self) {
-        self.paths = Some(CriticalPaths::new(self.names.config));
+    pub(crate) fn enable_critical_paths(&mut self) {
+        self.critical_paths = Some(CriticalPaths::new(self.names.config));
     }
 
-    pub(super) fn write_critical_path(&mut self, now: SimTime, finished: &Finished<'_>) {
-        let Some(paths) = &self.paths else { return };
+    pub(super) fn emit_critical_path(&mut self, now: SimTime, finished: &Finished<'_>) {
+        let Some(paths) = &self.critical_paths else { return };
         let tags = |event| LineTags::new(Kind::Operations, event).key(finished.key).op(Some(finished.op));
-        if finished.part || finished.outcome != Outcome::Ok || !self.wants(now, &tags("latency")) {
+        if finished.part || finished.outcome != Outcome::Ok || !self.is_shown(now, &tags("latency")) {
             return;
         }
 
@@ -33,10 +33,10 @@ impl Trace<'_> {
                 Component::ClientNetwork | Component::LocalNetwork | Component::CrossRegionNetwork
             );
             if !is_network {
-                lines.push((tags("critical_wait"), self.wait_text(segment)));
+                lines.push((tags("critical_wait"), self.segment_content(segment)));
             }
         }
-        lines.push((tags("latency"), sum_text(paths.latest())));
+        lines.push((tags("latency"), latency_breakdown(paths.latest())));
 
         let client = self.names.session(finished.session);
         for (tags, text) in lines {
@@ -44,7 +44,7 @@ impl Trace<'_> {
         }
     }
 
-    fn wait_text(&self, segment: &Segment) -> Text {
+    fn segment_content(&self, segment: &Segment) -> LineContent {
         let component = segment.component.name();
         let node = segment.node.map(|node| self.names.node(node));
         let location =
@@ -54,8 +54,8 @@ impl Trace<'_> {
 
         let text = format!(
             "critical path: {component}{location}, {} ms from {} ms",
-            milliseconds(segment.duration().0),
-            milliseconds(segment.from.0)
+            format_millis(segment.duration().0),
+            format_millis(segment.from.0)
         );
         let fields = vec![
             ("component", json!(component)),
@@ -68,20 +68,20 @@ impl Trace<'_> {
 }
 
 /// Formats nanoseconds as milliseconds, truncated to microseconds like the other times in a trace.
-fn milliseconds(ns: u64) -> String {
+fn format_millis(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }
 
 /// Formats the latency as a sum of its components, largest first.
-fn sum_text(path: &[Segment]) -> Text {
+fn latency_breakdown(path: &[Segment]) -> LineContent {
     let mut times = Vec::from_iter(time_by_component(path));
     sort::by_key(&mut times, |(_, time)| Reverse(*time));
     let latency = Span(times.iter().map(|(_, time)| time.0).sum());
 
-    let mut text = format!("latency {} ms", milliseconds(latency.0));
+    let mut text = format!("latency {} ms", format_millis(latency.0));
     for (index, (component, time)) in times.iter().enumerate() {
         let sign = if index == 0 { '=' } else { '+' };
-        text += &format!(" {sign} {} {}", component.name(), milliseconds(time.0));
+        text += &format!(" {sign} {} {}", component.name(), format_millis(time.0));
     }
     let components = Json::from_iter(times.iter().map(|(component, time)| (component.name(), time.as_ms())));
     (text, vec![("latency_ms", json!(latency.as_ms())), ("components_ms", components)])

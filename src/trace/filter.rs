@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
 
-use super::recent::Recent;
+use super::recent::RecentOps;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
@@ -90,8 +90,8 @@ pub struct TraceFilter {
 
 /// A [`TraceFilter`] with its names resolved to the IDs of one run.
 #[derive(Clone, Debug)]
-pub(super) struct Filter {
-    asked: TraceFilter,
+pub(super) struct ResolvedFilter {
+    options: TraceFilter,
     keys: Vec<KeyId>,
     nodes: Vec<NodeId>,
     ops: BTreeSet<OpSelector>,
@@ -106,7 +106,7 @@ pub(super) struct LineTags {
     /// Whether the line is shown only with `all`.
     pub detail: bool,
     /// Whether the line concerns the whole run, and is shown whichever key or operation is selected.
-    pub frame: bool,
+    pub global: bool,
     /// The keys that the line mentions. The key of its operation is implied.
     pub keys: SmallVec<[KeyId; 2]>,
     pub nodes: SmallVec<[NodeId; 3]>,
@@ -115,15 +115,15 @@ pub(super) struct LineTags {
 
 impl LineTags {
     pub fn new(kind: Kind, event: &'static str) -> LineTags {
-        LineTags { kind, event, detail: false, frame: false, keys: SmallVec::new(), nodes: SmallVec::new(), op: None }
+        LineTags { kind, event, detail: false, global: false, keys: SmallVec::new(), nodes: SmallVec::new(), op: None }
     }
 
     pub fn detail(self, detail: bool) -> LineTags {
         LineTags { detail, ..self }
     }
 
-    pub fn frame(self) -> LineTags {
-        LineTags { frame: true, ..self }
+    pub fn global(self) -> LineTags {
+        LineTags { global: true, ..self }
     }
 
     pub fn node(mut self, node: NodeId) -> LineTags {
@@ -141,14 +141,14 @@ impl LineTags {
     }
 }
 
-impl Filter {
-    pub fn new(filter: &TraceFilter, config: &RunConfig) -> Result<Filter, InputError> {
+impl ResolvedFilter {
+    pub fn new(filter: &TraceFilter, config: &RunConfig) -> Result<ResolvedFilter, InputError> {
         let names = TraceFormatter { config };
-        Ok(Filter {
+        Ok(ResolvedFilter {
             keys: filter.keys.iter().map(|name| names.parse_key(name)).collect::<Result<_, _>>()?,
             nodes: filter.nodes.iter().map(|name| names.parse_node(name)).collect::<Result<_, _>>()?,
             ops: filter.ops.iter().map(|name| names.parse_op(name)).collect::<Result<_, _>>()?,
-            asked: filter.clone(),
+            options: filter.clone(),
         })
     }
 
@@ -162,39 +162,39 @@ impl Filter {
     }
 
     /// Returns whether a line with these tags is shown.
-    pub fn wants(&self, now: SimTime, tags: &LineTags, recent: &Recent) -> bool {
-        self.asked.from.is_none_or(|from| now >= from)
-            && self.asked.to.is_none_or(|to| now <= to)
-            && self.wants_kind(tags)
+    pub fn matches(&self, now: SimTime, tags: &LineTags, recent: &RecentOps) -> bool {
+        self.options.from.is_none_or(|from| now >= from)
+            && self.options.to.is_none_or(|to| now <= to)
+            && self.matches_kind(tags)
             && (self.nodes.is_empty()
-                || (tags.frame && tags.nodes.is_empty())
+                || (tags.global && tags.nodes.is_empty())
                 || tags.nodes.iter().any(|node| self.nodes.contains(node)))
-            && (self.keys.is_empty() || tags.frame || self.wants_keys(tags, recent))
-            && (self.ops.is_empty() || tags.frame || tags.op.is_some_and(|op| self.wants_op(op, recent)))
+            && (self.keys.is_empty() || tags.global || self.matches_keys(tags, recent))
+            && (self.ops.is_empty() || tags.global || tags.op.is_some_and(|op| self.matches_op(op, recent)))
     }
 
-    fn wants_kind(&self, tags: &LineTags) -> bool {
-        let TraceFilter { kinds, all, .. } = &self.asked;
+    fn matches_kind(&self, tags: &LineTags) -> bool {
+        let TraceFilter { kinds, all, .. } = &self.options;
         let is_selected =
             if kinds.is_empty() { *all || tags.kind != Kind::Background } else { kinds.contains(&tags.kind) };
         is_selected && (*all || !tags.detail)
     }
 
-    pub fn has_key(&self, key: KeyId) -> bool {
+    pub fn selects_key(&self, key: KeyId) -> bool {
         self.keys.is_empty() || self.keys.contains(&key)
     }
 
     /// Returns whether lines of this kind are shown at all.
-    pub fn shows(&self, kind: Kind) -> bool {
-        self.wants_kind(&LineTags::new(kind, ""))
+    pub fn shows_kind(&self, kind: Kind) -> bool {
+        self.matches_kind(&LineTags::new(kind, ""))
     }
 
-    fn wants_keys(&self, tags: &LineTags, recent: &Recent) -> bool {
+    fn matches_keys(&self, tags: &LineTags, recent: &RecentOps) -> bool {
         tags.keys.iter().any(|key| self.keys.contains(key))
             || tags.op.and_then(|op| recent.key(op)).is_some_and(|key| self.keys.contains(&key))
     }
 
-    fn wants_op(&self, op: OpId, recent: &Recent) -> bool {
+    fn matches_op(&self, op: OpId, recent: &RecentOps) -> bool {
         self.ops.contains(&OpSelector::Op(op))
             || recent.step(op).is_some_and(|step| self.ops.contains(&OpSelector::Step(step)))
     }

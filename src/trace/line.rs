@@ -20,7 +20,7 @@ impl Lines {
         self.0.borrow_mut().pop_front()
     }
 
-    pub(super) fn put(&self, line: String) {
+    pub(super) fn push(&self, line: String) {
         self.0.borrow_mut().push_back(line);
     }
 }
@@ -36,7 +36,7 @@ pub enum Style {
 
 impl Style {
     /// Builds the JSON fields of a line, or returns none for text output. This saves work on frequent lines.
-    pub(super) fn fields(self, build: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
+    pub(super) fn json_fields(self, build: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
         if self == Style::Json { build() } else { Vec::new() }
     }
 }
@@ -48,7 +48,7 @@ pub(super) struct Line {
     pub kind: Kind,
     pub event: &'static str,
     /// The display name of the node or client that acts.
-    pub who: String,
+    pub actor: String,
     /// The name of the operation that the line belongs to, if any.
     pub op: Option<String>,
     pub text: String,
@@ -58,17 +58,17 @@ pub(super) struct Line {
 
 /// The widths of the columns for the actor and the operation.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Columns {
-    pub who: usize,
+pub(super) struct ColumnWidths {
+    pub actor: usize,
     pub op: usize,
 }
 
 impl Line {
-    pub fn write(self, style: Style, widths: Columns) -> String {
+    pub fn render(self, style: Style, widths: ColumnWidths) -> String {
         match style {
             Style::Text => format_trace_line(
                 self.at,
-                [(&self.who, widths.who), (self.op.as_deref().unwrap_or(""), widths.op)],
+                [(&self.actor, widths.actor), (self.op.as_deref().unwrap_or(""), widths.op)],
                 &self.text,
             ),
             Style::Json => {

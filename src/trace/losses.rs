@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::Trace;
 use super::filter::{Kind, LineTags};
-use super::recording::{Find, FindKind, Recording};
+use super::recording::{Highlight, HighlightKind, Recording};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
@@ -28,11 +28,11 @@ pub(crate) struct Loss {
 }
 
 /// Returns the loss events of the lost writes among `highlights`, in chronological order.
-pub(super) fn losses(highlights: &[Find], recording: &Recording, names: TraceFormatter<'_>) -> Vec<Loss> {
+pub(super) fn collect_losses(highlights: &[Highlight], recording: &Recording, names: TraceFormatter<'_>) -> Vec<Loss> {
     let mut by_version = BTreeMap::new();
-    for highlight in highlights.iter().filter(|highlight| highlight.kind == FindKind::LostWrite) {
+    for highlight in highlights.iter().filter(|highlight| highlight.kind == HighlightKind::LostWrite) {
         let write = &recording.operations[highlight.operation as usize];
-        for &index in &write.made {
+        for &index in &write.created_versions {
             let version = recording.versions[index as usize].version.clone();
             let operation = names.op(write.id, write.step);
             by_version.insert(index, Loss { at: highlight.at, node: None, key: highlight.key, version, operation });
@@ -42,11 +42,11 @@ pub(super) fn losses(highlights: &[Find], recording: &Recording, names: TraceFor
     let keys = BTreeSet::from_iter(by_version.values().map(|loss| loss.key));
     let mut losses = Vec::new();
     let mut previous = BTreeMap::new();
-    for stored in recording.stored.iter().filter(|stored| keys.contains(&stored.key)) {
-        let after: Vec<_> = stored.versions.iter().filter_map(|version| recording.index_of(version)).collect();
+    for stored in recording.storage_changes.iter().filter(|stored| keys.contains(&stored.key)) {
+        let after: Vec<_> = stored.versions.iter().filter_map(|version| recording.version_index(version)).collect();
         let before = previous.insert((stored.node, stored.key), after.clone()).unwrap_or_default();
         // A write that replaces the copy has its own line.
-        if stored.by.is_some() {
+        if stored.applied_by.is_some() {
             continue;
         }
         for index in before.iter().filter(|index| !after.contains(index)) {
@@ -73,7 +73,7 @@ impl Trace<'_> {
         while self.losses.front().is_some_and(|loss| loss.at < now)
             && let Some(loss) = self.losses.pop_front()
         {
-            if self.filter.has_key(loss.key) {
+            if self.filter.selects_key(loss.key) {
                 self.emit_loss(loss);
             }
         }
@@ -92,6 +92,6 @@ impl Trace<'_> {
             None => (LineTags::new(Kind::Operations, "write_lost"), "run".into(), format!("{write} is LOST")),
         };
         // The operation was selected, but may be too old for the filter to recognise it.
-        self.emit_line(loss.at, &tags.frame(), actor, Some(loss.operation), (text, fields));
+        self.emit_line(loss.at, &tags.global(), actor, Some(loss.operation), (text, fields));
     }
 }

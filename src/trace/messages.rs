@@ -16,14 +16,14 @@ use crate::node::transfer::{LeftoverMessage, TransferMessage};
 use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
 
 /// Identifies an in-flight message by receiver, sender, operation, attempt, leg and send time.
-pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);
+pub(super) type MessageKey = (u32, u32, OpId, u16, Leg, SimTime);
 
-fn waiting(header: Header, sent_at: SimTime) -> Waiting {
+fn message_key(header: Header, sent_at: SimTime) -> MessageKey {
     (header.to.0, header.from.0, header.op, header.attempt, header.leg, sent_at)
 }
 
 /// Returns the event kind that lines about this message type belong to.
-pub(super) fn kind_of(leg: Leg) -> Kind {
+pub(super) fn event_kind(leg: Leg) -> Kind {
     match leg.class() {
         TrafficClass::Foreground => Kind::Messages,
         TrafficClass::Hint => Kind::Hints,
@@ -33,7 +33,7 @@ pub(super) fn kind_of(leg: Leg) -> Kind {
 }
 
 /// Returns the keys that a message mentions.
-pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
+pub(crate) fn mentioned_keys(message: &Message) -> SmallVec<[KeyId; 2]> {
     match message {
         Message::Get { key, .. }
         | Message::Put { key, .. }
@@ -65,10 +65,10 @@ pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
 
 impl Trace<'_> {
     /// Returns the filter tags for a line about a message.
-    fn about_message(&self, event: &'static str, header: Header, message: &Message) -> LineTags {
+    fn message_tags(&self, event: &'static str, header: Header, message: &Message) -> LineTags {
         let op = if !header.op.is_background() { Some(header.op) } else { None };
-        let mut tags = LineTags::new(kind_of(header.leg), event).op(op);
-        tags.keys = keys_of(message);
+        let mut tags = LineTags::new(event_kind(header.leg), event).op(op);
+        tags.keys = mentioned_keys(message);
         if self.filter.selects_nodes() {
             tags.nodes.extend([header.from, header.to].into_iter().filter_map(|endpoint| endpoint.as_node()));
         }
@@ -112,15 +112,15 @@ impl Trace<'_> {
 
     pub(super) fn on_sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
         if let (MessageFate::Deliver(arrival), Some(_)) = (fate, self.names.config.network.connections) {
-            self.due.insert(header.number, arrival);
+            self.arrival_times.insert(header.number, arrival);
         }
         // A message from a node to itself does not cross the network, so it is only a detail.
-        let tags = self.about_message("sent", header, message).detail(header.from == header.to);
-        if !self.wants(now, &tags) {
+        let tags = self.message_tags("sent", header, message).detail(header.from == header.to);
+        if !self.is_shown(now, &tags) {
             return;
         }
-        if header.leg == Leg::ClientRequest && self.held.as_ref().is_some_and(|(op, _)| *op == header.op) {
-            self.held = None;
+        if header.leg == Leg::ClientRequest && self.deferred_line.as_ref().is_some_and(|(op, _)| *op == header.op) {
+            self.deferred_line = None;
         }
         let (actor, mut fields) = self.message_fields(&tags, header);
         let description = self.message_text(header, message);
@@ -129,7 +129,7 @@ impl Trace<'_> {
                 if self.style == Style::Json {
                     fields.push(("arrives_ms", json!(arrival.as_ms())));
                 }
-                let may_be_held = self.holding_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
+                let may_be_held = self.active_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
                 let condition = match (may_be_held, self.names.config.retransmits_lost_packets()) {
                     (true, _) => " unless the cut stops it",
                     (false, true) => " unless packet loss delays it",
@@ -161,21 +161,21 @@ impl Trace<'_> {
     ) {
         let has_waited = match reception {
             Reception::ReceiverPaused => {
-                self.waiting.insert(waiting(header, sent_at));
+                self.queued_messages.insert(message_key(header, sent_at));
                 false
             }
             Reception::Taken | Reception::ReceiverDown => {
-                !self.waiting.is_empty() && self.waiting.remove(&waiting(header, sent_at))
+                !self.queued_messages.is_empty() && self.queued_messages.remove(&message_key(header, sent_at))
             }
             Reception::Stopped => false,
         };
-        let was_delayed = self.due.remove(&header.number).is_some_and(|due| due < now);
+        let was_delayed = self.arrival_times.remove(&header.number).is_some_and(|due| due < now);
         let is_routine = reception == Reception::Taken && !has_waited && !was_delayed;
-        if is_routine && self.gathers {
+        if is_routine && self.merges_lines {
             return;
         }
-        let tags = self.about_message("arrived", header, message).detail(is_routine);
-        if !self.wants(now, &tags) {
+        let tags = self.message_tags("arrived", header, message).detail(is_routine);
+        if !self.is_shown(now, &tags) {
             return;
         }
         let (actor, mut fields) = self.message_fields(&tags, header);

@@ -28,9 +28,9 @@ use serde_json::{Value as Json, json};
 pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
 pub(crate) use losses::Loss;
-pub(crate) use picked::FindFilter;
+pub(crate) use picked::HighlightFilter;
 
-use crate::campaign::runs::simulate::SLICE;
+use crate::campaign::runs::simulate::EVENTS_PER_POLL;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::critical_path::CriticalPaths;
@@ -52,65 +52,65 @@ use dynamo_sim_data::narration::formatting::{format_duration, format_outcome};
 use dynamo_sim_data::narration::key_filter::KeyFilter;
 use dynamo_sim_data::narration::names::TraceFormatter;
 use explain::WriteTracker;
-use filter::{Filter, LineTags};
-use line::{Columns, Line};
-use messages::Waiting;
-use recent::Recent;
+use filter::{LineTags, ResolvedFilter};
+use line::{ColumnWidths, Line};
+use messages::MessageKey;
+use recent::RecentOps;
 
 /// An observer that turns the events of a run into lines.
 #[derive(Debug)]
 pub struct Trace<'a> {
     names: TraceFormatter<'a>,
-    filter: Filter,
+    filter: ResolvedFilter,
     /// The keys of the selected operations, if a search for highlights chose them. Only these keys need to be observed.
-    pub(crate) found_keys: Option<BTreeSet<KeyId>>,
+    pub(crate) highlight_keys: Option<BTreeSet<KeyId>>,
     /// Losses that a search found and that have not been emitted yet, in chronological order.
     pub(crate) losses: VecDeque<Loss>,
     style: Style,
     /// Whether related events are merged into one line. With `all`, each event gets its own line.
-    gathers: bool,
-    columns: Columns,
+    merges_lines: bool,
+    column_widths: ColumnWidths,
     lines: Lines,
-    judge: Staleness,
+    staleness: Staleness,
     tracker: WriteTracker<'a>,
-    paths: Option<CriticalPaths>,
-    recent: Recent,
+    critical_paths: Option<CriticalPaths>,
+    recent: RecentOps,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
     /// The start line of a put or get. It is deferred because the line of its request, if shown, makes it redundant.
-    held: Option<(OpId, Line)>,
+    deferred_line: Option<(OpId, Line)>,
     /// Consecutive changes of one node's failure detector, which are merged into one line.
-    gathered: Option<SuspicionBatch>,
+    suspicion_batch: Option<SuspicionBatch>,
     /// Messages queued at paused nodes.
-    waiting: BTreeSet<Waiting>,
+    queued_messages: BTreeSet<MessageKey>,
     /// The number of active partitions. Counted only if the network has connections, which delay messages instead of
     /// dropping them.
-    holding_cuts: u32,
+    active_cuts: u32,
     /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
     /// connections.
-    due: crate::kernel::map::Map<u32, SimTime>,
+    arrival_times: crate::kernel::map::Map<u32, SimTime>,
     /// The step of the most recently started fault, which is the cause of any node that stops now.
-    fault: Option<u32>,
+    last_fault: Option<u32>,
     paused: Vec<bool>,
     /// Each node's view of the membership.
     views: Vec<View>,
     /// The description of each membership change, by its number.
-    changes: BTreeMap<u32, String>,
+    change_descriptions: BTreeMap<u32, String>,
     /// The command whose membership change is about to appear in a view.
-    command: Option<Admin>,
+    pending_command: Option<Admin>,
 }
 
 /// The peers that a node starts to suspect, or to trust again, at one instant.
 #[derive(Debug)]
 struct SuspicionBatch {
-    at: At,
-    suspects: bool,
+    site: EventSite,
+    is_suspicion: bool,
     line: Line,
     peers: Vec<String>,
 }
 
 /// Returns the lowercase name of an operation kind.
-pub(crate) fn verb(kind: OpKind) -> &'static str {
+pub(crate) fn op_kind_name(kind: OpKind) -> &'static str {
     match kind {
         OpKind::Get => "get",
         OpKind::Put => "put",
@@ -120,10 +120,10 @@ pub(crate) fn verb(kind: OpKind) -> &'static str {
 }
 
 /// The time and the node of an event.
-type At = (SimTime, NodeId);
+type EventSite = (SimTime, NodeId);
 
 /// The content of a line: its text, and its fields for JSON.
-type Text = (String, Vec<(&'static str, Json)>);
+type LineContent = (String, Vec<(&'static str, Json)>);
 
 impl<'a> Trace<'a> {
     /// Simulates the run up to `until`, and passes each line to `on_line` as it is produced.
@@ -135,11 +135,11 @@ impl<'a> Trace<'a> {
         let lines = self.lines.clone();
         let mut drain_lines = || std::iter::from_fn(|| lines.take()).try_for_each(&mut on_line);
         let end = {
-            let keys = self.found_keys.take().or_else(|| self.filter.keys());
+            let keys = self.highlight_keys.take().or_else(|| self.filter.keys());
             let mut filtered = KeyFilter::new(&mut self, keys);
             let mut observers: [&mut dyn Observer; 1] = [&mut filtered];
             let mut simulation = Simulation::new(config, &mut observers);
-            while simulation.now() <= until && simulation.steps(SLICE) {
+            while simulation.now() <= until && simulation.steps(EVENTS_PER_POLL) {
                 drain_lines()?;
             }
             // An incomplete run has no digest.
@@ -161,30 +161,30 @@ impl<'a> Trace<'a> {
         let node_count = config.node_names.len() as u32;
         Ok(Trace {
             names,
-            filter: Filter::new(filter, config)?,
-            found_keys: None,
+            filter: ResolvedFilter::new(filter, config)?,
+            highlight_keys: None,
             losses: VecDeque::new(),
             style,
-            gathers: style == Style::Text && !filter.all,
-            columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
+            merges_lines: style == Style::Text && !filter.all,
+            column_widths: ColumnWidths { actor: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
             lines: lines.clone(),
-            judge: Staleness::of(&config.node.versioning),
+            staleness: Staleness::of(&config.node.versioning),
             tracker: WriteTracker::new(config, None),
-            paths: None,
-            recent: Recent::default(),
+            critical_paths: None,
+            recent: RecentOps::default(),
             next_step: Map::default(),
-            held: None,
-            gathered: None,
-            waiting: BTreeSet::new(),
-            holding_cuts: 0,
-            due: Default::default(),
-            fault: None,
+            deferred_line: None,
+            suspicion_batch: None,
+            queued_messages: BTreeSet::new(),
+            active_cuts: 0,
+            arrival_times: Default::default(),
+            last_fault: None,
             paused: vec![false; node_count as usize],
             views: (0..node_count)
                 .map(|node| if initial_members.contains(&NodeId(node)) { initial_view.clone() } else { View::empty() })
                 .collect(),
-            changes: BTreeMap::new(),
-            command: None,
+            change_descriptions: BTreeMap::new(),
+            pending_command: None,
         })
     }
 
@@ -196,14 +196,14 @@ impl<'a> Trace<'a> {
         let Some(end) = end else { return };
         for step in &end.steps {
             for deviation in step.broken.iter().flatten() {
-                let tags = LineTags::new(Kind::Faults, "step_broken").frame();
+                let tags = LineTags::new(Kind::Faults, "step_broken").global();
                 let name = self.names.step(step.step);
                 let fields = vec![("step", json!(name))];
                 let text = format!("not as expected: {deviation}");
                 self.emit_line(end.ended_at, &tags, "script".into(), Some(name), (text, fields));
             }
         }
-        let tags = LineTags::new(Kind::Faults, "end").frame();
+        let tags = LineTags::new(Kind::Faults, "end").global();
         let digest = format!("{:032x}", end.digest);
         let text = format!("ends after {}, digest {digest}", pluralize(end.events, "event"));
         let fields = vec![("events", json!(end.events)), ("digest", json!(digest))];
@@ -212,16 +212,16 @@ impl<'a> Trace<'a> {
 
     /// Emits the pending suspicion batch and the deferred start line, if any.
     fn flush(&mut self) {
-        if self.gathered.is_none() && self.held.is_none() {
+        if self.suspicion_batch.is_none() && self.deferred_line.is_none() {
             return;
         }
-        let batch = self.gathered.take().map(|batch| {
+        let batch = self.suspicion_batch.take().map(|batch| {
             let peers = batch.peers.join(", ");
-            let text = if batch.suspects { format!("suspects {peers}") } else { format!("trusts {peers} again") };
+            let text = if batch.is_suspicion { format!("suspects {peers}") } else { format!("trusts {peers} again") };
             Line { text, ..batch.line }
         });
-        for line in batch.into_iter().chain(self.held.take().map(|(_, line)| line)) {
-            self.lines.put(line.write(self.style, self.columns));
+        for line in batch.into_iter().chain(self.deferred_line.take().map(|(_, line)| line)) {
+            self.lines.push(line.render(self.style, self.column_widths));
         }
     }
 
@@ -229,27 +229,39 @@ impl<'a> Trace<'a> {
         tags.op.map(|op| self.names.op(op, self.recent.step(op)))
     }
 
-    fn wants(&self, now: SimTime, tags: &LineTags) -> bool {
-        self.filter.wants(now, tags, &self.recent)
+    fn is_shown(&self, now: SimTime, tags: &LineTags) -> bool {
+        self.filter.matches(now, tags, &self.recent)
     }
 
-    fn emit_line(&mut self, now: SimTime, tags: &LineTags, actor: String, op: Option<String>, (text, fields): Text) {
-        if self.wants(now, tags) {
+    fn emit_line(
+        &mut self,
+        now: SimTime,
+        tags: &LineTags,
+        actor: String,
+        op: Option<String>,
+        (text, fields): LineContent,
+    ) {
+        if self.is_shown(now, tags) {
             self.flush();
-            let line = Line { at: now, kind: tags.kind, event: tags.event, who: actor, op, text, fields };
-            self.lines.put(line.write(self.style, self.columns));
+            let line = Line { at: now, kind: tags.kind, event: tags.event, actor, op, text, fields };
+            self.lines.push(line.render(self.style, self.column_widths));
         }
     }
 
     /// Emits a line about an event at a node. In JSON, the fields from `content` follow the node's name.
-    fn emit_node_line(&mut self, (now, node): At, tags: LineTags, content: impl FnOnce(TraceFormatter<'a>) -> Text) {
+    fn emit_node_line(
+        &mut self,
+        (now, node): EventSite,
+        tags: LineTags,
+        content: impl FnOnce(TraceFormatter<'a>) -> LineContent,
+    ) {
         let tags = tags.node(node);
-        if !self.wants(now, &tags) {
+        if !self.is_shown(now, &tags) {
             return;
         }
         let actor = self.names.node(node);
         let (text, extra_fields) = content(self.names);
-        let fields = self.style.fields(|| {
+        let fields = self.style.json_fields(|| {
             let mut fields = vec![("node", json!(actor))];
             if let [key] = tags.keys.as_slice() {
                 fields.push(("key", json!(self.names.key(*key))));
@@ -261,12 +273,12 @@ impl<'a> Trace<'a> {
         self.emit_line(now, &tags, actor, op, (text, fields));
     }
 
-    fn on_first_value(&mut self, now: SimTime, key: KeyId, version: &Version) {
-        self.judge.first_value(key, version);
+    fn on_initial_value(&mut self, now: SimTime, key: KeyId, version: &Version) {
+        self.staleness.first_value(key, version);
         // Only initial values that the script names get a line, because there may be thousands of generated keys.
         let is_named = matches!(self.names.config.keys.first_value(key), Some(FirstValue::Literal(_)));
         let tags = LineTags::new(Kind::Storage, "first_value").detail(!is_named).key(key);
-        if self.wants(now, &tags) {
+        if self.is_shown(now, &tags) {
             let key = self.names.key(key);
             let text = format!("{key} = {} at all its replicas", self.names.version(version));
             let fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(version)))];
@@ -274,7 +286,7 @@ impl<'a> Trace<'a> {
         }
     }
 
-    fn on_level(&mut self, now: SimTime, (op, key): (OpId, KeyId), level: ConsistencyLevel) {
+    fn on_level_chosen(&mut self, now: SimTime, (op, key): (OpId, KeyId), level: ConsistencyLevel) {
         let tags = LineTags::new(Kind::Operations, "level").key(key).op(Some(op));
         let actor = self.names.session(op.session());
         let value = if let ConsistencyLevel::Count(count) = level { json!(count) } else { json!(level.to_string()) };
@@ -299,9 +311,9 @@ impl<'a> Trace<'a> {
         self.emit_line(now, &tags, actor, self.op_name(&tags), (text, fields));
     }
 
-    fn on_restart(&mut self, now: SimTime, [put, get]: [OpId; 2], key: KeyId, after: Span) {
+    fn on_update_restart(&mut self, now: SimTime, [put, get]: [OpId; 2], key: KeyId, after: Span) {
         let tags = LineTags::new(Kind::Operations, "restart").key(key).op(Some(put));
-        if !self.wants(now, &tags) {
+        if !self.is_shown(now, &tags) {
             return;
         }
         let actor = self.names.session(put.session());
@@ -313,62 +325,65 @@ impl<'a> Trace<'a> {
 
     fn on_started(&mut self, now: SimTime, (op, kind, is_part): (OpId, OpKind, bool), session: SessionId, key: KeyId) {
         let step = self.next_step.remove(&session);
-        self.recent.begins(op, key, step);
+        self.recent.record_start(op, key, step);
         if kind == OpKind::Get {
-            self.recent.reads(op);
+            self.recent.record_read(op);
         }
         let tags = LineTags::new(Kind::Operations, "started").detail(is_part).key(key).op(Some(op));
-        if !self.wants(now, &tags) {
+        if !self.is_shown(now, &tags) {
             return;
         }
         self.flush();
         let actor = self.names.session(session);
-        let text = format!("begins: {} {}", verb(kind), self.names.key(key));
-        let fields = self.style.fields(|| {
+        let text = format!("begins: {} {}", op_kind_name(kind), self.names.key(key));
+        let fields = self.style.json_fields(|| {
             vec![
                 ("client", json!(actor)),
                 ("key", json!(self.names.key(key))),
-                ("operation", json!(verb(kind))),
+                ("operation", json!(op_kind_name(kind))),
                 ("part", json!(is_part)),
             ]
         });
         let op_name = self.op_name(&tags);
-        let line = Line { at: now, kind: tags.kind, event: tags.event, who: actor, op: op_name, text, fields };
-        let may_be_redundant = self.gathers && kind != OpKind::Update && self.filter.shows(Kind::Messages);
+        let line = Line { at: now, kind: tags.kind, event: tags.event, actor, op: op_name, text, fields };
+        let may_be_redundant = self.merges_lines && kind != OpKind::Update && self.filter.shows_kind(Kind::Messages);
         if may_be_redundant {
-            self.held = Some((op, line));
+            self.deferred_line = Some((op, line));
         } else {
-            self.lines.put(line.write(self.style, self.columns));
+            self.lines.push(line.render(self.style, self.column_widths));
         }
     }
 
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let is_ok = finished.outcome == Outcome::Ok;
         let is_get = finished.kind == OpKind::Get;
-        let verdict =
-            if is_ok && is_get { Some(self.judge.read(finished.key, finished.sent_at, finished.read)) } else { None };
+        let verdict = if is_ok && is_get {
+            Some(self.staleness.read(finished.key, finished.sent_at, finished.read))
+        } else {
+            None
+        };
         if is_ok
             && matches!(finished.kind, OpKind::Put | OpKind::Delete)
             && let Some(version) = finished.written
         {
-            self.judge.acked(now, finished.key, version, finished.sent_at, finished.context);
+            self.staleness.acked(now, finished.key, version, finished.sent_at, finished.context);
         }
         // An update is reported as a whole. Of its parts, only a successful read is shown by default.
         let is_detail = finished.part && !(is_ok && is_get);
         let tags =
             LineTags::new(Kind::Operations, "finished").detail(is_detail).key(finished.key).op(Some(finished.op));
-        if !self.wants(now, &tags) {
+        if !self.is_shown(now, &tags) {
             return;
         }
         let latency = finished.ended_at.since(finished.intended_at);
         let actor = self.names.session(finished.session);
         let key = self.names.key(finished.key);
-        let mut text = format!("{} {key}: ", verb(finished.kind));
-        let mut fields = self.style.fields(|| {
+        let mut text = format!("{} {key}: ", op_kind_name(finished.kind));
+        let mut fields = self.style.json_fields(|| {
             vec![
                 ("client", json!(actor)),
                 ("key", json!(key)),
-                ("operation", json!(verb(finished.kind))),
+                ("operation", json!(op_kind_name(finished.kind))),
                 ("part", json!(finished.part)),
                 ("outcome", json!(finished.outcome.word())),
                 ("latency_ms", json!(latency.as_ms())),
@@ -376,7 +391,7 @@ impl<'a> Trace<'a> {
         });
         if is_ok && is_get {
             text.push_str(&self.names.versions(finished.read));
-            fields.append(&mut self.style.fields(|| {
+            fields.append(&mut self.style.json_fields(|| {
                 vec![
                     ("values", finished.read.iter().map(|version| self.names.export_value(version.value())).collect()),
                     ("versions", finished.read.iter().map(|version| self.names.export_version(version)).collect()),
@@ -393,7 +408,7 @@ impl<'a> Trace<'a> {
                 let writes = pluralize(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
                 text.push_str(&format!("  STALE: misses {writes}, {oldest}{age} old"));
-                if let Some(reason) = self.tracker.why_stale(finished.op) {
+                if let Some(reason) = self.tracker.stale_read_summary(finished.op) {
                     text.push_str(&format!("; {reason}"));
                     fields.push(("why", json!(reason)));
                 }
@@ -406,26 +421,28 @@ impl<'a> Trace<'a> {
 
 impl Observer for Trace<'_> {
     fn interest(&self) -> Interest {
-        Interest { steps: self.paths.is_some(), ..self.tracker.interest() }
+        Interest { steps: self.critical_paths.is_some(), ..self.tracker.interest() }
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         self.emit_losses_before(now);
         self.tracker.observe(now, observation);
-        if let Some(paths) = &mut self.paths {
+        if let Some(paths) = &mut self.critical_paths {
             paths.observe(now, observation);
         }
         match observation {
-            Observation::FirstValue { key, version } => self.on_first_value(now, *key, version),
+            Observation::FirstValue { key, version } => self.on_initial_value(now, *key, version),
             Observation::Started { op, kind, session, key, part, .. } => {
                 self.on_started(now, (*op, *kind, *part), *session, *key);
             }
-            Observation::LevelChosen { op, key, level, .. } => self.on_level(now, (*op, *key), *level),
+            Observation::LevelChosen { op, key, level, .. } => self.on_level_chosen(now, (*op, *key), *level),
             Observation::Resent { op, key, resend, .. } => self.on_resent(now, (*op, *key), *resend),
-            &Observation::UpdateRestarts { put, get, key, after, .. } => self.on_restart(now, [put, get], key, after),
+            &Observation::UpdateRestarts { put, get, key, after, .. } => {
+                self.on_update_restart(now, [put, get], key, after)
+            }
             Observation::Finished(finished) => {
                 self.on_finished(now, finished);
-                self.write_critical_path(now, finished);
+                self.emit_critical_path(now, finished);
             }
             Observation::Node { node, note, nodes, .. } => self.on_node_event((now, *node), note, *nodes),
             Observation::Sent { header, message, fate, .. } => self.on_sent(now, *header, message, *fate),

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::filter::{Kind, LineTags};
 use super::line::Line;
-use super::{At, SuspicionBatch, Trace};
+use super::{EventSite, SuspicionBatch, Trace};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
@@ -15,13 +15,13 @@ use crate::version::Version;
 use dynamo_sim_data::narration::formatting::{format_duration, format_outcome, join_truncated};
 
 /// Returns the operation that created a version, or `None` for an initial value.
-pub(super) fn op_of(version: &Version) -> Option<OpId> {
+pub(super) fn writing_operation(version: &Version) -> Option<OpId> {
     let write = version.write();
     (write.0 >> 63 == 0).then(|| operation_of(write))
 }
 
 /// Returns the JSON keyword and the text suffix for the mechanism that applied a version.
-fn by(applied_by: AppliedBy) -> (&'static str, &'static str) {
+fn applied_by_labels(applied_by: AppliedBy) -> (&'static str, &'static str) {
     match applied_by {
         AppliedBy::Write => ("write", ""),
         AppliedBy::ReadRepair => ("read_repair", ", by read repair"),
@@ -32,7 +32,7 @@ fn by(applied_by: AppliedBy) -> (&'static str, &'static str) {
 }
 
 impl Trace<'_> {
-    pub(super) fn on_node_event(&mut self, site: At, event: &NodeEvent, nodes: Inspector<'_>) {
+    pub(super) fn on_node_event(&mut self, site: EventSite, event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
             NodeEvent::Applied { key, version, by } => self.on_applied(site, *key, version, *by, nodes),
             NodeEvent::Coordinated { op, key, version, context } => {
@@ -47,7 +47,7 @@ impl Trace<'_> {
                 } else {
                     "has delivered its hint to"
                 };
-                self.on_hint_gone(site, (*owner, *key), ("hint_delivered", action), ("redirected", json!(redirected)));
+                self.on_hint_ended(site, (*owner, *key), ("hint_delivered", action), ("redirected", json!(redirected)));
             }
             NodeEvent::HintDropped { owner, key, expired, .. } => {
                 let (action, reason) = if *expired {
@@ -55,12 +55,14 @@ impl Trace<'_> {
                 } else {
                     ("DROPS a hint (the hint store is full) for", "full")
                 };
-                self.on_hint_gone(site, (*owner, *key), ("hint_dropped", action), ("why", json!(reason)));
+                self.on_hint_ended(site, (*owner, *key), ("hint_dropped", action), ("why", json!(reason)));
             }
-            NodeEvent::WaitsForHints { of: holders } => self.on_recovery(site, "waits_for_hints", holders),
-            NodeEvent::WaitedForHints { without: pending } => self.on_recovery(site, "waited_for_hints", pending),
-            NodeEvent::Suspected { peer } | NodeEvent::NotYetHeard { peer } => self.on_detector(site, *peer, true),
-            NodeEvent::Trusted { peer } => self.on_detector(site, *peer, false),
+            NodeEvent::WaitsForHints { of: holders } => self.on_hint_wait(site, "waits_for_hints", holders),
+            NodeEvent::WaitedForHints { without: pending } => self.on_hint_wait(site, "waited_for_hints", pending),
+            NodeEvent::Suspected { peer } | NodeEvent::NotYetHeard { peer } => {
+                self.on_suspicion_changed(site, *peer, true)
+            }
+            NodeEvent::Trusted { peer } => self.on_suspicion_changed(site, *peer, false),
             NodeEvent::Answered { op, key, outcome, .. } => {
                 let tags = LineTags::new(Kind::Operations, "answered").detail(true).key(*key).op(Some(*op));
                 self.emit_node_line(site, tags, |_| {
@@ -77,24 +79,24 @@ impl Trace<'_> {
                 self.on_shed(site, (*op, *key), *from, *expired_after)
             }
             NodeEvent::Admission { op, key, step } => self.on_admission(site, (*op, *key), *step),
-            NodeEvent::DigestsDiffer { op, key } => self.on_digests_differ(site, *op, *key),
+            NodeEvent::DigestsDiffer { op, key } => self.on_digest_mismatch(site, *op, *key),
             NodeEvent::HintPastWindow { owner, key, .. } => {
                 let action = "makes NO hint, because the window has passed, for";
-                self.on_hint_gone(site, (*owner, *key), ("hint_dropped", action), ("why", json!("window")));
+                self.on_hint_ended(site, (*owner, *key), ("hint_dropped", action), ("why", json!("window")));
             }
             NodeEvent::Reaped { key } => self.on_removed(site, *key, ("reaped", "removes the tombstone of")),
             NodeEvent::WrittenOut { key } => self.on_flushed(site, Some(*key)),
             NodeEvent::Flushed { .. } => self.on_flushed(site, None),
-            NodeEvent::RepairSent { to, key, version } => self.on_repair(site, *to, *key, version),
+            NodeEvent::RepairSent { to, key, version } => self.on_repair_sent(site, *to, *key, version),
             NodeEvent::DiskFailed => self.emit_node_line(site, LineTags::new(Kind::Faults, "disk_failed"), |_| {
                 ("has a disk error, for which it shuts down".into(), Vec::new())
             }),
-            NodeEvent::QuietWork(work) => self.on_quiet_work(site, *work),
-            NodeEvent::CommandAnnounced { command } => self.command = Some(*command),
-            NodeEvent::ViewChanged => self.on_view(site, nodes),
-            NodeEvent::ChangeInPlace { change } => self.on_change_in_place(site, *change),
+            NodeEvent::QuietWork(work) => self.on_trace_detail(site, *work),
+            NodeEvent::CommandAnnounced { command } => self.pending_command = Some(*command),
+            NodeEvent::ViewChanged => self.on_view_changed(site, nodes),
+            NodeEvent::ChangeInPlace { change } => self.on_change_completed(site, *change),
             NodeEvent::RangeArrived { keys, bytes } => self.on_range_arrived(site, (*keys).into(), *bytes),
-            NodeEvent::Replied { to, op, .. } if *to == site.1 => self.on_own_answer(site, *op, nodes),
+            NodeEvent::Replied { to, op, .. } if *to == site.1 => self.on_local_response(site, *op, nodes),
             // Messages and membership changes have their own lines.
             NodeEvent::HintsSent { .. }
             | NodeEvent::HandingOver { .. }
@@ -115,8 +117,8 @@ impl Trace<'_> {
 
     /// Reports that a coordinator which is also a replica responded to itself, without a message. For a write this is
     /// only a detail, because another line shows that it was stored.
-    fn on_own_answer(&mut self, site: At, op: OpId, nodes: Inspector<'_>) {
-        let Some((key, node)) = self.recent.key_of_read(op).zip(nodes.get(site.1)) else {
+    fn on_local_response(&mut self, site: EventSite, op: OpId, nodes: Inspector<'_>) {
+        let Some((key, node)) = self.recent.read_key(op).zip(nodes.get(site.1)) else {
             let tags = LineTags::new(Kind::Messages, "own_ack").detail(true).op(Some(op));
             return self.emit_node_line(site, tags, |_| ("counts its own copy".into(), Vec::new()));
         };
@@ -129,11 +131,11 @@ impl Trace<'_> {
             let may_stand_in = names.config.ring.has_vnodes() && node.suspects().next().is_some();
             let qualifier = if may_stand_in { " from one of its vnodes; as an owner it has" } else { ":" };
             let text = format!("answers itself{qualifier} {}{hints}", names.versions(node.versions(key)));
-            (text, style.fields(|| vec![("versions", versions())]))
+            (text, style.json_fields(|| vec![("versions", versions())]))
         });
     }
 
-    fn on_range_arrived(&mut self, site: At, keys: u64, bytes: u64) {
+    fn on_range_arrived(&mut self, site: EventSite, keys: u64, bytes: u64) {
         self.emit_node_line(site, LineTags::new(Kind::Membership, "range_arrived").detail(true), |_| {
             let text = format!(
                 "has received a range: {}, {}",
@@ -144,14 +146,14 @@ impl Trace<'_> {
         });
     }
 
-    fn on_hedged(&mut self, site: At, (op, key): (OpId, KeyId), to: NodeId) {
+    fn on_hedged(&mut self, site: EventSite, (op, key): (OpId, KeyId), to: NodeId) {
         self.emit_node_line(site, LineTags::new(Kind::Messages, "hedged").key(key).op(Some(op)).node(to), |names| {
             let to = names.node(to);
             (format!("speculative retry: also asks {to} for {}", names.key(key)), vec![("to", json!(to))])
         });
     }
 
-    fn on_shed(&mut self, site: At, (op, key): (OpId, KeyId), from: NodeId, expired_after: Option<Span>) {
+    fn on_shed(&mut self, site: EventSite, (op, key): (OpId, KeyId), from: NodeId, expired_after: Option<Span>) {
         let event = if expired_after.is_some() { "expired_in_queue" } else { "queue_full" };
         self.emit_node_line(site, LineTags::new(Kind::Storage, event).key(key).op(Some(op)), |names| {
             let from = names.node(from);
@@ -167,7 +169,7 @@ impl Trace<'_> {
         });
     }
 
-    fn on_admission(&mut self, site: At, (op, key): (OpId, KeyId), step: AdmissionEvent) {
+    fn on_admission(&mut self, site: EventSite, (op, key): (OpId, KeyId), step: AdmissionEvent) {
         let (event, description) = match step {
             AdmissionEvent::Queued { ahead } => {
                 ("awaits_admission", format!("waits for admission, with {ahead} before it"))
@@ -186,18 +188,18 @@ impl Trace<'_> {
         });
     }
 
-    fn on_digests_differ(&mut self, site: At, op: OpId, key: KeyId) {
+    fn on_digest_mismatch(&mut self, site: EventSite, op: OpId, key: KeyId) {
         self.emit_node_line(site, LineTags::new(Kind::Messages, "digests_differ").key(key).op(Some(op)), |names| {
             (format!("the digests of {} differ: asks for the values", names.key(key)), Vec::new())
         });
     }
 
-    fn on_removed(&mut self, site: At, key: KeyId, (event, action): (&'static str, &str)) {
+    fn on_removed(&mut self, site: EventSite, key: KeyId, (event, action): (&'static str, &str)) {
         let tags = LineTags::new(Kind::Storage, event).key(key);
         self.emit_node_line(site, tags, |names| (format!("{action} {}", names.key(key)), Vec::new()));
     }
 
-    fn on_coordinated(&mut self, site: At, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
+    fn on_coordinated(&mut self, site: EventSite, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
         let tags = LineTags::new(Kind::Storage, "coordinated").key(key).op(Some(op));
         let style = self.style;
         self.emit_node_line(site, tags, |names| {
@@ -206,12 +208,12 @@ impl Trace<'_> {
             let replaces = names.context(context, "replaces");
             (
                 format!("coordinates the write: {name} = {version_text}{replaces}"),
-                style.fields(|| vec![("version", json!(names.export_version(version)))]),
+                style.json_fields(|| vec![("version", json!(names.export_version(version)))]),
             )
         });
     }
 
-    fn on_flushed(&mut self, site: At, key: Option<KeyId>) {
+    fn on_flushed(&mut self, site: EventSite, key: Option<KeyId>) {
         let mut tags = LineTags::new(Kind::Storage, "flushed").detail(true);
         tags.keys.extend(key);
         self.emit_node_line(site, tags, |names| {
@@ -220,8 +222,8 @@ impl Trace<'_> {
         });
     }
 
-    fn on_change_in_place(&mut self, site: At, change: u32) {
-        let description = self.changes.get(&change).cloned().unwrap_or_else(|| format!("change {change}"));
+    fn on_change_completed(&mut self, site: EventSite, change: u32) {
+        let description = self.change_descriptions.get(&change).cloned().unwrap_or_else(|| format!("change {change}"));
         self.emit_node_line(site, LineTags::new(Kind::Membership, "change_in_place"), |_| {
             (format!("has completed: {description}"), vec![("change", json!(change))])
         });
@@ -229,15 +231,15 @@ impl Trace<'_> {
 
     fn on_hint_stored(
         &mut self,
-        site: At,
+        site: EventSite,
         (owner, key): (NodeId, KeyId),
         version: &Version,
         replaced: u32,
         by_read_repair: bool,
     ) {
-        let op = op_of(version);
+        let op = writing_operation(version);
         if let Some(op) = op {
-            self.recent.stored(op, site.1);
+            self.recent.record_stored(op, site.1);
         }
         self.emit_node_line(site, LineTags::new(Kind::Hints, "hint_stored").key(key).op(op).node(owner), |names| {
             let name = names.key(key);
@@ -247,7 +249,8 @@ impl Trace<'_> {
                 0 => String::new(),
                 replaced => format!(", replacing {}", pluralize(replaced, "older one")),
             };
-            let (source, source_suffix) = by(if by_read_repair { AppliedBy::ReadRepair } else { AppliedBy::Write });
+            let (source, source_suffix) =
+                applied_by_labels(if by_read_repair { AppliedBy::ReadRepair } else { AppliedBy::Write });
             let fields = vec![
                 ("owner", json!(owner)),
                 ("version", json!(names.export_version(version))),
@@ -259,9 +262,9 @@ impl Trace<'_> {
     }
 
     /// Reports that a hint was delivered, dropped, or not created.
-    fn on_hint_gone(
+    fn on_hint_ended(
         &mut self,
-        site: At,
+        site: EventSite,
         (owner, key): (NodeId, KeyId),
         (event, action): (&'static str, &str),
         field: (&'static str, Json),
@@ -273,10 +276,10 @@ impl Trace<'_> {
         });
     }
 
-    fn on_repair(&mut self, site: At, to: NodeId, key: KeyId, version: &Version) {
+    fn on_repair_sent(&mut self, site: EventSite, to: NodeId, key: KeyId, version: &Version) {
         // A repair of another node is a message, which has its own line.
         let tags = LineTags::new(Kind::Repair, "repair_sent").detail(to != site.1).key(key).node(to);
-        self.emit_node_line(site, tags.op(op_of(version)), |names| {
+        self.emit_node_line(site, tags.op(writing_operation(version)), |names| {
             let name = names.key(key);
             let version_text = names.version(version);
             let to = names.node(to);
@@ -288,7 +291,7 @@ impl Trace<'_> {
     }
 
     /// Reports that a restarted node begins or stops waiting for hints.
-    fn on_recovery(&mut self, site: At, event: &'static str, others: &[NodeId]) {
+    fn on_hint_wait(&mut self, site: EventSite, event: &'static str, others: &[NodeId]) {
         let mut tags = LineTags::new(Kind::Hints, event);
         tags.nodes.extend(others.iter().copied());
         self.emit_node_line(site, tags, |names| {
@@ -303,37 +306,45 @@ impl Trace<'_> {
         });
     }
 
-    fn on_detector(&mut self, site: At, peer: NodeId, suspects: bool) {
+    fn on_suspicion_changed(&mut self, site: EventSite, peer: NodeId, suspects: bool) {
         let (now, node) = site;
         let event = if suspects { "suspected" } else { "trusted" };
         let tags = LineTags::new(Kind::Detector, event).node(node).node(peer);
-        if !self.wants(now, &tags) {
+        if !self.is_shown(now, &tags) {
             return;
         }
         let actor = self.names.node(node);
         let peer = self.names.node(peer);
         let text = if suspects { format!("suspects {peer}") } else { format!("trusts {peer} again") };
         let fields = vec![("node", json!(actor)), ("peer", json!(peer))];
-        if !self.gathers {
+        if !self.merges_lines {
             self.emit_line(now, &tags, actor, None, (text, fields));
             return;
         }
-        let is_same_batch =
-            |batch: &SuspicionBatch| (batch.at, batch.suspects) == (site, suspects) && self.held.is_none();
-        if !self.gathered.as_ref().is_some_and(is_same_batch) {
+        let is_same_batch = |batch: &SuspicionBatch| {
+            (batch.site, batch.is_suspicion) == (site, suspects) && self.deferred_line.is_none()
+        };
+        if !self.suspicion_batch.as_ref().is_some_and(is_same_batch) {
             self.flush();
-            let line = Line { at: now, kind: tags.kind, event, who: actor, op: None, text, fields };
-            self.gathered = Some(SuspicionBatch { at: site, suspects, line, peers: Vec::new() });
+            let line = Line { at: now, kind: tags.kind, event, actor, op: None, text, fields };
+            self.suspicion_batch = Some(SuspicionBatch { site, is_suspicion: suspects, line, peers: Vec::new() });
         }
-        if let Some(batch) = &mut self.gathered {
+        if let Some(batch) = &mut self.suspicion_batch {
             batch.peers.push(peer);
         }
     }
 
-    fn on_applied(&mut self, site: At, key: KeyId, version: &Version, applied_by: AppliedBy, nodes: Inspector<'_>) {
-        let op = op_of(version);
+    fn on_applied(
+        &mut self,
+        site: EventSite,
+        key: KeyId,
+        version: &Version,
+        applied_by: AppliedBy,
+        nodes: Inspector<'_>,
+    ) {
+        let op = writing_operation(version);
         if let Some(op) = op {
-            self.recent.stored(op, site.1);
+            self.recent.record_stored(op, site.1);
         }
         let style = self.style;
         self.emit_node_line(site, LineTags::new(Kind::Storage, "applied").key(key).op(op), |names| {
@@ -341,23 +352,21 @@ impl Trace<'_> {
             let version_text = names.version(version);
             let held = nodes.get(site.1).map_or(&[][..], |node| node.versions(key));
             let concurrent: Vec<Version> = held.iter().filter(|held| *held != version).cloned().collect();
-            let (source, source_suffix) = by(applied_by);
+            let (source, source_suffix) = applied_by_labels(applied_by);
             let mut text = format!("stores {name} = {version_text}{source_suffix}");
             let mut fields =
-                style.fields(|| vec![("by", json!(source)), ("version", json!(names.export_version(version)))]);
+                style.json_fields(|| vec![("by", json!(source)), ("version", json!(names.export_version(version)))]);
             if !concurrent.is_empty() {
                 text.push_str(&format!(", concurrent with {}", names.versions(&concurrent)));
-                fields.extend(
-                    style.fields(|| {
-                        vec![("beside", concurrent.iter().map(|held| names.export_version(held)).collect())]
-                    }),
-                );
+                fields.extend(style.json_fields(|| {
+                    vec![("beside", concurrent.iter().map(|held| names.export_version(held)).collect())]
+                }));
             }
             (text, fields)
         });
     }
 
-    fn on_view(&mut self, site: At, nodes: Inspector<'_>) {
+    fn on_view_changed(&mut self, site: EventSite, nodes: Inspector<'_>) {
         let Some(view) = nodes.get(site.1).map(Inspected::view) else { return };
         let old = std::mem::replace(&mut self.views[site.1.index()], view.clone());
         if old.difference(view).theirs == 0 {
@@ -372,16 +381,16 @@ impl Trace<'_> {
                 new_members += 1;
                 continue;
             }
-            if !self.changes.contains_key(&number) {
+            if !self.change_descriptions.contains_key(&number) {
                 // A new change: this node announces a command that it received, or its own readiness.
-                let description = match self.command.take() {
+                let description = match self.pending_command.take() {
                     Some(command) => self.names.command(command),
                     None => format!("{} has received all its new ranges", self.names.node(site.1)),
                 };
-                self.changes.insert(number, description);
+                self.change_descriptions.insert(number, description);
                 announces = true;
             }
-            new_changes.push(self.changes[&number].clone());
+            new_changes.push(self.change_descriptions[&number].clone());
         }
         if new_members > 0 {
             new_changes.insert(0, pluralize(new_members, "member"));

@@ -3,11 +3,11 @@
 use serde_json::json;
 
 use super::filter::{Kind, LineTags};
-use super::{At, Trace};
+use super::{EventSite, Trace};
 use crate::protocol::node_event::TraceDetail;
 
 impl Trace<'_> {
-    pub(super) fn on_quiet_work(&mut self, site: At, work: TraceDetail) {
+    pub(super) fn on_trace_detail(&mut self, site: EventSite, work: TraceDetail) {
         match work {
             TraceDetail::StandInAsked { op, key, stand_in, owner, is_write } => {
                 let tags = LineTags::new(Kind::Messages, "stand_in_asked").key(key).op(Some(op)).node(stand_in);

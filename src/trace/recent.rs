@@ -9,39 +9,39 @@ use crate::kernel::map::Map;
 use dynamo_sim_data::narration::names::parent_op;
 
 /// The number of operations to remember, so that memory does not grow with the run.
-const REMEMBERED: usize = 1 << 16;
+const CAPACITY: usize = 1 << 16;
 
 /// A bounded table of operations that evicts the oldest first.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Recent {
-    ops: Map<OpId, Op>,
+pub(super) struct RecentOps {
+    ops: Map<OpId, OpInfo>,
     order: VecDeque<OpId>,
 }
 
 #[derive(Clone, Debug)]
-struct Op {
+struct OpInfo {
     key: KeyId,
     /// The script step that issued the operation.
     step: Option<u32>,
     /// The ID of the operation's get, if one has started.
     read: Option<OpId>,
     /// The nodes that have stored the operation's write, as a copy or as a hint.
-    stored_at: SmallVec<[NodeId; 4]>,
+    stored_on: SmallVec<[NodeId; 4]>,
 }
 
-impl Recent {
+impl RecentOps {
     /// Records the start of an operation, with its step if it is scripted.
-    pub fn begins(&mut self, op: OpId, key: KeyId, step: Option<u32>) {
+    pub fn record_start(&mut self, op: OpId, key: KeyId, step: Option<u32>) {
         let op = parent_op(op);
         if self.ops.contains_key(&op) {
             return;
         }
-        if self.order.len() == REMEMBERED
+        if self.order.len() == CAPACITY
             && let Some(oldest) = self.order.pop_front()
         {
             self.ops.remove(&oldest);
         }
-        self.ops.insert(op, Op { key, step, read: None, stored_at: SmallVec::new() });
+        self.ops.insert(op, OpInfo { key, step, read: None, stored_on: SmallVec::new() });
         self.order.push_back(op);
     }
 
@@ -50,14 +50,14 @@ impl Recent {
     }
 
     /// Records that an operation, or this part of it, is a get.
-    pub fn reads(&mut self, part: OpId) {
+    pub fn record_read(&mut self, part: OpId) {
         if let Some(op) = self.ops.get_mut(&parent_op(part)) {
             op.read = Some(part);
         }
     }
 
     /// Returns the key of an operation or of a part of an update, but only if it is a get.
-    pub fn key_of_read(&self, part: OpId) -> Option<KeyId> {
+    pub fn read_key(&self, part: OpId) -> Option<KeyId> {
         self.ops.get(&parent_op(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
     }
 
@@ -66,17 +66,17 @@ impl Recent {
     }
 
     /// Records that a node has stored the operation's write.
-    pub fn stored(&mut self, op: OpId, node: NodeId) {
+    pub fn record_stored(&mut self, op: OpId, node: NodeId) {
         if let Some(op) = self.ops.get_mut(&parent_op(op))
-            && !op.stored_at.contains(&node)
+            && !op.stored_on.contains(&node)
         {
-            op.stored_at.push(node);
+            op.stored_on.push(node);
         }
     }
 
     /// Returns whether `node` has stored the operation's write, or `true` if the operation has been evicted.
     pub fn may_be_stored(&self, op: OpId, node: NodeId) -> bool {
-        self.ops.get(&parent_op(op)).is_none_or(|op| op.stored_at.contains(&node))
+        self.ops.get(&parent_op(op)).is_none_or(|op| op.stored_on.contains(&node))
     }
 }
 
@@ -86,17 +86,17 @@ mod tests {
     use crate::kernel::ids::SessionId;
 
     #[test]
-    fn the_oldest_operations_are_forgotten() {
+    fn oldest_operations_are_evicted() {
         let op = |number: u32| OpId::of_session(SessionId(0), 2 * number);
-        let mut recent = Recent::default();
-        for number in 0..REMEMBERED as u32 + 1 {
-            recent.begins(op(number), KeyId(number), (number == 1).then_some(7));
-            recent.begins(op(number), KeyId(0), None);
+        let mut recent = RecentOps::default();
+        for number in 0..CAPACITY as u32 + 1 {
+            recent.record_start(op(number), KeyId(number), (number == 1).then_some(7));
+            recent.record_start(op(number), KeyId(0), None);
         }
         assert_eq!((recent.key(op(0)), recent.key(op(1)), recent.step(op(1))), (None, Some(KeyId(1)), Some(7)));
         assert_eq!(recent.key(OpId(op(1).0 + 1)), Some(KeyId(1)), "both parts of an operation have its key");
-        assert_eq!(recent.ops.len(), REMEMBERED);
-        recent.stored(op(2), NodeId(1));
+        assert_eq!(recent.ops.len(), CAPACITY);
+        recent.record_stored(op(2), NodeId(1));
         assert_eq!([0, 1].map(|node| recent.may_be_stored(op(2), NodeId(node))), [false, true]);
         assert!(recent.may_be_stored(op(0), NodeId(1)), "who knows");
     }

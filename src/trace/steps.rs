@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::filter::{Kind, LineTags};
-use super::{At, Trace};
+use super::{EventSite, Trace};
 use crate::cluster::config::{Action, Fault};
 use crate::cluster::inspector::Inspector;
 use crate::kernel::time::SimTime;
@@ -22,7 +22,7 @@ impl Trace<'_> {
             Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {}
             Action::Admin { .. } | Action::Repair { .. } | Action::Replicate { .. } => {}
         }
-        let tags = LineTags::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
+        let tags = LineTags::new(Kind::Faults, "step").global().detail(matches!(action, Action::Inspect(_)));
         let text = self.names.action(action);
         self.emit_step_line(now, &tags, step, "script", text);
     }
@@ -39,39 +39,39 @@ impl Trace<'_> {
         if config.network.connections.is_some()
             && matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)))
         {
-            self.holding_cuts = if is_start { self.holding_cuts + 1 } else { self.holding_cuts - 1 };
+            self.active_cuts = if is_start { self.active_cuts + 1 } else { self.active_cuts - 1 };
         }
         let text = self.names.action(&self.names.config.steps[step as usize].action);
         let (event, text) = if is_start {
-            self.fault = Some(step);
+            self.last_fault = Some(step);
             ("fault_begins", format!("begins: {text}"))
         } else {
             ("fault_ends", format!("ends: {text}"))
         };
-        self.emit_step_line(now, &LineTags::new(Kind::Faults, event).frame(), step, "fault", text);
+        self.emit_step_line(now, &LineTags::new(Kind::Faults, event).global(), step, "fault", text);
     }
 
-    pub(super) fn on_down(&mut self, site: At) {
-        let fault = self.fault.map(|step| &self.names.config.steps[step as usize].action);
+    pub(super) fn on_down(&mut self, site: EventSite) {
+        let fault = self.last_fault.map(|step| &self.names.config.steps[step as usize].action);
         let is_paused = matches!(fault, Some(Action::Fault(Fault::Pause { .. })));
         self.paused[site.1.index()] = is_paused;
-        self.emit_node_line(site, LineTags::new(Kind::Faults, "down").frame(), |_| {
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "down").global(), |_| {
             let (text, state) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };
             (text.into(), vec![("how", json!(state))])
         });
     }
 
-    pub(super) fn on_up(&mut self, site: At) {
+    pub(super) fn on_up(&mut self, site: EventSite) {
         let was_paused = self.paused[site.1.index()];
-        self.emit_node_line(site, LineTags::new(Kind::Faults, "up").frame(), |_| {
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "up").global(), |_| {
             (if was_paused { "resumes".into() } else { "is up again".into() }, Vec::new())
         });
     }
 
-    pub(super) fn on_data_lost(&mut self, site: At, nodes: Inspector<'_>) {
+    pub(super) fn on_data_lost(&mut self, site: EventSite, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(site.1) else { return };
         self.views[site.1.index()] = state.view().clone();
-        self.emit_node_line(site, LineTags::new(Kind::Faults, "data_lost").frame(), |_| {
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "data_lost").global(), |_| {
             let keys = state.table().len();
             let hints = state.hints().len();
             let text = format!("has {} and {} left", pluralize(keys, "key"), pluralize(hints, "hint"));

@@ -7,21 +7,21 @@ pub(super) use worst::headline;
 
 use crate::measure::humanize::{pluralize, round_significant, with_commas};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 use crate::scenario::text::escape_control_chars;
-use crate::view::numbers::bytes;
+use crate::view::numbers::format_bytes;
 
 /// A rate based on fewer failures or stale reads than this is mostly noise.
-const EVENTS_FEW: u64 = 100;
+const MIN_RELIABLE_EVENTS: u64 = 100;
 
 /// Selects the cases to show.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Selection {
+pub(super) enum CaseSelection {
     All,
     /// The worst case of each name.
     Worst,
     /// Like `Worst`, but only for the recommended candidates.
-    WorstOfTheAnswer,
+    WorstOfRecommended,
 }
 
 /// The formatted table of cases and the notes below it.
@@ -31,7 +31,7 @@ pub(super) struct CaseSheet {
     pub rows: Vec<(usize, [String; 8])>,
     /// The number of rows omitted because of the row limit.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page has room for all"))]
-    pub more: usize,
+    pub omitted_rows: usize,
     pub losses: Option<String>,
     /// Sentences on the repairs that are still needed, and on stale reads that missed writes from another region.
     pub findings: Vec<String>,
@@ -47,83 +47,91 @@ struct NamedRow<'a> {
 
 impl CaseSheet {
     /// Builds a sheet of at most `max_rows` rows. Returns `None` if the sweep has no cases.
-    pub fn from_sweep(sweep: &SummaryOfSweep, selection: Selection, max_rows: usize) -> Option<CaseSheet> {
+    pub fn from_sweep(sweep: &SweepSummary, selection: CaseSelection, max_rows: usize) -> Option<CaseSheet> {
         let is_selected = |table: &&CaseTable| {
             let best = sweep.answer.as_ref().map_or(&[][..], |answer| &answer.best);
-            selection != Selection::WorstOfTheAnswer || table.rows.iter().any(|row| best.contains(&row.setting))
+            selection != CaseSelection::WorstOfRecommended || table.rows.iter().any(|row| best.contains(&row.setting))
         };
         let tables: Vec<&CaseTable> = sweep.cases.iter().filter(is_selected).collect();
         let mut shown = Vec::new();
         for table in &tables {
-            for row in table.rows.iter().filter(|row| row.worst || selection == Selection::All) {
+            for row in table.rows.iter().filter(|row| row.worst || selection == CaseSelection::All) {
                 let name =
                     if tables.len() > 1 { format!("{} {}", table.candidate, row.name) } else { row.name.clone() };
                 shown.push(NamedRow { name: escape_control_chars(&name).into(), row });
             }
         }
         // Losses are collected from all cases, since a case that is not shown as the worst may still lose writes.
-        let losses = sentences::losses(&tables, &super::harm_words::loss_causes(|metric| sweep.total(metric)));
+        let losses = sentences::lost_writes_note(
+            &tables,
+            &super::harm_words::describe_loss_causes(|metric| sweep.total(metric)),
+        );
         let more = shown.split_off(shown.len().min(max_rows)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
-        let as_counts = shown.iter().all(|named| named.row.failures() < EVENTS_FEW);
+        let as_counts = shown.iter().all(|named| named.row.total_failures() < MIN_RELIABLE_EVENTS);
         Some(CaseSheet {
-            assumptions: sentences::assumptions(&tables.first()?.assumptions),
-            rows: shown.iter().map(|named| (named.row.setting, cells(named, selection, as_counts))).collect(),
-            more,
+            assumptions: sentences::assumptions_note(&tables.first()?.assumptions),
+            rows: shown.iter().map(|named| (named.row.setting, row_cells(named, selection, as_counts))).collect(),
+            omitted_rows: more,
             losses,
-            findings: sentences::findings(&shown),
+            findings: sentences::finding_notes(&shown),
             legend: sentences::legend(&shown, noun),
         })
     }
 }
 
-fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection, as_counts: bool) -> [String; 8] {
+fn row_cells(NamedRow { name, row }: &NamedRow<'_>, selection: CaseSelection, as_counts: bool) -> [String; 8] {
     let each = if row.in_turn { " each" } else { "" };
-    let duration = row.lasts_s.map_or(String::new(), |seconds| time(seconds) + each);
+    let duration = row.lasts_s.map_or(String::new(), |seconds| format_duration(seconds) + each);
     let mut target = format!("{} {duration}", row.target).trim().to_string();
     if row.tried > 1 && row.worst {
         let comma = if target.is_empty() { "" } else { ", " };
-        target += &if selection == Selection::All {
+        target += &if selection == CaseSelection::All {
             format!("{comma}worst")
         } else {
             format!("{comma}worst of {}", row.tried)
         };
     }
-    let [read, write] = [row.read_p99_ms, row.write_p99_ms].map(|p99| p99.map_or("–".into(), two_digits));
+    let [read, write] = [row.read_p99_ms, row.write_p99_ms].map(|p99| p99.map_or("–".into(), format_two_digits));
     let [during, in_recovery] =
-        [row.stale_during, row.stale_in_recovery].map(|reads| stale_reads_text(reads, row.sample));
-    [name.clone(), target, failures_text(row, as_counts), during, in_recovery, read, write, recovery_text(row)]
+        [row.stale_during, row.stale_in_recovery].map(|reads| format_stale_reads(reads, row.sample));
+    [name.clone(), target, format_failures(row, as_counts), during, in_recovery, read, write, format_recovery(row)]
 }
 
 /// Formats the failures of a row. The caller picks `as_count`, so that a column never mixes counts and rates.
-fn failures_text(row: &CaseRow, as_count: bool) -> String {
-    match (row.failures(), row.sample) {
+fn format_failures(row: &CaseRow, as_count: bool) -> String {
+    match (row.total_failures(), row.sample) {
         (0, 1) => "0".into(),
         (0, _) => "none seen".into(),
         (failed, 1) if as_count => pluralize(failed, "op"),
         (failed, _) if as_count => format!("{failed} seen"),
-        _ => format!("{} for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
+        _ => format!("{} for {}", format_rough_percent(row.failed_fraction), format_duration(row.outage_s)),
     }
 }
 
-fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
+fn format_stale_reads(reads: Option<StaleReads>, sample: u64) -> String {
     let Some(reads) = reads else { return "–".into() };
     match (reads.stale, sample) {
         (0, 1) => "0".into(),
         // The rule of three: with no event in n trials, the 95 % upper bound of the rate is 3/n.
-        (0, _) => format!("<{}", rough_percent(round_significant(3.0 / reads.reads as f64, 1))),
-        (1..EVENTS_FEW, _) => format!("≈{}", rough_percent(reads.fraction())),
-        _ => rough_percent(reads.fraction()),
+        (0, _) => format!("<{}", format_rough_percent(round_significant(3.0 / reads.reads as f64, 1))),
+        (1..MIN_RELIABLE_EVENTS, _) => format!("≈{}", format_rough_percent(reads.fraction())),
+        _ => format_rough_percent(reads.fraction()),
     }
 }
 
 /// Describes how long data was transferred and how long the cluster took to recover.
-fn recovery_text(row: &CaseRow) -> String {
+fn format_recovery(row: &CaseRow) -> String {
     let seconds =
         |ms: Option<f64>, is_unfinished: bool| if is_unfinished { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
-    let unfinished_text = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
+    let unfinished_text =
+        row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", format_duration(waited)));
     let format_transfer = |duration| {
-        format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| round_significant(size, 2)), time(duration))
+        format!(
+            "{} in {}",
+            format_bytes(row.moved_bytes.unwrap_or(0.0), |size| round_significant(size, 2)),
+            format_duration(duration)
+        )
     };
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
@@ -133,16 +141,18 @@ fn recovery_text(row: &CaseRow) -> String {
         (Some(duration), Some(hint_time)) if hint_time < duration.clamp(1.0, 60.0) => format_transfer(duration),
         (Some(duration), Some(_)) if row.recovered_is_rough => format!("{}, then hints", format_transfer(duration)),
         (Some(duration), Some(f64::INFINITY)) => format!("{}, hints {unfinished_text}", format_transfer(duration)),
-        (Some(duration), Some(hint_time)) => format!("{}, hints {} more", format_transfer(duration), time(hint_time)),
+        (Some(duration), Some(hint_time)) => {
+            format!("{}, hints {} more", format_transfer(duration), format_duration(hint_time))
+        }
         (None, Some(..1.0)) => "<1 s".into(),
-        (None, Some(duration)) if row.recovered_is_rough => format!("≈{}", time(duration)),
-        (None, Some(duration)) => time(duration),
+        (None, Some(duration)) if row.recovered_is_rough => format!("≈{}", format_duration(duration)),
+        (None, Some(duration)) => format_duration(duration),
         (None, None) => String::new(),
     }
 }
 
 /// Formats a value with two significant digits.
-fn two_digits(value: f64) -> String {
+fn format_two_digits(value: f64) -> String {
     let (value, scale) = match round_significant(value, 2) {
         value @ 1e9.. => (value / 1e9, " billion"),
         value @ 1e6.. => (value / 1e6, " million"),
@@ -155,15 +165,15 @@ fn two_digits(value: f64) -> String {
     }
 }
 
-fn rough_percent(fraction: f64) -> String {
+fn format_rough_percent(fraction: f64) -> String {
     match fraction {
         0.0 => "0".into(),
         0.995.. if fraction < 1.0 => ">99%".into(),
-        _ => format!("{}%", two_digits(100.0 * fraction)),
+        _ => format!("{}%", format_two_digits(100.0 * fraction)),
     }
 }
 
-fn time(seconds: f64) -> String {
+fn format_duration(seconds: f64) -> String {
     let (value, unit) = match seconds {
         ..=120.0 => {
             return format!("{} s", if seconds < 1.0 { round_significant(seconds, 2) } else { seconds.round() });

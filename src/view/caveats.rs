@@ -1,39 +1,39 @@
 //! Groups the notices and assumptions of a run or a sweep by how much they affect its conclusions.
 
-use super::omissions::sentences;
-use super::{ONE_WORKER, assumed_delays};
-use crate::campaign::harms::total::few_seeds;
-use crate::campaign::harms::uncounted_losses;
+use super::omissions::describe_omissions;
+use super::{ONE_WORKER_NOTICE, assumed_delays_notice};
+use crate::campaign::harms::total::few_seeds_warning;
+use crate::campaign::harms::uncounted_losses_note;
 use crate::campaign::runs::notices::kind::{
     HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
 };
 use crate::check::Verdict;
 use crate::measure::Metric;
-use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::{SingleRunSummary, SweepSummary};
 
 /// The maximum number of assumed delays to list.
-const DELAYS_MAX: usize = 2;
+const MAX_LISTED_DELAYS: usize = 2;
 
 /// The notices of a run or a sweep, grouped by severity. The fields are in display order.
 #[derive(Default)]
 pub(super) struct Caveats {
     /// Requested checks that have no verdict.
-    pub left_out: Vec<String>,
+    pub omissions: Vec<String>,
     /// Notices that invalidate the results.
-    pub voiding: Vec<String>,
+    pub critical: Vec<String>,
     /// Warnings about the recommendation or a passing verdict.
     pub warnings: Vec<String>,
     /// Notices that weaken the conclusions. Gaps in the model come last, since they are long and common to many
     /// scenarios.
-    pub weakening: Vec<String>,
+    pub limitations: Vec<String>,
     /// Assumptions that the setup line mentions only briefly.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
-    pub assumed: Vec<String>,
-    pub informing: Vec<Notice>,
+    pub assumptions: Vec<String>,
+    pub info: Vec<Notice>,
 }
 
 impl Caveats {
-    pub fn of_run(run: &SummaryOfRun) -> Caveats {
+    pub fn from_run(run: &SingleRunSummary) -> Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
@@ -44,23 +44,24 @@ impl Caveats {
         }
         let has_queries = !run.expect.is_empty() || !run.columns.is_empty();
         let (minor, others): (Vec<Notice>, Vec<Notice>) =
-            notices.into_iter().partition(|notice| is_said_by_a_count(notice, has_queries));
+            notices.into_iter().partition(|notice| is_implied_by_harm_count(notice, has_queries));
         let mut caveats = Caveats::from_notices(others.into_iter());
-        caveats.informing.extend(minor);
+        caveats.info.extend(minor);
         Caveats {
-            left_out: sentences(&run.left_out),
-            assumed,
-            warnings: Vec::from_iter(losses_beside_a_passed_run(run)),
+            omissions: describe_omissions(&run.left_out),
+            assumptions: assumed,
+            warnings: Vec::from_iter(run_uncounted_losses(run)),
             ..caveats
         }
     }
 
-    pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
+    pub fn from_sweep(sweep: &SweepSummary) -> Caveats {
         // The setup line already shows the number of seeds.
-        let seed_warnings: Vec<_> = sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)).collect();
+        let seed_warnings: Vec<_> =
+            sweep.settings.iter().filter_map(|setting| few_seeds_warning(setting.runs)).collect();
         let answer_warnings =
             sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !seed_warnings.contains(text));
-        let warnings: Vec<_> = losses_beside_a_pass(sweep).into_iter().chain(answer_warnings).collect();
+        let warnings: Vec<_> = sweep_uncounted_losses(sweep).into_iter().chain(answer_warnings).collect();
         let is_shown_elsewhere = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
@@ -69,13 +70,14 @@ impl Caveats {
             _ => warnings.contains(&notice.text) || seed_warnings.contains(&notice.text),
         };
         let has_queries = !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked);
-        let (minor, others): (Vec<Notice>, Vec<Notice>) = (sweep.typed_notices().into_iter())
-            .filter(|notice| !is_shown_elsewhere(notice))
-            .partition(|notice| is_beside_the_cases(sweep, notice) || is_said_by_a_count(notice, has_queries));
+        let (minor, others): (Vec<Notice>, Vec<Notice>) =
+            (sweep.typed_notices().into_iter()).filter(|notice| !is_shown_elsewhere(notice)).partition(|notice| {
+                is_irrelevant_to_case_table(sweep, notice) || is_implied_by_harm_count(notice, has_queries)
+            });
         let mut caveats = Caveats::from_notices(others.into_iter());
-        caveats.informing.extend(minor);
+        caveats.info.extend(minor);
         let assumed = assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker);
-        Caveats { left_out: sentences(&sweep.left_out), warnings, assumed, ..caveats }
+        Caveats { omissions: describe_omissions(&sweep.left_out), warnings, assumptions: assumed, ..caveats }
     }
 
     fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
@@ -98,10 +100,10 @@ impl Caveats {
         };
         for notice in others.into_iter().chain(gaps) {
             match notice.kind.severity() {
-                _ if is_redundant(&notice) => caveats.informing.push(notice),
-                NoticeSeverity::Critical => caveats.voiding.push(notice.text),
-                NoticeSeverity::Info => caveats.informing.push(notice),
-                _ => caveats.weakening.push(notice.text),
+                _ if is_redundant(&notice) => caveats.info.push(notice),
+                NoticeSeverity::Critical => caveats.critical.push(notice.text),
+                NoticeSeverity::Info => caveats.info.push(notice),
+                _ => caveats.limitations.push(notice.text),
             }
         }
         caveats
@@ -109,8 +111,8 @@ impl Caveats {
 
     /// Returns all caveats that affect the conclusions.
     #[cfg(feature = "cli")]
-    pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
-        [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
+    pub fn significant(&self) -> impl Iterator<Item = &String> {
+        [&self.omissions, &self.critical, &self.warnings, &self.limitations].into_iter().flatten()
     }
 }
 
@@ -124,31 +126,34 @@ fn is_about_offered_load(notice: &Notice) -> bool {
 
 /// Returns whether the notice only says that a harm count is a lower bound. The count itself is printed with "at
 /// least", but expectations and requested metrics are not.
-fn is_said_by_a_count(notice: &Notice, has_queries: bool) -> bool {
+fn is_implied_by_harm_count(notice: &Notice, has_queries: bool) -> bool {
     notice.kind == NoticeKind::ForgottenSessions && !has_queries
 }
 
 fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {
-    assumed_delays(delays, DELAYS_MAX).into_iter().chain(has_one_worker.then(|| ONE_WORKER.into())).collect()
+    assumed_delays_notice(delays, MAX_LISTED_DELAYS)
+        .into_iter()
+        .chain(has_one_worker.then(|| ONE_WORKER_NOTICE.into()))
+        .collect()
 }
 
 /// Describes the losses that a bound on lost writes does not count. Looks at the recommended setting or, without a
 /// recommendation, at settings that passed with a value of zero.
-fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
+fn sweep_uncounted_losses(sweep: &SweepSummary) -> Option<String> {
     let chosen = sweep.answer.iter().flat_map(|answer| {
         answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
     });
     let passed = sweep.expect.iter().filter(|verdict| {
-        sweep.answer.is_none() && verdict.held == Verdict::Held && verdict.value.number() == Some(0.0)
+        sweep.answer.is_none() && verdict.held == Verdict::Held && verdict.value.as_f64() == Some(0.0)
     });
     let passed = passed.filter_map(|verdict| Some((verdict.setting, verdict.subject.as_ref()?.metric.as_ref()?)));
     chosen.chain(passed).find_map(|(setting, metric)| {
         let common = sweep.harms.iter().filter(|harm| harm.setting == setting);
         let totals = common
-            .map(|harm| (harm.kind.in_catalogue(), harm.total))
-            .chain(sweep.settings.get(setting)?.other_damage());
+            .map(|harm| (harm.kind.to_check_kind(), harm.total))
+            .chain(sweep.settings.get(setting)?.other_harm_totals());
         let totals = Vec::from_iter(totals);
-        uncounted_losses(&Metric::from_path(metric)?, &|kind| {
+        uncounted_losses_note(&Metric::from_path(metric)?, &|kind| {
             totals.iter().find(|damage| damage.0 == kind).map_or(0, |damage| damage.1)
         })
     })
@@ -158,16 +163,16 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
 ///
 /// The legend of that table already says that sampled counts are rough, and the table shows no session guarantees.
 /// An expectation or a bound could depend on either.
-fn is_beside_the_cases(sweep: &SummaryOfSweep, notice: &Notice) -> bool {
+fn is_irrelevant_to_case_table(sweep: &SweepSummary, notice: &Notice) -> bool {
     let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
     is_only_a_table
         && (notice.subject == Some(NoticeSubject::SampleSize) || notice.kind == NoticeKind::ForgottenSessions)
 }
 
 /// Describes the losses that a metric does not count, if an expectation passed because that metric is zero.
-fn losses_beside_a_passed_run(run: &SummaryOfRun) -> Option<String> {
+fn run_uncounted_losses(run: &SingleRunSummary) -> Option<String> {
     let passed = run.expect.iter().filter(|verdict| verdict.held == Verdict::Held);
-    let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.number()) == Some(0.0));
+    let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.as_f64()) == Some(0.0));
     let mut metrics = zeros.filter_map(|verdict| Metric::from_path(verdict.subject.as_ref()?.metric.as_ref()?));
-    metrics.find_map(|metric| uncounted_losses(&metric, &|kind| run.harm(kind).unwrap_or(0)))
+    metrics.find_map(|metric| uncounted_losses_note(&metric, &|kind| run.harm_count(kind).unwrap_or(0)))
 }

@@ -1,8 +1,8 @@
 //! Formats a statistics [`Cell`] consistently in all views. Each view only supplies its number format.
 
-use crate::campaign::harms::total::unseen;
+use crate::campaign::harms::total::unseen_upper_limit;
 use crate::measure::humanize::{UNFINISHED, pluralize, precise_percent};
-use crate::results::numbers::{Cell, Gap, Zero};
+use crate::results::numbers::{Cell, MissingReason, ZeroMeaning};
 
 pub(super) const NO_DATA: &str = "–";
 /// The labels of the two kinds of zero, and their indices. A logarithmic axis draws each kind at a level of its own.
@@ -18,57 +18,57 @@ pub(super) mod legend {
 }
 
 /// Returns the index of `zero` in [`ZERO_LABELS`].
-pub(super) fn shelf(zero: Zero) -> usize {
-    if zero == Zero::Guaranteed { GUARANTEED } else { UNSEEN }
+pub(super) fn zero_label_index(zero: ZeroMeaning) -> usize {
+    if zero == ZeroMeaning::Guaranteed { GUARANTEED } else { UNSEEN }
 }
 
 /// Formats the value of a cell, or a placeholder if it is zero or missing.
-pub(super) fn text(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> String {
-    match (cell.value, cell.zero()) {
-        (_, Some(zero)) => ZERO_LABELS[shelf(zero)].into(),
+pub(super) fn cell_text(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> String {
+    match (cell.value, cell.zero_meaning()) {
+        (_, Some(zero)) => ZERO_LABELS[zero_label_index(zero)].into(),
         (Ok(value), None) => format_number(value),
-        (Err(Gap::Never), _) => match (cell.least, cell.unfinished) {
+        (Err(MissingReason::NeverEnded), _) => match (cell.lower_bound, cell.unfinished) {
             (Some(least), _) => format!("≥ {}", format_number(least)),
-            (None, Some(time)) => time.words(),
+            (None, Some(time)) => time.label(),
             (None, None) => UNFINISHED.into(),
         },
-        (Err(Gap::Failures), _) => format!("{} fail", precise_percent(cell.failed)),
-        (Err(Gap::NoEvent), _) => "none".into(),
-        (Err(Gap::Off), _) => "off".into(),
-        (Err(Gap::TooFewSamples), _) => "too few".into(),
-        (Err(Gap::NoData), _) => NO_DATA.into(),
+        (Err(MissingReason::TooManyFailures), _) => format!("{} fail", precise_percent(cell.failure_rate)),
+        (Err(MissingReason::NoEvent), _) => "none".into(),
+        (Err(MissingReason::Off), _) => "off".into(),
+        (Err(MissingReason::TooFewSamples), _) => "too few".into(),
+        (Err(MissingReason::NoData), _) => NO_DATA.into(),
     }
 }
 
 /// Returns what the value alone would hide: outlying seeds, failed operations, and runs without a final value.
-pub(super) fn remarks(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> Vec<String> {
+pub(super) fn cell_remarks(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> Vec<String> {
     let mut remarks = Vec::new();
     if cell.value.is_ok() {
-        if let Some(range) = seeds_apart(cell, format_number) {
+        if let Some(range) = outlier_seed_range(cell, format_number) {
             remarks.push(format!("seeds {range}"));
         }
-        if let Some(failed) = cell.includes_failed {
-            remarks.push(text(&Cell::failing(failed), format_number));
+        if let Some(failed) = cell.included_failure_rate {
+            remarks.push(cell_text(&Cell::from_failure_rate(failed), format_number));
         }
-        if cell.runs_without > 0 {
-            remarks.push(format!("no value in {}", pluralize(cell.runs_without, "run")));
+        if cell.omitted_runs > 0 {
+            remarks.push(format!("no value in {}", pluralize(cell.omitted_runs, "run")));
         }
     }
-    if cell.runs_unfinished > 0 {
-        remarks.push(format!("not over in {}", pluralize(cell.runs_unfinished, "run")));
+    if cell.unfinished_runs > 0 {
+        remarks.push(format!("not over in {}", pluralize(cell.unfinished_runs, "run")));
     }
     remarks
 }
 
 /// Formats the remarks in parentheses with a leading space. Returns an empty string if there are none.
-pub(super) fn in_brackets(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> String {
-    let joined = remarks(cell, format_number).join("; ");
+pub(super) fn remarks_suffix(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> String {
+    let joined = cell_remarks(cell, format_number).join("; ");
     if joined.is_empty() { joined } else { format!(" ({joined})") }
 }
 
 /// Formats the range over all seeds, if some seeds are far from the value.
-pub(super) fn seeds_apart(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> Option<String> {
-    if !cell.are_seeds_apart {
+pub(super) fn outlier_seed_range(cell: &Cell, format_number: &dyn Fn(f64) -> String) -> Option<String> {
+    if !cell.has_outlier_seeds {
         return None;
     }
     let (lowest, highest) = cell.range?;
@@ -80,14 +80,15 @@ pub(super) fn seeds_apart(cell: &Cell, format_number: &dyn Fn(f64) -> String) ->
 }
 
 /// Describes the upper confidence limit of the unguaranteed zeros among `cells`, based on the one with fewest runs.
-pub(super) fn limit_of_zeros<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> Option<String> {
-    let runs = |cell: &Cell| if let Zero::Unseen { runs } = cell.zero()? { Some(runs) } else { None };
+pub(super) fn unseen_zeros_note<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> Option<String> {
+    let runs =
+        |cell: &Cell| if let ZeroMeaning::NotObserved { runs } = cell.zero_meaning()? { Some(runs) } else { None };
     Some(match cells.into_iter().filter_map(runs).min()? {
         1 => "None seen in 1 run is no guarantee".into(),
         runs => format!(
             "None seen in {} is no guarantee: up to {} of runs may have some",
             pluralize(runs, "run"),
-            precise_percent(unseen(runs))
+            precise_percent(unseen_upper_limit(runs))
         ),
     })
 }

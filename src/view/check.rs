@@ -2,19 +2,21 @@
 
 mod screen;
 
-use crate::campaign::nines::is_about_nines;
+use crate::campaign::nines::refers_to_nines;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::check_wording::{coverage, inconclusive, last_line, line_of, ruling_line, table};
+use super::check_wording::{
+    coverage_line, decision_line, inconclusive_line, property_table, totals_line, violation_line,
+};
 use crate::campaign::Status;
 use crate::campaign::check::{
-    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
+    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
 };
-use crate::campaign::harms::Among;
-use crate::campaign::harms::refutation::wrong_rule;
-use crate::campaign::verdicts::ruling::{Decision, Ruling};
+use crate::campaign::harms::Denominator;
+use crate::campaign::harms::refutation::wrong_rule_message;
+use crate::campaign::verdicts::ruling::{Decision, ExpectationDecision};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent, with_commas};
@@ -26,7 +28,7 @@ use crate::trace::explain::Explanation;
 pub(super) const WIDTH: usize = 100;
 
 /// The properties whose violation is visible to clients but is not reported as any kind of harm.
-const FURTHER_GUARANTEES: [Property; 6] = [
+const NON_HARM_PROPERTIES: [Property; 6] = [
     Property::Linearizable,
     Property::MonotonicReads,
     Property::MonotonicWrites,
@@ -50,7 +52,7 @@ pub(crate) struct Report<'a> {
     pub expectations: &'a [Expectation],
     pub harms: &'a [CheckHarm],
     pub experiment_runs: u64,
-    pub untried: &'a [UntriedFault],
+    pub untried_faults: &'a [UntriedFault],
     /// Returns the command that reproduces a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
     /// Returns the command that shrinks a failing seed to a small scenario.
@@ -58,12 +60,12 @@ pub(crate) struct Report<'a> {
     /// Returns the command that writes a regression test.
     pub test: ViolationCommand<'a>,
     /// The number of expectations written by the user.
-    pub own_expectations: usize,
+    pub user_expectation_count: usize,
     /// Explains the first occurrence of the most frequent violation.
     pub explanation: Option<&'a Explanation>,
 }
 
-pub(super) fn mark(status: Status) -> char {
+pub(super) fn status_symbol(status: Status) -> char {
     match status {
         Status::Passed => '✓',
         Status::Inconclusive => '?',
@@ -80,16 +82,16 @@ impl Report<'_> {
         let is_shown = |property: &Property| {
             named.contains(property) || self.seeds.survey.as_ref().is_none_or(|survey| survey.is_relevant(*property))
         };
-        paragraphs([
+        join_paragraphs([
             self.headline(),
-            harms.chain(self.further_violations()).chain(self.absent_harms()).collect(),
-            self.verdicts(),
-            self.faults(),
-            table(self.seeds, &is_shown),
-            coverage(self.seeds, self.outcome)
+            harms.chain(self.unasserted_violation_lines()).chain(self.absent_harm_lines()).collect(),
+            self.verdict_lines(),
+            self.fault_lines(),
+            property_table(self.seeds, &is_shown),
+            coverage_line(self.seeds, self.outcome)
                 .into_iter()
                 .chain(self.audit_line())
-                .chain([last_line(self.seeds)])
+                .chain([totals_line(self.seeds)])
                 .collect(),
         ])
     }
@@ -110,19 +112,22 @@ impl Report<'_> {
     /// Formats only the harms and faults, for reports that show the verdicts elsewhere.
     pub fn survey_text(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
-        paragraphs([harms.chain(self.further_violations()).chain(self.absent_harms()).collect(), self.faults()])
+        join_paragraphs([
+            harms.chain(self.unasserted_violation_lines()).chain(self.absent_harm_lines()).collect(),
+            self.fault_lines(),
+        ])
     }
 
     /// Adds the harms and faults found in a user's scenario to the JSON result of a check.
     pub fn add_survey(&self, output: &mut Json) {
         let Some(survey) = &self.seeds.survey else { return };
         let harms = self.harms.iter().map(|harm| {
-            let fix = harm.fix.as_ref().map(|Fix { set, runs, before, after }| {
+            let fix = harm.fix.as_ref().map(|Fix { overrides: set, runs, before, after }| {
                 let set: Json = set.iter().cloned().collect();
                 json!({ "set": set, "runs": runs, "before": before, "after": after })
             });
-            let runs = harm.without_faults.runs;
-            let amount = harm.without_faults.amount;
+            let runs = harm.fault_free.runs;
+            let amount = harm.fault_free.amount;
             let operations = harm.operations.map(|_| amount.operations);
             json!({
                 "kind": harm.kind.key(), "setting": harm.setting, "runs_with": harm.runs_with, "runs": harm.runs,
@@ -139,20 +144,20 @@ impl Report<'_> {
             .into();
         output["test_commands"] = self.test_commands().into_iter().collect();
         output["experiment_runs"] = self.experiment_runs.into();
-        output["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
+        output["harms_not_tested"] = survey.untested_harms().into_iter().map(CheckHarmKind::key).collect();
         output["unsettled_runs"] = survey.unsettled_runs().into();
         output["faults"] = json!({
             "tried": survey.faults.runs.iter().map(|(kind, runs)| (kind.key(), *runs)).collect::<Json>(),
-            "down_at_once": survey.faults.downs.most,
-            "share_of_time": survey.faults.faulty_share().unwrap_or(0.0),
-            "not_tried": self.untried.iter().map(|fault| (fault.key.as_str(), remedy(&fault.remedy))).collect::<Json>(),
+            "down_at_once": survey.faults.downtime.max_down,
+            "share_of_time": survey.faults.faulty_fraction().unwrap_or(0.0),
+            "not_tried": self.untried_faults.iter().map(|fault| (fault.key.as_str(), describe_remedy(&fault.remedy))).collect::<Json>(),
         });
     }
 
     fn headline(&self) -> Vec<String> {
-        let mut lines = vec![self.signed_answer()];
+        let mut lines = vec![self.verdict_with_symbol()];
         lines.extend(self.caveats());
-        let fault_fraction = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
+        let fault_fraction = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_fraction());
         let fault_note =
             fault_fraction.map(|fraction| format!("Faults lasted for {} of the time.", precise_percent(fraction)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
@@ -177,24 +182,24 @@ impl Report<'_> {
         }
     }
 
-    fn further_violations(&self) -> Vec<String> {
+    fn unasserted_violation_lines(&self) -> Vec<String> {
         let Some(survey) = &self.seeds.survey else { return Vec::new() };
-        let relevant = FURTHER_GUARANTEES.iter().filter(|property| survey.is_relevant(**property));
+        let relevant = NON_HARM_PROPERTIES.iter().filter(|property| survey.is_relevant(**property));
         let runs = relevant.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
         let violated =
             runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", pluralize(runs, "run")));
-        wrapped_list("Violated, but not asserted:", violated.collect())
+        wrap_list("Violated, but not asserted:", violated.collect())
     }
 
     /// Lists the harms that did not occur, and the harms that could not have occurred.
-    fn absent_harms(&self) -> Vec<String> {
+    fn absent_harm_lines(&self) -> Vec<String> {
         let Some(survey) = &self.seeds.survey else { return Vec::new() };
-        let mut untested = survey.untested();
+        let mut untested = survey.untested_harms();
         let unsettled = survey.unsettled_runs();
         let is_unseen = |kind: &CheckHarmKind| {
             !untested.contains(kind) && !self.harms.iter().any(|harm| is_subsumed_by(harm.kind, *kind))
         };
-        let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::usual().filter(is_unseen).collect();
+        let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::always_reported().filter(is_unseen).collect();
         let mut lines = Vec::new();
         if unsettled > 0 {
             for kinds in [&mut unseen, &mut untested] {
@@ -204,15 +209,15 @@ impl Report<'_> {
             lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
         let labels = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
-        lines.extend(wrapped_list(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, labels(unseen)));
-        lines.extend(wrapped_list("Not tested by this scenario:", labels(untested)));
+        lines.extend(wrap_list(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, labels(unseen)));
+        lines.extend(wrap_list("Not tested by this scenario:", labels(untested)));
         lines
     }
 
     /// Returns the properties named by expectations that are evaluated per seed.
     fn named_properties(&self) -> BTreeSet<Property> {
         let named =
-            self.expectations.iter().filter(|expectation| !is_over_seeds(expectation)).filter_map(|expectation| {
+            self.expectations.iter().filter(|expectation| !is_cross_seed(expectation)).filter_map(|expectation| {
                 match &expectation.subject {
                     Subject::Property { properties, is_all: false, .. } => Some(properties.iter().flatten().copied()),
                     _ => None,
@@ -223,13 +228,13 @@ impl Report<'_> {
 
     pub(in crate::view) fn explanation_lines(&self) -> Vec<String> {
         let lines = |explanation: &Explanation| {
-            [numbered(&explanation.events), wrapped("    cause   ", &explanation.cause)].concat()
+            [numbered_list(&explanation.events), wrap_with_label("    cause   ", &explanation.cause)].concat()
         };
         self.explanation.map_or_else(Vec::new, lines)
     }
 
     /// Lists the violations with all their seeds, then the inconclusive checks, then the checks that passed.
-    fn verdicts(&self) -> Vec<String> {
+    fn verdict_lines(&self) -> Vec<String> {
         let violations = self.seeds.violations();
         let mut lines = Vec::new();
         for (name, runs) in &violations {
@@ -240,7 +245,7 @@ impl Report<'_> {
                 continue;
             }
             for (index, (failure, violation)) in runs.iter().enumerate() {
-                lines.push(line_of(failure, violation, "", &(self.replay)(failure.seed)));
+                lines.push(violation_line(failure, violation, "", &(self.replay)(failure.seed)));
                 let is_first_failure = index == 0 && *name == violations[0].0;
                 if is_first_failure {
                     lines.extend(self.explanation_lines());
@@ -248,16 +253,16 @@ impl Report<'_> {
             }
         }
 
-        for ruling in self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)) {
+        for ruling in self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)) {
             let sign = if ruling.decision.verdict() == Verdict::Broken { '✗' } else { '?' };
-            lines.push(format!("{sign} {}", ruling_line(ruling)));
+            lines.push(format!("{sign} {}", decision_line(ruling)));
         }
-        lines.extend(inconclusive(self.seeds));
+        lines.extend(inconclusive_line(self.seeds));
 
         let is_unresolved = |name: &str| {
-            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.unjudged.contains_key(name)
+            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.inconclusive.contains_key(name)
         };
-        let passed = self.passed(&is_unresolved);
+        let passed = self.passed_expectations(&is_unresolved);
         if !passed.is_empty() {
             lines.push(format!("✓ passed: {}", Vec::from_iter(passed).join(", ")));
         }
@@ -271,7 +276,7 @@ impl Report<'_> {
 
     /// Returns the names of the expectations that passed everywhere they apply. `is_unresolved` identifies those that
     /// were violated or inconclusive.
-    fn passed(&self, is_unresolved: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
+    fn passed_expectations(&self, is_unresolved: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
         let mut passed = BTreeSet::<String>::new();
         // A run in which the simulator panicked has checked nothing, so no expectation counts as passed.
         if self.outcome.verdict == Status::Failed {
@@ -284,7 +289,7 @@ impl Report<'_> {
             }
         }
         for expectation in self.expectations {
-            let is_per_run = !is_over_seeds(expectation) && !is_about_nines(expectation);
+            let is_per_run = !is_cross_seed(expectation) && !refers_to_nines(expectation);
             if is_per_run && matches!(expectation.subject, Subject::Metric { .. }) {
                 passed.extend((0..expectation.settings.len()).map(|index| expectation.text(index)));
             }
@@ -292,7 +297,7 @@ impl Report<'_> {
         passed.retain(|name| !is_unresolved(name));
 
         // Several verdicts may have the same text, which passes only if all of them do.
-        let rulings = &self.outcome.rulings;
+        let rulings = &self.outcome.decisions;
         passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
         for ruling in rulings.iter().filter(|ruling| !has_passed(ruling)) {
             passed.remove(&ruling.text);
@@ -311,28 +316,30 @@ impl Report<'_> {
         };
         let others = || guaranteed.iter().filter(|(property, _)| !is_unresolved(property.name()));
         let lines: Vec<_> = others()
-            .filter_map(|(property, seed)| Some(format!("! {}: {}", wrong_rule(*property), (self.replay)((*seed)?))))
+            .filter_map(|(property, seed)| {
+                Some(format!("! {}: {}", wrong_rule_message(*property), (self.replay)((*seed)?)))
+            })
             .collect();
         (lines, others().filter(|(_, seed)| seed.is_none()).count())
     }
 
-    fn faults(&self) -> Vec<String> {
+    fn fault_lines(&self) -> Vec<String> {
         let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
-        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), pluralize(*runs, "run")));
-        let max_down = Some(faults.downs.most).filter(|max_down| *max_down > 0 && !faults.runs.is_empty());
+        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.label(), pluralize(*runs, "run")));
+        let max_down = Some(faults.downtime.max_down).filter(|max_down| *max_down > 0 && !faults.runs.is_empty());
         let down = max_down.map(|max_down| format!("never more than {} down", pluralize(max_down, "node")));
-        let mut lines = wrapped_list("Faults tried:", tried.chain(down).collect());
+        let mut lines = wrap_list("Faults tried:", tried.chain(down).collect());
         if lines.is_empty() && !faults.all_had_no_effect() {
             lines.push("No run had a fault.".into());
         }
         let mut by_remedy: Vec<(&Remedy, Vec<&str>)> = Vec::new();
-        for fault in self.untried {
+        for fault in self.untried_faults {
             match by_remedy.iter_mut().find(|(existing, _)| **existing == fault.remedy) {
-                Some((_, faults)) => faults.push(&fault.words),
-                None => by_remedy.push((&fault.remedy, vec![&fault.words])),
+                Some((_, faults)) => faults.push(&fault.description),
+                None => by_remedy.push((&fault.remedy, vec![&fault.description])),
             }
         }
-        let untried = by_remedy.iter().map(|(advice, faults)| (faults.join(", "), remedy(advice)));
+        let untried = by_remedy.iter().map(|(advice, faults)| (faults.join(", "), describe_remedy(advice)));
         if !by_remedy.is_empty() {
             lines.push("Not tried, and how to add them:".into());
             lines.extend(untried.map(|(faults, advice)| format!("  {faults:18}  {advice}")));
@@ -343,7 +350,7 @@ impl Report<'_> {
 
 pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
-    let noun = unit(harm.kind);
+    let noun = denominator_noun(harm.kind);
     let amount = match harm.operations {
         Some(operations) => {
             let qualifier = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
@@ -354,12 +361,12 @@ pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
                 precise_percent(harm.total as f64 / operations as f64)
             )
         }
-        None => harm.kind.counted(harm.total),
+        None => harm.kind.format_count(harm.total),
     };
     let runs = format!("{} of {}", with_commas(harm.runs_with), pluralize(harm.runs, "run"));
     let fix = harm.fix.as_ref().map(|fix| format!("          {}", fix_line(fix)));
     let lines = [
-        Some(format!("{}{setting} in {runs}: {amount}{}", capitalize(harm.kind.words()), without_faults(harm))),
+        Some(format!("{}{setting} in {runs}: {amount}{}", capitalize(harm.kind.words()), fault_free_suffix(harm))),
         Some(format!("  cause   {}", harm.cause)),
         fix,
         Some(format!("  repeat  {}", harm.command)),
@@ -369,24 +376,24 @@ pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
 }
 
 /// Returns the noun for the denominator of a harm's rate.
-fn unit(kind: CheckHarmKind) -> &'static str {
-    match kind.declaration().among {
-        Among::AcknowledgedWrites => "acknowledged write",
-        Among::SuccessfulReads => "read",
-        Among::Operations => "operation",
-        Among::StoredData => "key",
+fn denominator_noun(kind: CheckHarmKind) -> &'static str {
+    match kind.declaration().denominator {
+        Denominator::AcknowledgedWrites => "acknowledged write",
+        Denominator::SuccessfulReads => "read",
+        Denominator::Operations => "operation",
+        Denominator::StoredData => "key",
     }
 }
 
-fn fix_line(Fix { set, runs, before, after }: &Fix) -> String {
+fn fix_line(Fix { overrides: set, runs, before, after }: &Fix) -> String {
     let gone = if *after == 0 { "gone" } else { "mostly gone" };
     let runs = pluralize(*runs, "run");
     format!("{gone} with{} ({} → {} in {runs})", assignments(set), with_commas(*before), with_commas(*after))
 }
 
-fn without_faults(harm: &CheckHarm) -> String {
-    let runs = harm.without_faults.runs;
-    let amount = harm.without_faults.amount;
+fn fault_free_suffix(harm: &CheckHarm) -> String {
+    let runs = harm.fault_free.runs;
+    let amount = harm.fault_free.amount;
     match (runs, amount.events, amount.operations) {
         (0, ..) => String::new(),
         (_, 0, _) => format!("; none in {} without faults", pluralize(runs, "run")),
@@ -397,23 +404,23 @@ fn without_faults(harm: &CheckHarm) -> String {
     }
 }
 
-fn remedy(remedy: &Remedy) -> String {
+fn describe_remedy(remedy: &Remedy) -> String {
     match remedy {
         Remedy::MoreSeeds => "none was drawn; try more --seeds".into(),
         Remedy::WithoutAsIs => "leave out --as-is".into(),
         Remedy::Options(options) => options.clone(),
-        Remedy::Times(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
+        Remedy::ChaosInterval(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
         Remedy::Drill(name) => format!("the drill {name} of `dynamo-sim drill`"),
         Remedy::NoEffect(FaultKind::Skew) => "no effect, since no skewed clock decided anything".into(),
         Remedy::NoEffect(_) => "no effect, since they met no operation and no data".into(),
         Remedy::MoreNodes => "random ones need at least 2 nodes".into(),
         Remedy::Step(step) => format!("in \"script\": {step}"),
-        Remedy::OwnSteps => "steps in \"script\"".into(),
+        Remedy::CustomSteps => "steps in \"script\"".into(),
     }
 }
 
 /// Wraps a heading and its items into lines. Returns no lines if there are no items.
-pub(super) fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
+pub(super) fn wrap_list(heading: &str, items: Vec<String>) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
@@ -429,7 +436,7 @@ pub(super) fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
 }
 
 /// Formats `text` after `label`, wrapped to `WIDTH` with a hanging indent.
-pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
+pub(super) fn wrap_with_label(label: &str, text: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = label.to_string();
     for word in text.split(' ') {
@@ -442,21 +449,25 @@ pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
 }
 
 /// Formats sentences as a numbered list.
-pub(super) fn numbered(sentences: &[String]) -> Vec<String> {
-    sentences.iter().zip(1..).flat_map(|(sentence, number)| wrapped(&format!("    {number}. "), sentence)).collect()
+pub(super) fn numbered_list(sentences: &[String]) -> Vec<String> {
+    sentences
+        .iter()
+        .zip(1..)
+        .flat_map(|(sentence, number)| wrap_with_label(&format!("    {number}. "), sentence))
+        .collect()
 }
 
 /// Joins the non-empty paragraphs with blank lines.
-pub(super) fn paragraphs(paragraphs: impl IntoIterator<Item = Vec<String>>) -> String {
+pub(super) fn join_paragraphs(paragraphs: impl IntoIterator<Item = Vec<String>>) -> String {
     let texts = paragraphs.into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n");
     Vec::from_iter(texts).join("\n")
 }
 
 /// Returns whether `harm` is `general` or a special case of it.
 fn is_subsumed_by(harm: CheckHarmKind, general: CheckHarmKind) -> bool {
-    harm == general || general == CheckHarmKind::LostWrites && CheckHarmKind::COVERED_LOSSES.contains(&harm)
+    harm == general || general == CheckHarmKind::LostWrites && CheckHarmKind::HIDDEN_LOSSES.contains(&harm)
 }
 
-fn has_passed(ruling: &Ruling) -> bool {
+fn has_passed(ruling: &ExpectationDecision) -> bool {
     ruling.decision == Decision::Passed
 }

@@ -6,10 +6,10 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
-use crate::campaign::verdicts::ruling::Ruling;
+use crate::campaign::verdicts::ruling::ExpectationDecision;
 use crate::check::Property;
 use crate::measure::humanize::{occurrences, pluralize};
-use crate::results::summary::of_run::held;
+use crate::results::summary::of_run::verdict_to_bool;
 use crate::scenario::json::Node;
 
 /// Formats one line for each failing run of the most recently added seed. `replay` is the command to reproduce it.
@@ -19,19 +19,20 @@ pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
 }
 
 fn failure_line(replay: &str, failure: &Failure) -> String {
-    let more = match failure.broken.len() {
+    let more = match failure.violations.len() {
         1 => String::new(),
         count => format!(" (and {} more)", count - 1),
     };
-    line_of(failure, &failure.broken[0], &more, replay) + "\n"
+    violation_line(failure, &failure.violations[0], &more, replay) + "\n"
 }
 
 /// Summarizes an interrupted check: the first failing runs, and the seeds that remain up to `last`. `replay` returns
 /// the command that reproduces a seed.
-pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
+pub(crate) fn interrupted_summary(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
     const SHOWN: usize = 3;
     let shown = seeds.failures.iter().take(SHOWN);
-    let failures = shown.map(|failure| line_of(failure, &failure.broken[0], "", &replay(failure.seed)) + "\n");
+    let failures =
+        shown.map(|failure| violation_line(failure, &failure.violations[0], "", &replay(failure.seed)) + "\n");
     let resume_hint = if seeds.last_seed < last {
         format!("; continue with --seeds {}..{last}", seeds.last_seed + 1)
     } else {
@@ -46,29 +47,29 @@ pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -
 }
 
 /// Formats one violation of a run, followed by `suffix` and the replay command.
-pub(super) fn line_of(failure: &Failure, violation: &Violation, suffix: &str, replay: &str) -> String {
+pub(super) fn violation_line(failure: &Failure, violation: &Violation, suffix: &str, replay: &str) -> String {
     let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
     let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", occurrences(count)));
     let seed = failure.seed;
     let name = &violation.what;
-    let example = short(&violation.example);
+    let example = truncate_example(&violation.example);
     format!("seed {seed}{setting}: {name}{times}: {example}{suffix}; {replay}")
 }
 
 /// Formats the table of properties, followed by the remaining verdicts and the coverage points.
 pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     let paragraphs = [
-        table(seeds, &|_| true),
-        outcome.rulings.iter().map(ruling_line).collect(),
-        Vec::from_iter(inconclusive(seeds)),
-        Vec::from_iter(coverage(seeds, outcome)),
+        property_table(seeds, &|_| true),
+        outcome.decisions.iter().map(decision_line).collect(),
+        Vec::from_iter(inconclusive_line(seeds)),
+        Vec::from_iter(coverage_line(seeds, outcome)),
     ];
     let paragraphs = paragraphs.iter().filter(|lines| !lines.is_empty());
-    paragraphs.map(|lines| format!("\n{}\n", lines.join("\n"))).collect::<String>() + &last_line(seeds) + "\n"
+    paragraphs.map(|lines| format!("\n{}\n", lines.join("\n"))).collect::<String>() + &totals_line(seeds) + "\n"
 }
 
 /// Formats a table of run counts for each property that `is_shown` accepts and that was asserted or violated.
-pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<String> {
+pub(super) fn property_table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<String> {
     let header = ["property", "asserted", "passed", "violated", "inconclusive", "violated where not guaranteed"];
     let mut table: Vec<[String; 6]> = vec![header.map(String::from)];
     for (property, row) in seeds.rows.iter().filter(|(property, row)| **row != Row::default() && is_shown(property)) {
@@ -86,27 +87,27 @@ pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<
 }
 
 /// Formats the verdict on an expectation that spans several seeds.
-pub(super) fn ruling_line(evaluation: &Ruling) -> String {
+pub(super) fn decision_line(evaluation: &ExpectationDecision) -> String {
     let Some(verdict) = evaluation.decision.status() else {
-        return format!("{}: {}", evaluation.text, evaluation.because);
+        return format!("{}: {}", evaluation.text, evaluation.reason);
     };
-    let colon = if evaluation.because.is_empty() { "" } else { ": " };
-    format!("{}: {verdict}{colon}{}", evaluation.text, evaluation.because)
+    let colon = if evaluation.reason.is_empty() { "" } else { ": " };
+    format!("{}: {verdict}{colon}{}", evaluation.text, evaluation.reason)
 }
 
-pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
-    let (name, (_, reason)) = seeds.unjudged.first_key_value()?;
-    let reason = format!("{reason} (first in seed {})", seeds.first_unjudged_seeds[name]);
-    Some(match seeds.unjudged.len() {
+pub(super) fn inconclusive_line(seeds: &Seeds) -> Option<String> {
+    let (name, (_, reason)) = seeds.inconclusive.first_key_value()?;
+    let reason = format!("{reason} (first in seed {})", seeds.first_inconclusive_seeds[name]);
+    Some(match seeds.inconclusive.len() {
         1 => format!("inconclusive: {name}: {reason}"),
         count => format!("inconclusive: {count} expectations, including {name}: {reason}"),
     })
 }
 
-pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
+pub(super) fn coverage_line(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
     const SHOWN: usize = 8;
-    let total = seeds.marks.len();
-    let missing = &outcome.missing;
+    let total = seeds.coverage.len();
+    let missing = &outcome.unreached;
     let mut line = format!("{} of {total} coverage points reached", total - missing.len());
     if !missing.is_empty() {
         let names: Vec<&str> = missing.iter().take(SHOWN).map(|point| point.name()).collect();
@@ -118,7 +119,7 @@ pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
     (total > 0).then_some(line)
 }
 
-pub(super) fn last_line(seeds: &Seeds) -> String {
+pub(super) fn totals_line(seeds: &Seeds) -> String {
     format!("{}, {} failing; digest {}", pluralize(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
 }
 
@@ -133,7 +134,7 @@ pub fn json(
 ) -> Json {
     let failing = seeds.failures.iter().map(|failure| {
         let broken = failure
-            .broken
+            .violations
             .iter()
             .map(|broken| json!({ "what": broken.what, "violations": broken.violations, "example": broken.example }));
         let (replay, sampled) = describe_seed(failure.seed);
@@ -152,13 +153,15 @@ pub fn json(
             "not_judged": row.unjudged, "violated_where_not_guaranteed": row.measured,
         })
     });
-    let marks = seeds.marks.iter();
+    let marks = seeds.coverage.iter();
     let marks = marks.map(|(point, (runs, times))| (point.name(), json!({ "runs": runs, "times": times })));
-    let expect = outcome.rulings.iter().map(
-        |ruling| json!({ "text": ruling.text, "held": held(ruling.decision.verdict()), "because": ruling.because }),
+    let expect = outcome.decisions.iter().map(
+        |ruling| json!({ "text": ruling.text, "held": verdict_to_bool(ruling.decision.verdict()), "because": ruling.reason }),
     );
-    let unjudged =
-        seeds.unjudged.iter().map(|(name, (runs, reason))| json!({ "what": name, "runs": runs, "because": reason }));
+    let unjudged = seeds
+        .inconclusive
+        .iter()
+        .map(|(name, (runs, reason))| json!({ "what": name, "runs": runs, "because": reason }));
     json!({
         "format": 1,
         "scenario": scenario,
@@ -172,13 +175,13 @@ pub fn json(
         "not_judged": unjudged.collect::<Vec<_>>(),
         "left_out": outcome.omissions().to_vec().encode(),
         "marks": marks.collect::<Json>(),
-        "marks_missing": outcome.missing.iter().map(|point| point.name()).collect::<Vec<_>>(),
+        "marks_missing": outcome.unreached.iter().map(|point| point.name()).collect::<Vec<_>>(),
         "notices": notices,
     })
 }
 
 /// Returns the first line of `text`, truncated to 120 characters.
-pub(super) fn short(text: &str) -> String {
+pub(super) fn truncate_example(text: &str) -> String {
     const LENGTH: usize = 120;
     let line = text.lines().next().unwrap_or("");
     match line.char_indices().nth(LENGTH) {

@@ -5,19 +5,19 @@ use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize, precise_percent, round_significant, with_commas};
 use crate::measure::metrics::LossCause;
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::SettingSummary;
 
 /// Formats the causes of lost writes as a phrase to follow "lost", such as ` with an expired hint`. The most frequent
 /// cause comes first. `count` returns the value of a metric.
-pub(super) fn loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> String {
+pub(super) fn describe_loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> String {
     let counts =
         LossCause::EACH.iter().filter_map(|cause| Some((count(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
     let mut causes = Vec::from_iter(counts);
     causes.sort_by(|a, b| b.0.total_cmp(&a.0));
-    causes.into_iter().map(|(_, cause)| lost_to(cause)).collect::<Vec<_>>().join(" or")
+    causes.into_iter().map(|(_, cause)| loss_cause_phrase(cause)).collect::<Vec<_>>().join(" or")
 }
 
-pub(super) fn lost_to(cause: LossCause) -> &'static str {
+pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
     match cause {
         LossCause::LastWriteWins => " under last write wins",
         LossCause::ClockCollision => " in a collision of vector clocks (`cluster.versioning=dotted` has none)",
@@ -36,65 +36,65 @@ pub(super) fn lost_to(cause: LossCause) -> &'static str {
 }
 
 /// Returns the harms with the highest rate, in their original order. Rates that print identically count as tied.
-pub(super) fn worst<'a>(harms: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
+pub(super) fn worst_harms<'a>(harms: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
     let max_rate = precise_percent(harms.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
     harms.filter(|harm| harm.total > 0 && precise_percent(harm.fraction) == max_rate).collect()
 }
 
 /// Formats `total` as a mean per run, since the total grows with the number of seeds.
-pub(super) fn per_run(total: f64, runs: usize) -> String {
+pub(super) fn format_per_run(total: f64, runs: usize) -> String {
     let mean = total / runs.max(1) as f64;
     compact_number(if mean < 100.0 { round_significant(mean, 3) } else { mean.round() })
 }
 
 /// Formats a count such as `1.5 removed items per run`, or `3 removed items` for a single run.
-pub(super) fn counted_per_run(total: u64, runs: usize, noun: &str) -> String {
+pub(super) fn count_per_run_phrase(total: u64, runs: usize, noun: &str) -> String {
     if runs <= 1 {
         return pluralize(total, noun);
     }
     let plural = if total == runs as u64 { "" } else { "s" };
-    format!("{} {noun}{plural} per run", per_run(total as f64, runs))
+    format!("{} {noun}{plural} per run", format_per_run(total as f64, runs))
 }
 
 /// Formats a sentence such as `1.5 removed items per run came back, in 2 of 4 runs`.
-pub(super) fn per_run_sentence(setting: &SettingOfSweep, kind: CheckHarmKind, total: u64) -> String {
+pub(super) fn per_run_sentence(setting: &SettingSummary, kind: CheckHarmKind, total: u64) -> String {
     let (subject, predicate) = kind.declaration().sentence;
-    let sentence = format!("{} {predicate}", counted_per_run(total, setting.runs, subject));
-    match SomeRuns::of_harm(setting, kind) {
-        Some(runs) => format!("{sentence}, {}", runs.words()),
+    let sentence = format!("{} {predicate}", count_per_run_phrase(total, setting.runs, subject));
+    match AffectedRuns::from_harm(setting, kind) {
+        Some(runs) => format!("{sentence}, {}", runs.phrase()),
         None => sentence,
     }
 }
 
 /// The number of runs with a harm that occurred in only some runs. A rate over all operations would hide this.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct SomeRuns {
-    harmed: usize,
-    all: usize,
+pub(super) struct AffectedRuns {
+    affected: usize,
+    total: usize,
 }
 
-impl SomeRuns {
+impl AffectedRuns {
     /// Returns `None` if the harm occurred in all runs, or is not known to have occurred in any.
-    pub fn new(affected: usize, total: usize) -> Option<SomeRuns> {
-        (1..total).contains(&affected).then_some(SomeRuns { harmed: affected, all: total })
+    pub fn new(affected: usize, total: usize) -> Option<AffectedRuns> {
+        (1..total).contains(&affected).then_some(AffectedRuns { affected, total })
     }
 
     /// Looks up the affected runs for one of the rarer harms of a setting.
-    pub fn of_harm(setting: &SettingOfSweep, kind: CheckHarmKind) -> Option<SomeRuns> {
-        SomeRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
+    pub fn from_harm(setting: &SettingSummary, kind: CheckHarmKind) -> Option<AffectedRuns> {
+        AffectedRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
     }
 
     /// Formats the count as in `in 6 of 12 runs`.
-    pub fn words(self) -> String {
-        format!("in {} of {}", with_commas(self.harmed as u64), pluralize(self.all, "run"))
+    pub fn phrase(self) -> String {
+        format!("in {} of {}", with_commas(self.affected as u64), pluralize(self.total, "run"))
     }
 
     /// Formats the count as in `(6/12)`, to follow the number in a cell.
-    pub fn mark(self) -> String {
-        format!("({}/{})", self.harmed, self.all)
+    pub fn cell_suffix(self) -> String {
+        format!("({}/{})", self.affected, self.total)
     }
 
     pub fn legend(self) -> String {
-        format!("{}: {}", self.mark(), self.words())
+        format!("{}: {}", self.cell_suffix(), self.phrase())
     }
 }

@@ -1,11 +1,11 @@
 //! Formats the findings of `import` for the terminal.
 
-use super::terminal::{BOLD, RESET, paragraph};
+use super::terminal::{BOLD, RESET, write_paragraph};
 use crate::import::{Finding, Findings};
 
 /// Formats the findings by category, one per line: subject, text, and source in parentheses.
 pub fn text(findings: &Findings, width: usize) -> String {
-    const SUBJECT_MAX: usize = 22;
+    const MAX_SUBJECT_WIDTH: usize = 22;
     let lists = [
         ("Taken", &findings.taken),
         ("Assumed, and what would set it", &findings.assumed),
@@ -13,12 +13,12 @@ pub fn text(findings: &Findings, width: usize) -> String {
         ("Warnings, and what would resolve them", &findings.warnings),
     ];
     let lengths = lists.iter().flat_map(|(_, list)| *list).map(|finding| finding.subject.chars().count());
-    let subject_width = lengths.filter(|length| *length <= SUBJECT_MAX).max().unwrap_or(0);
+    let subject_width = lengths.filter(|length| *length <= MAX_SUBJECT_WIDTH).max().unwrap_or(0);
     let mut out = String::new();
     for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
         out += &format!("{BOLD}{title}{RESET}\n");
         for Finding { subject, text, source } in list {
-            paragraph(
+            write_paragraph(
                 &mut out,
                 &format!("  {subject:<subject_width$}  "),
                 subject_width + 4,

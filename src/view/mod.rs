@@ -37,7 +37,7 @@ mod topics;
 pub use crate::released::view::*;
 
 /// Formats a notice that latencies depend on the assumed delays in `paths`, or returns `None` if there are none.
-fn assumed_delays(paths: &[String], max_listed: usize) -> Option<String> {
+fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> {
     let list = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), max_listed);
     if paths.is_empty() {
         return None;
@@ -46,4 +46,5 @@ fn assumed_delays(paths: &[String], max_listed: usize) -> Option<String> {
 }
 
 /// The notice for results with `assumes_one_worker`. That default can change the stale read rate tenfold.
-const ONE_WORKER: &str = "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";
+const ONE_WORKER_NOTICE: &str =
+    "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";

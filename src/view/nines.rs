@@ -2,18 +2,18 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::nines::{Bias, Check, Finding, Goal, Risk, SettingRisks};
-use crate::encoding::rounded;
+use crate::campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
+use crate::encoding::round_for_storage;
 use crate::measure::metrics::RiskKind;
-use crate::results::tables::{self, texts};
+use crate::results::tables::{self, to_strings};
 
 /// Returns the name of the scenario file that shows a setting's most likely data loss.
-pub fn story_file(row: &SettingRisks) -> String {
+pub fn loss_scenario_file_name(row: &SettingRisks) -> String {
     format!("loss-{}.json", row.setting)
 }
 
 /// Returns the metrics of a setting that have no confidence interval.
-fn plain_numbers(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
+fn point_metrics(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
     [
         ("loss.per_year", row.losses_per_year),
         ("loss.size", row.loss_size),
@@ -22,52 +22,55 @@ fn plain_numbers(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
 }
 
 /// Converts a risk to JSON. A count of outages is not a probability, so it gets no `nines` key.
-fn of_risk(kind: RiskKind, risk: Risk) -> Json {
-    let mut json = json!({ "value": rounded(risk.value), "low": rounded(risk.low), "high": rounded(risk.high) });
+fn risk_json(kind: RiskKind, risk: Risk) -> Json {
+    let mut json = json!({ "value": round_for_storage(risk.value), "low": round_for_storage(risk.low), "high": round_for_storage(risk.high) });
     if !kind.is_count() {
-        json["nines"] = rounded(risk.nines()).into();
+        json["nines"] = round_for_storage(risk.nines()).into();
     }
     json
 }
 
 /// Converts the risks from simulated episodes to JSON, each with the analytic value that it cross-checks.
-fn of_check(check: &Check) -> Json {
+fn cross_check_json(check: &CrossCheck) -> Json {
     let entry = |(index, kind): (usize, &RiskKind)| {
-        let episodes = check.risks[index].map(|risk| of_risk(*kind, risk));
-        (kind.word(), json!({ "sum": rounded(check.sums[index]), "episodes": episodes }))
+        let episodes = check.simulated[index].map(|risk| risk_json(*kind, risk));
+        (kind.word(), json!({ "sum": round_for_storage(check.analytic[index]), "episodes": episodes }))
     };
-    Check::KINDS.iter().enumerate().map(entry).collect()
+    CrossCheck::KINDS.iter().enumerate().map(entry).collect()
 }
 
 /// Returns all results as JSON. `hash` identifies the scenario.
-pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[SettingRisks], notices: &[String]) -> Json {
+pub fn json(name: &str, hash: &str, goal: &EpisodeOptions, rows: &[SettingRisks], notices: &[String]) -> Json {
     let setting = |row: &SettingRisks| {
         let values: Json = row.values.iter().cloned().collect();
         let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
         for &kind in RiskKind::ALL {
             setting[kind.word()] = row.risk(kind).map_or(Json::Null, |risk| {
-                let mut json = of_risk(kind, risk);
+                let mut json = risk_json(kind, risk);
                 let cause = row.causes[kind as usize].as_ref();
                 json["bias"] =
                     risk.bias.map(|bias| if bias == Bias::MayBeLow { "may_be_low" } else { "upper_bound" }).into();
-                json["cause"] = cause.map(|cause| json!({ "name": cause.name, "share": rounded(cause.share) })).into();
+                json["cause"] =
+                    cause.map(|cause| json!({ "name": cause.name, "share": round_for_storage(cause.share) })).into();
                 json
             });
         }
-        for (metric, value) in plain_numbers(row) {
-            setting[metric] = value.map(rounded).into();
+        for (metric, value) in point_metrics(row) {
+            setting[metric] = value.map(round_for_storage).into();
         }
-        setting["check"] = row.check.as_ref().map(of_check).into();
-        let Check { episodes, unfinished, effective, mean_weight, .. } = row.check.clone().unwrap_or_default();
-        let weight = mean_weight.map(|(mean, error)| json!({ "value": rounded(mean), "error": rounded(error) }));
+        setting["check"] = row.cross_check.as_ref().map(cross_check_json).into();
+        let CrossCheck { episodes, unfinished, effective_samples: effective, mean_weight, .. } =
+            row.cross_check.clone().unwrap_or_default();
+        let weight = mean_weight
+            .map(|(mean, error)| json!({ "value": round_for_storage(mean), "error": round_for_storage(error) }));
         // These keys are present even without episodes, since existing programs look for them.
-        let weight = if row.check.is_some() { weight } else { Some(json!({ "value": null, "error": null })) };
+        let weight = if row.cross_check.is_some() { weight } else { Some(json!({ "value": null, "error": null })) };
         setting["trust"] = json!({
             "episodes": episodes, "unfinished": unfinished, "effective": effective.floor() as u64,
-            "mean_weight": weight, "time_scale": row.time_scale, "doubts": row.doubts,
+            "mean_weight": weight, "time_scale": row.time_scale, "doubts": row.inconclusive_reasons,
         });
         setting["notes"] = json!(row.all_notes());
-        setting["likeliest_loss"] = row.story.as_ref().map(|_| story_file(row)).into();
+        setting["likeliest_loss"] = row.loss_scenario.as_ref().map(|_| loss_scenario_file_name(row)).into();
         setting
     };
     json!({
@@ -80,7 +83,8 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[SettingRisks], notices:
 
 /// Returns the estimates as CSV, with one row per metric. An inconclusive estimate has an empty value.
 pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
-    let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&["metric", "value", "low", "high"])].concat()];
+    let mut lines =
+        vec![[to_strings(&["setting"]), axes.to_vec(), to_strings(&["metric", "value", "low", "high"])].concat()];
     for row in rows {
         let mut write = |metric: String, numbers: [Option<f64>; 3]| {
             let mut line = vec![row.setting.to_string()];
@@ -88,13 +92,13 @@ pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
             line.extend(numbers.map(|number| {
                 number
                     .filter(|number| number.is_finite())
-                    .map_or(String::new(), |number| json!(rounded(number)).to_string())
+                    .map_or(String::new(), |number| json!(round_for_storage(number)).to_string())
             }));
             lines.push(line);
         };
         let with_interval =
             |risk: Option<Risk>| risk.map_or([None; 3], |risk| [risk.value, risk.low, risk.high].map(Some));
-        for &kind in RiskKind::ALL.iter().filter(|&&kind| row.findings[kind as usize] != Finding::Impossible) {
+        for &kind in RiskKind::ALL.iter().filter(|&&kind| row.outcomes[kind as usize] != RiskOutcome::Impossible) {
             write(kind.word().into(), with_interval(row.risk(kind)));
             if !kind.is_count() {
                 let nines = row.risk(kind).map(|risk| (risk.nines(), risk.nines_interval()));
@@ -102,12 +106,13 @@ pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
                 write(format!("{}.nines", kind.word()), nines);
             }
         }
-        for (kind, risk) in row.check.iter().flat_map(|check| Check::KINDS.into_iter().zip(check.risks)) {
+        for (kind, risk) in row.cross_check.iter().flat_map(|check| CrossCheck::KINDS.into_iter().zip(check.simulated))
+        {
             write(format!("{}.episodes", kind.word()), with_interval(risk));
         }
-        for (metric, value) in plain_numbers(row).into_iter().filter(|(_, value)| value.is_some()) {
+        for (metric, value) in point_metrics(row).into_iter().filter(|(_, value)| value.is_some()) {
             write(metric.into(), [value, None, None]);
         }
     }
-    tables::csv(lines)
+    tables::to_csv(lines)
 }

@@ -12,7 +12,7 @@ pub(super) fn percentile_from_digits(digits: &str) -> String {
 }
 
 /// Formats a size in the largest decimal unit that it reaches.
-pub(super) fn bytes<T: std::fmt::Display>(bytes: f64, round: fn(f64) -> T) -> String {
+pub(super) fn format_bytes<T: std::fmt::Display>(bytes: f64, round: fn(f64) -> T) -> String {
     let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
     let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
     format!("{} {unit}", round(bytes / size))
@@ -20,7 +20,7 @@ pub(super) fn bytes<T: std::fmt::Display>(bytes: f64, round: fn(f64) -> T) -> St
 
 /// Formats the minimum and maximum with two significant digits, as in `57–58`, or as one number if they are equal.
 #[cfg(feature = "cli")]
-pub(super) fn range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
+pub(super) fn format_range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
     rounded_range(numbers, |value| round_significant(value, 2))
 }
 
@@ -31,7 +31,7 @@ fn rounded_range(numbers: impl Iterator<Item = f64> + Clone, round: fn(f64) -> f
 }
 
 /// Formats failure rates as a range of percentages. Only a rate of exactly 1 is shown as `100%`.
-pub(super) fn failed_range(rates: impl Iterator<Item = f64> + Clone) -> Option<String> {
+pub(super) fn format_failure_range(rates: impl Iterator<Item = f64> + Clone) -> Option<String> {
     let percent = |rate: f64| match rate {
         0.995..1.0 => round_significant(100.0 * rate, 3).min(99.9),
         _ => round_significant(100.0 * rate, 2),

@@ -1,23 +1,23 @@
 //! Describes omissions, which are requested checks that got no verdict. All reports share this text.
 
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 
 /// The maximum number of settings listed in one sentence.
-const SETTINGS_MAX: usize = 6;
+const MAX_LISTED_SETTINGS: usize = 6;
 /// The maximum number of user-excluded items listed in one sentence.
-const OWN_CHOICES_MAX: usize = 3;
+const MAX_LISTED_EXCLUSIONS: usize = 3;
 
 impl Omission {
     /// Formats the explanation that follows the name of the omitted item.
-    pub(in crate::view) fn predicate(&self) -> String {
+    pub(in crate::view) fn explanation(&self) -> String {
         match (self.excuse, &self.settings[..]) {
-            (Excuse::Invalid, _) => format!("skipped: {}", self.because),
+            (OmissionKind::InvalidSetting, _) => format!("skipped: {}", self.because),
             (_, []) => format!("not judged, since {}", self.because),
             (_, settings) => {
                 let separator = if settings.iter().any(|setting| setting.contains(',')) { "; " } else { ", " };
-                let listed = settings[..settings.len().min(SETTINGS_MAX)].join(separator);
-                let more = settings.len().saturating_sub(SETTINGS_MAX);
+                let listed = settings[..settings.len().min(MAX_LISTED_SETTINGS)].join(separator);
+                let more = settings.len().saturating_sub(MAX_LISTED_SETTINGS);
                 let more = if more > 0 { format!(" and {} more", with_commas(more as u64)) } else { String::new() };
                 format!("not judged in {listed}{more}, since {}", self.because)
             }
@@ -26,12 +26,12 @@ impl Omission {
 }
 
 /// Formats one sentence per reason, and a single sentence for all invalid combinations.
-pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
+pub(crate) fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
     let (invalid, others): (Vec<_>, Vec<_>) =
-        omissions.into_iter().partition(|omission| omission.excuse == Excuse::Invalid);
-    let mut by_predicate: Vec<((String, Excuse), Vec<&str>)> = Vec::new();
+        omissions.into_iter().partition(|omission| omission.excuse == OmissionKind::InvalidSetting);
+    let mut by_predicate: Vec<((String, OmissionKind), Vec<&str>)> = Vec::new();
     for omission in others {
-        let predicate = (omission.predicate(), omission.excuse);
+        let predicate = (omission.explanation(), omission.excuse);
         match by_predicate.iter_mut().find(|(key, _)| *key == predicate) {
             Some((_, names)) if names.contains(&omission.what.as_str()) => {}
             Some((_, names)) => names.push(&omission.what),
@@ -45,15 +45,18 @@ pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -
     let sentences = by_predicate.into_iter().map(|((predicate, excuse), names)| {
         format!(
             "{}: {predicate}",
-            truncated_list(names, if excuse == Excuse::User { OWN_CHOICES_MAX } else { usize::MAX })
+            truncated_list(
+                names,
+                if excuse == OmissionKind::ExcludedByUser { MAX_LISTED_EXCLUSIONS } else { usize::MAX }
+            )
         )
     });
     sentences.chain(skipped).collect()
 }
 
 /// Formats the qualifier appended to a passing verdict, as in `; 2 expectations not judged`.
-pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
-    let unexcused = omissions.iter().filter(|omission| omission.excuse <= Excuse::Design);
+pub(in crate::view) fn pass_qualifier(omissions: &[Omission]) -> String {
+    let unexcused = omissions.iter().filter(|omission| omission.excuse <= OmissionKind::Unsupported);
     let (complete, partial): (Vec<_>, Vec<_>) = unexcused.partition(|omission| omission.settings.is_empty());
     let partial = std::collections::BTreeSet::from_iter(partial.iter().map(|omission| &omission.what));
     let parts = [(complete.len(), "not judged"), (partial.len(), "not judged in some settings")];
@@ -62,10 +65,10 @@ pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
 }
 
 /// Returns the reason to report if a command is inconclusive only because of its omissions.
-pub(in crate::view) fn inconclusive(omissions: &[Omission]) -> Option<&'static str> {
+pub(in crate::view) fn inconclusive_reason(omissions: &[Omission]) -> Option<&'static str> {
     match omissions.iter().map(|omission| omission.excuse).min()? {
-        Excuse::None => Some("something that was asked was not judged"),
-        Excuse::Design => Some("nothing that the scenario expects was judged"),
-        Excuse::User | Excuse::Invalid => None,
+        OmissionKind::Unexcused => Some("something that was asked was not judged"),
+        OmissionKind::Unsupported => Some("nothing that the scenario expects was judged"),
+        OmissionKind::ExcludedByUser | OmissionKind::InvalidSetting => None,
     }
 }

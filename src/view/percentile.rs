@@ -4,20 +4,20 @@
 
 use super::numbers::percentile_from_digits;
 use crate::measure::metrics::{OpClass, Stat};
-use crate::results::outcomes::evidence::Counted;
+use crate::results::outcomes::evidence::PercentileBasis;
 use crate::results::outcomes::{Outcome, evidence};
 use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SummaryOfSweep;
-use crate::results::tables::POOLED;
+use crate::results::summary::SweepSummary;
+use crate::results::tables::POOLED_PREFIX;
 
 pub(super) const WITH_FAILURES: &str = "with failures";
 pub(super) const WRITE_FAILS_WITH_READ: &str = "the write of an update fails if its read does";
 
 /// The largest seed count worth suggesting for one percentile.
-const SEEDS_MAX: u64 = 1_000;
+const MAX_SUGGESTED_SEEDS: u64 = 1_000;
 
 /// Returns a label such as `P99.9` or `max`.
-pub(super) fn name_of(stat: Stat) -> String {
+pub(super) fn stat_label(stat: Stat) -> String {
     match stat.word().strip_prefix('p') {
         Some(digits) => format!("P{}", percentile_from_digits(digits)),
         None => stat.word().into(),
@@ -26,10 +26,10 @@ pub(super) fn name_of(stat: Stat) -> String {
 
 /// Returns a hint on the samples or seeds needed for P99.9, if a window of `table` lacks it for any of `classes`.
 pub(super) fn p999_hint(
-    sweep: &SummaryOfSweep,
+    sweep: &SweepSummary,
     table: &[Outcome],
     classes: &[OpClass],
-    counted: Counted,
+    counted: PercentileBasis,
 ) -> Option<String> {
     let runs = |setting: usize| sweep.settings.get(setting).map_or(1, |setting| setting.runs);
     let mut lacking = Vec::new();
@@ -47,7 +47,7 @@ pub(super) fn p999_hint(
     };
     // With random faults, the phases differ from seed to seed.
     let is_random = sweep.setup.as_ref().is_some_and(|setup| !setup.drawn.is_empty());
-    if seeds > SEEDS_MAX || is_random || sweep.chooses_its_seeds {
+    if seeds > MAX_SUGGESTED_SEEDS || is_random || sweep.chooses_its_seeds {
         Some(format!("{subject} needs 10,000 samples"))
     } else {
         Some(format!("{subject} needs --seeds {seeds}"))
@@ -59,53 +59,60 @@ pub(super) struct Percentile<'a> {
     pub op: &'a str,
     /// `999` for P99.9.
     pub digits: &'a str,
-    pub has_failures: bool,
+    pub includes_failures: bool,
     pub is_median_of_runs: bool,
 }
 
 impl<'a> Percentile<'a> {
     /// Parses a metric path as a percentile of one run, or pooled as for bounds. Returns `None` for other metrics.
-    pub fn of_metric(path: &'a str) -> Option<Percentile<'a>> {
+    pub fn from_metric_path(path: &'a str) -> Option<Percentile<'a>> {
         let [op, kind @ ("latency" | "latency_ok"), stat] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return None;
         };
         let digits = stat.trim_end_matches("_ms").strip_prefix('p')?;
-        Some(Percentile { op, digits, has_failures: kind == "latency", is_median_of_runs: false })
+        Some(Percentile { op, digits, includes_failures: kind == "latency", is_median_of_runs: false })
     }
 
     /// Parses the name of a column of `summary.csv` or `windows.csv`.
-    pub fn in_file(column: &'a str) -> Option<Percentile<'a>> {
-        let pooled = column.strip_prefix(POOLED);
-        Some(Percentile { is_median_of_runs: pooled.is_none(), ..Percentile::of_metric(pooled.unwrap_or(column))? })
+    pub fn from_csv_column(column: &'a str) -> Option<Percentile<'a>> {
+        let pooled = column.strip_prefix(POOLED_PREFIX);
+        Some(Percentile {
+            is_median_of_runs: pooled.is_none(),
+            ..Percentile::from_metric_path(pooled.unwrap_or(column))?
+        })
     }
 
     /// Returns the percentile shown in a column of the settings table.
-    pub fn in_table(column: &'a Column) -> Option<Percentile<'a>> {
-        Some(Percentile { is_median_of_runs: column.average == Average::Median, ..Percentile::of_metric(&column.of)? })
+    pub fn from_table_column(column: &'a Column) -> Option<Percentile<'a>> {
+        Some(Percentile {
+            is_median_of_runs: column.average == Average::Median,
+            ..Percentile::from_metric_path(&column.of)?
+        })
     }
 
     /// Returns the plain percentile, followed by its fallbacks for results that do not store it.
-    pub fn by_preference(op: &'a str, digits: &'a str) -> [Percentile<'a>; 4] {
-        [(false, false), (true, false), (false, true), (true, true)]
-            .map(|(has_failures, is_median_of_runs)| Percentile { op, digits, has_failures, is_median_of_runs })
+    pub fn with_fallbacks(op: &'a str, digits: &'a str) -> [Percentile<'a>; 4] {
+        [(false, false), (true, false), (false, true), (true, true)].map(|(has_failures, is_median_of_runs)| {
+            Percentile { op, digits, includes_failures: has_failures, is_median_of_runs }
+        })
     }
 
     /// Returns the name of this percentile's column in `summary.csv` and `windows.csv`.
-    pub fn column(self) -> String {
-        let prefix = if self.is_median_of_runs { "" } else { POOLED };
-        format!("{prefix}{}.latency{}.p{}_ms", self.op, if self.has_failures { "" } else { "_ok" }, self.digits)
+    pub fn column_name(self) -> String {
+        let prefix = if self.is_median_of_runs { "" } else { POOLED_PREFIX };
+        format!("{prefix}{}.latency{}.p{}_ms", self.op, if self.includes_failures { "" } else { "_ok" }, self.digits)
     }
 
     /// Returns a label such as `P99 of gets with failures, median of runs`, where `suffix` is ` of gets`.
     pub fn label(self, suffix: &str) -> String {
-        let parts = self.lines(suffix);
+        let parts = self.label_lines(suffix);
         format!("{} {}", parts[0], parts[1..].join(", ")).trim_end().into()
     }
 
     /// Returns the label split into lines, for a narrow heading.
-    pub fn lines(self, suffix: &str) -> Vec<String> {
+    pub fn label_lines(self, suffix: &str) -> Vec<String> {
         let qualifiers =
-            [self.has_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
+            [self.includes_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
         let name = format!("P{}{suffix}", percentile_from_digits(self.digits));
         [name].into_iter().chain(qualifiers.into_iter().flatten().map(String::from)).collect()
     }

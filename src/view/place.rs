@@ -2,10 +2,10 @@
 
 use crate::check::expectation::Narrow;
 use crate::measure::humanize::with_unit;
-use crate::results::settings_table::{Column, WindowAndClients};
+use crate::results::settings_table::{Column, ColumnScope};
 
 /// Describes a window, for use within a sentence.
-pub fn window_words(window: &str) -> String {
+pub fn describe_window(window: &str) -> String {
     match window {
         "all" => "in the whole run".into(),
         "before" => "before any fault".into(),
@@ -17,9 +17,9 @@ pub fn window_words(window: &str) -> String {
 
 /// Describes the window and the clients of a measurement, unless they are the whole run and all clients. Names are
 /// enclosed in `quotes`.
-pub(super) fn place_words(scope: &WindowAndClients, quotes: &str) -> Vec<String> {
+pub(super) fn describe_scope(scope: &ColumnScope, quotes: &str) -> Vec<String> {
     let step = scope.step.as_ref().map(|step| format!("during {quotes}{step}{quotes}"));
-    let window = step.or_else(|| (scope.window != "all").then(|| window_words(&scope.window)));
+    let window = step.or_else(|| (scope.window != "all").then(|| describe_window(&scope.window)));
     let clients = scope.clients.as_ref().map(|clients| match clients.strip_prefix("region:") {
         Some(region) => format!("for region {quotes}{region}{quotes}"),
         None => format!("for {quotes}{clients}{quotes}"),
@@ -28,9 +28,9 @@ pub(super) fn place_words(scope: &WindowAndClients, quotes: &str) -> Vec<String>
 }
 
 /// Describes the filters of a query, as used in figure labels.
-pub(super) fn narrow_words(filter: &Narrow) -> Vec<String> {
+pub(super) fn describe_filters(filter: &Narrow) -> Vec<String> {
     let parts = [
-        filter.window.as_deref().map(window_words),
+        filter.window.as_deref().map(describe_window),
         filter.group().map(|group| format!("for {group}")),
         filter.region().map(|region| format!("region {region}")),
         filter.nodes.as_ref().map(|nodes| format!("at {}", nodes.join(" "))),
@@ -49,12 +49,12 @@ pub(super) fn settle_note(column: &Column) -> Option<String> {
 }
 
 /// Returns the labels of the metrics that a topic requested, but that are hidden because they are zero.
-pub(super) fn hidden_zeros(columns: &[Column]) -> Vec<String> {
+pub(super) fn hidden_zero_labels(columns: &[Column]) -> Vec<String> {
     let zeros = columns.iter().filter(|column| column.asked && column.is_hidden && column.is_zero());
     let mut labels = Vec::new();
     for query in zeros.filter_map(Column::query) {
         let mut parts = vec![query.metric.label().replace(": ", " by ")];
-        parts.extend(narrow_words(&query.narrow));
+        parts.extend(describe_filters(&query.narrow));
         labels.push(parts.join(" "));
     }
     labels

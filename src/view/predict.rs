@@ -6,7 +6,7 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use super::numbers::percentile_from_digits;
-use super::terminal::{self, DIM, RESET, Title, align, paragraph, table};
+use super::terminal::{self, DIM, RESET, Title, new_table, render_table, write_paragraph};
 use crate::campaign::predict::{Numbers, PredictionOptions, Row};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
@@ -16,11 +16,11 @@ use crate::measure::models::scene::Question;
 use crate::measure::models::wars::Estimate;
 use crate::measure::number::{decimal, plain};
 use crate::results::summary::of_run::number;
-use crate::results::tables::{self, texts};
-use crate::scenario::sweep::renamed;
+use crate::results::tables::{self, to_strings};
+use crate::scenario::sweep::disambiguate_name;
 
 /// Returns the four metrics shown for each step of the ladder.
-fn headlines() -> [Metric; 4] {
+fn headline_metrics() -> [Metric; 4] {
     let p999 = |op| Metric::Latency(op, Stat::P999);
     [
         Metric::FreshAt(After(Span::ZERO)),
@@ -31,7 +31,7 @@ fn headlines() -> [Metric; 4] {
 }
 
 /// Formats the name of a row: its setting, client group, and quorums such as `n=3 r=1 w=2`.
-fn name(row: &Row) -> String {
+fn row_name(row: &Row) -> String {
     let mut parts: Vec<String> = row.values.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
     parts.extend(row.client.iter().map(|client| format!("client {client}")));
     let Question { n, r, w, .. } = row.question;
@@ -62,7 +62,7 @@ fn latency_name(op: MetricOp, stat: Stat) -> String {
 }
 
 /// Formats a value with a precision suited to its unit and magnitude.
-fn digits(value: f64, unit: Unit) -> String {
+fn format_value(value: f64, unit: Unit) -> String {
     let places = match (unit, value.abs()) {
         _ if !value.is_finite() => return if value.is_nan() { "–".into() } else { "∞".into() },
         (Unit::Fraction, _) => 5,
@@ -73,12 +73,12 @@ fn digits(value: f64, unit: Unit) -> String {
     format!("{value:.places$}")
 }
 
-fn value(estimate: Option<Estimate>, unit: Unit) -> String {
-    estimate.map_or("–".into(), |estimate| digits(estimate.value, unit))
+fn format_estimate(estimate: Option<Estimate>, unit: Unit) -> String {
+    estimate.map_or("–".into(), |estimate| format_value(estimate.value, unit))
 }
 
 /// Formats the error of an estimate with two significant digits.
-fn error(estimate: Option<Estimate>) -> String {
+fn format_error(estimate: Option<Estimate>) -> String {
     let Some(error) = estimate.map(|estimate| estimate.error).filter(|error| error.is_finite()) else {
         return String::new();
     };
@@ -86,11 +86,11 @@ fn error(estimate: Option<Estimate>) -> String {
     plain(format!("{error:.places$}").parse().unwrap_or(error))
 }
 
-fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> String {
+fn format_difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> String {
     match from.zip(to) {
         // The guard excludes `inf - inf` and missing values.
         Some((from, to)) if (to.value - from.value).is_finite() => {
-            let text = digits(to.value - from.value, unit);
+            let text = format_value(to.value - from.value, unit);
             let is_zero = text.chars().all(|c| matches!(c, '0' | '.' | '-'));
             match text.strip_prefix('-') {
                 _ if is_zero => "0".into(),
@@ -105,28 +105,28 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
 /// Formats the prediction for the terminal.
 pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> String {
     let mut out = String::new();
-    terminal::head(&mut out, title);
+    terminal::write_title(&mut out, title);
     let description = format!(
         "WARS model, {}, seed {}; ± is one standard error",
         humanize::pluralize(options.trials, "trial"),
         options.seed
     );
-    paragraph(&mut out, "", 0, &description, title.width, DIM);
+    write_paragraph(&mut out, "", 0, &description, title.width, DIM);
     for (index, row) in rows.iter().enumerate() {
-        let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, name(row));
-        numbers(&mut out, row, options);
+        let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, row_name(row));
+        write_estimates(&mut out, row, options);
         // Settings that differ only in R and W have the same table.
         if !row.all.is_empty() && !rows[..index].iter().any(|other| other.all == row.all) {
-            all_quorums_table(&mut out, row, options);
+            write_quorum_table(&mut out, row, options);
         }
-        ladder(&mut out, row, options);
-        terminal::notices(&mut out, "", row.notes.iter(), title.width);
+        write_ladder(&mut out, row, options);
+        terminal::write_notices(&mut out, "", row.notes.iter(), title.width);
     }
-    terminal::notices(&mut out, "\n", title.notices.iter(), title.width);
+    terminal::write_notices(&mut out, "\n", title.notices.iter(), title.width);
     out
 }
 
-fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
+fn write_estimates(out: &mut String, row: &Row, options: &PredictionOptions) {
     if row.predicted.is_none() && row.simulated.is_none() {
         return;
     }
@@ -139,25 +139,25 @@ fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
         }
         header.push("difference");
     }
-    let mut rows = table(&header.iter().map(ToString::to_string).collect::<Vec<_>>());
+    let mut rows = new_table(&header.iter().map(ToString::to_string).collect::<Vec<_>>());
     for (index, metric) in options.metrics.iter().enumerate() {
         let unit = metric.unit();
         let predicted = row.predicted.as_ref().and_then(|numbers| numbers[index]);
-        let mut cells = vec![metric_label(metric), value(predicted, unit), error(predicted)];
+        let mut cells = vec![metric_label(metric), format_estimate(predicted, unit), format_error(predicted)];
         if let Some(simulated) = &row.simulated {
             let simulated = simulated[index];
-            cells.push(value(simulated, unit));
+            cells.push(format_estimate(simulated, unit));
             if has_errors {
-                cells.push(error(simulated));
+                cells.push(format_error(simulated));
             }
-            cells.push(difference(predicted, simulated, unit));
+            cells.push(format_difference(predicted, simulated, unit));
         }
         rows.add_row(cells);
     }
-    out.push_str(&align(&mut rows, 1));
+    out.push_str(&render_table(&mut rows, 1));
 }
 
-fn all_quorums_table(out: &mut String, row: &Row, options: &PredictionOptions) {
+fn write_quorum_table(out: &mut String, row: &Row, options: &PredictionOptions) {
     let columns: Vec<usize> = (0..options.metrics.len())
         .filter(|&index| {
             matches!(
@@ -175,12 +175,12 @@ fn all_quorums_table(out: &mut String, row: &Row, options: &PredictionOptions) {
         metric => metric_label(metric),
     });
     let header: Vec<String> = ["r".to_string(), "w".to_string()].into_iter().chain(names).collect();
-    let mut rows = table(&header);
+    let mut rows = new_table(&header);
     for (r, w, numbers) in &row.all {
-        let cells = columns.iter().map(|&index| value(numbers[index], options.metrics[index].unit()));
+        let cells = columns.iter().map(|&index| format_estimate(numbers[index], options.metrics[index].unit()));
         rows.add_row([r.to_string(), w.to_string()].into_iter().chain(cells).collect::<Vec<_>>());
     }
-    out.push_str(&align(&mut rows, 0));
+    out.push_str(&render_table(&mut rows, 0));
 }
 
 /// Returns the display name of a step of the ladder. JSON and CSV keep the raw names, which programs rely on.
@@ -192,18 +192,22 @@ fn rung_name(mechanism: &str) -> &str {
     }
 }
 
-fn ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
+fn write_ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     let (Some(model), Some(last_step)) = (&row.predicted, row.ladder.last()) else { return };
-    let columns: Vec<usize> =
-        headlines().iter().filter_map(|metric| options.metrics.iter().position(|other| other == metric)).collect();
+    let columns: Vec<usize> = headline_metrics()
+        .iter()
+        .filter_map(|metric| options.metrics.iter().position(|other| other == metric))
+        .collect();
     let header = ["", "fresh", "", "99 %", "", "get P99.9", "", "put P99.9", ""];
-    let mut rows = table(&header.map(String::from));
+    let mut rows = new_table(&header.map(String::from));
     let mut add_row = |name: &str, numbers: &Numbers, previous: Option<&Numbers>| {
         let mut cells = vec![name.to_string()];
         for &index in &columns {
             let unit = options.metrics[index].unit();
-            cells.push(value(numbers[index], unit));
-            cells.push(previous.map_or(String::new(), |previous| difference(previous[index], numbers[index], unit)));
+            cells.push(format_estimate(numbers[index], unit));
+            cells.push(
+                previous.map_or(String::new(), |previous| format_difference(previous[index], numbers[index], unit)),
+            );
         }
         rows.add_row(cells);
     };
@@ -218,7 +222,7 @@ fn ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
         out,
         "\n  {DIM}one effect per line: share of reads fresh at 0ms, time until 99 % are fresh, latencies (ms){RESET}"
     );
-    out.push_str(&align(&mut rows, 1));
+    out.push_str(&render_table(&mut rows, 1));
 }
 
 /// Formats the prediction as JSON.
@@ -259,10 +263,10 @@ pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8
     let fixed_columns = ["client", "n", "r", "w", "source", "metric", "value", "error"];
     // An axis that has the name of a fixed column is renamed, as in the tables of a sweep.
     let is_taken = |name: &str| fixed_columns.contains(&name) || axes.iter().any(|axis| axis == name);
-    let columns = axes
-        .iter()
-        .map(|axis| if fixed_columns.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() });
-    let mut lines = vec![[texts(&["setting"]), columns.collect(), texts(&fixed_columns)].concat()];
+    let columns = axes.iter().map(|axis| {
+        if fixed_columns.contains(&axis.as_str()) { disambiguate_name(axis, is_taken) } else { axis.clone() }
+    });
+    let mut lines = vec![[to_strings(&["setting"]), columns.collect(), to_strings(&fixed_columns)].concat()];
 
     for row in rows {
         for ([r, w], source, numbers) in numbers_by_source(row) {
@@ -278,7 +282,7 @@ pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8
             }
         }
     }
-    tables::csv(lines)
+    tables::to_csv(lines)
 }
 
 /// Returns all sets of values in a row, each with its R and W and the name of its source.

@@ -2,7 +2,7 @@
 
 use crate::measure::humanize::{duration_ms, pluralize};
 use crate::results::summary::replicas::{ReplicaStatus, SyncState};
-use crate::results::summary::{FaultOutcome, SummaryOfRun};
+use crate::results::summary::{FaultOutcome, SingleRunSummary};
 #[cfg(feature = "cli")]
 use crate::results::{
     outcomes::{Outcome, Window},
@@ -10,7 +10,7 @@ use crate::results::{
 };
 
 /// Returns the state and a clause that describes it, or `None` if no fault left a replica behind.
-pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
+pub(super) fn describe(run: &SingleRunSummary) -> Option<(SyncState, String)> {
     let Some(ReplicaStatus { state, elapsed_ms, keys_behind }) = run.replicas else {
         return describe_durability(run);
     };
@@ -18,9 +18,9 @@ pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
         return None;
     }
 
-    let when = format!("{} after {}", duration_ms(elapsed_ms), fault_end(run));
+    let when = format!("{} after {}", duration_ms(elapsed_ms), describe_fault_end(run));
     let behind = format!("acknowledged writes of {} were still not in sync {when}", pluralize(keys_behind, "key"));
-    let text = match (state, ongoing_fault(run)) {
+    let text = match (state, describe_ongoing_fault(run)) {
         (SyncState::CaughtUp, None) if keys_behind > 0 => {
             let keys = pluralize(keys_behind, "key");
             format!("earlier acknowledged writes were in sync {when}, but later writes left {keys} behind at the end")
@@ -41,20 +41,21 @@ pub(super) fn load_ends_in_fault(table: &[Outcome], setup: Option<&Setup>) -> bo
 }
 
 /// Fallback for results before format 15, which record only when all copies became durable.
-fn describe_durability(run: &SummaryOfRun) -> Option<(SyncState, String)> {
+fn describe_durability(run: &SingleRunSummary) -> Option<(SyncState, String)> {
     let times = run.faults.iter().filter(|fault| fault.hits > 0).filter_map(|fault| fault.recovery_ms);
-    let longest = times.map(|ms| ms.number().unwrap_or(f64::INFINITY)).reduce(f64::max)?;
+    let longest = times.map(|ms| ms.as_f64().unwrap_or(f64::INFINITY)).reduce(f64::max)?;
     if longest == 0.0 {
         None
     } else if longest.is_finite() {
-        let text = format!("the missing copies were on disk {} after {}", duration_ms(longest), fault_end(run));
+        let text =
+            format!("the missing copies were on disk {} after {}", duration_ms(longest), describe_fault_end(run));
         Some((SyncState::CaughtUp, text))
     } else {
         Some((SyncState::CatchingUp, "not all copies were on disk when the run ended".into()))
     }
 }
 
-fn fault_end(run: &SummaryOfRun) -> String {
+fn describe_fault_end(run: &SingleRunSummary) -> String {
     let ended: Vec<&FaultOutcome> = run.faults.iter().filter(|fault| fault.to_ms.is_some()).collect();
     let [fault] = ended[..] else { return "a fault, at worst".into() };
     match stopped_node(fault) {
@@ -63,7 +64,7 @@ fn fault_end(run: &SummaryOfRun) -> String {
     }
 }
 
-fn ongoing_fault(run: &SummaryOfRun) -> Option<String> {
+fn describe_ongoing_fault(run: &SingleRunSummary) -> Option<String> {
     let fault = run.faults.iter().find(|fault| fault.to_ms.is_none())?;
     Some(match stopped_node(fault) {
         Some(node) => format!("{node} had not come back"),

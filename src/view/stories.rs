@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
-use crate::campaign::shrink::regression::with_control;
-use crate::campaign::stories::{Answer, Goal, Kinds, Limits, Scope, Searched};
-use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
+use crate::campaign::shrink::regression::with_control_operations;
+use crate::campaign::stories::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
+use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, OmissionKind};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
-use crate::scenario::combinations::labels;
+use crate::scenario::combinations::axis_labels;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Routing, Spec};
 use crate::scenario::swarm::FaultKind;
@@ -57,7 +57,7 @@ pub struct StoryFinding {
     /// The shell command that writes `story` as a regression test.
     pub(crate) test_command: Option<String>,
     /// Whether the finding is listed even if nothing is wrong.
-    pub(crate) is_of_interest: bool,
+    pub(crate) is_listed: bool,
     /// Whether an expectation names the property explicitly.
     pub(crate) is_named: bool,
     /// The value on each axis.
@@ -70,21 +70,21 @@ pub(crate) struct Report {
     pub limits: Limits,
     pub findings: Vec<StoryFinding>,
     pub notices: Vec<String>,
-    pub stories: u64,
+    pub executions: u64,
     digest: xxhash_rust::xxh3::Xxh3Default,
     /// The fault kinds that occurred in some execution. [`FaultKind::Slow`] stands for late messages.
-    had: Kinds,
+    tried_kinds: FaultKindSet,
     /// The fault kinds that every setting allows.
-    allowed: Vec<FaultKind>,
+    allowed_kinds: Vec<FaultKind>,
     pub is_interrupted: bool,
     /// The properties whose search `fail_fast` ended early in some setting.
     unfinished: Vec<String>,
     /// The error that prevented writing the counterexamples.
     pub output_error: Option<String>,
     /// Other failures that the clusters can suffer, but that no execution covers.
-    beyond: BTreeSet<&'static str>,
+    uncovered: BTreeSet<&'static str>,
     /// The owners of each key, if there is only one setting.
-    keys: BTreeSet<Vec<String>>,
+    key_owners: BTreeSet<Vec<String>>,
     has_one_setting: bool,
     /// How each expectation is handled, by setting number.
     handlings: BTreeMap<u32, Vec<Handling>>,
@@ -100,14 +100,14 @@ impl Report {
             limits,
             findings: Vec::new(),
             notices: Vec::new(),
-            stories: 0,
+            executions: 0,
             digest: Default::default(),
-            had: Kinds::default(),
-            allowed: FaultKind::ALL.into(),
+            tried_kinds: FaultKindSet::default(),
+            allowed_kinds: FaultKind::ALL.into(),
             is_interrupted: false,
             unfinished: Vec::new(),
-            beyond: BTreeSet::new(),
-            keys: BTreeSet::new(),
+            uncovered: BTreeSet::new(),
+            key_owners: BTreeSet::new(),
             has_one_setting: loaded.settings.len() == 1,
             handlings: BTreeMap::new(),
             untried_classes: BTreeSet::new(),
@@ -116,47 +116,47 @@ impl Report {
         }
     }
 
-    pub fn add(&mut self, setting: &Setting, scope: &Scope, search: Searched) -> Result<(), InputError> {
-        self.stories += search.stories;
+    pub fn add(&mut self, setting: &Setting, scope: &Scope, search: SearchOutcome) -> Result<(), InputError> {
+        self.executions += search.executions;
         self.digest.update(&search.digest.to_le_bytes());
-        self.allowed.retain(|kind| scope.kinds().has(*kind));
-        self.had = self.had.with(search.tried);
+        self.allowed_kinds.retain(|kind| scope.fault_kinds().contains(*kind));
+        self.tried_kinds = self.tried_kinds.union(search.tried_kinds);
         self.is_interrupted |= search.is_stopped;
-        self.beyond.extend(&scope.beyond);
+        self.uncovered.extend(&scope.uncovered);
         if self.has_one_setting {
             for (index, case) in scope.cases.iter().enumerate() {
-                self.keys.insert(case.owners().map(|position| scope.name(index, position).into()).collect());
+                self.key_owners.insert(case.owners().map(|position| scope.node_name(index, position).into()).collect());
             }
         }
         self.handlings.insert(setting.number, scope.handlings.clone());
         if self.limits.faults > 0 {
             self.untried_classes.extend(scope.untried_classes(setting.spec.chaos.as_ref()));
         }
-        for notice in notices(&setting.spec, scope.inherits_clients) {
+        for notice in search_notices(&setting.spec, scope.inherits_clients) {
             if !self.notices.contains(&notice) {
                 self.notices.push(notice);
             }
         }
 
-        for (goal, outcome) in scope.goals.iter().zip(search.answers) {
-            let mut finding = self.finding(setting, goal, &outcome);
-            if search.has_failed_fast && matches!(outcome, Answer::Survived(_)) {
+        for (goal, outcome) in scope.goals.iter().zip(search.outcomes) {
+            let mut finding = self.build_finding(setting, goal, &outcome);
+            if search.has_failed_fast && matches!(outcome, GoalOutcome::Survived(_)) {
                 finding.not_tested = Some("--fail-fast left its search unfinished".into());
                 if !self.unfinished.contains(&finding.property) {
                     self.unfinished.push(finding.property.clone());
                 }
             }
             // A scenario that writes nothing has not passed, although it names no property.
-            if search.stories == 0 {
+            if search.executions == 0 {
                 finding.status = Status::Inconclusive;
             }
-            if let Answer::Violated { story, spec, example } = outcome {
-                let (steps, cause) = telling::told(scope, &story, &spec, goal)?;
-                let description = about_a_story(&finding.property, story.faults);
-                finding.story = Some(scope.file_of(&spec, goal, &description));
+            if let GoalOutcome::Violated { execution: story, spec, example } = outcome {
+                let (steps, cause) = telling::narrate(scope, &story, &spec, goal)?;
+                let description = counterexample_about(&finding.property, story.faults);
+                finding.story = Some(scope.render_file(&spec, goal, &description));
                 if goal.is_asserted() {
-                    finding.with_control =
-                        with_control(&spec).map(|controlled| scope.file_of(&controlled, goal, &description));
+                    finding.with_control = with_control_operations(&spec)
+                        .map(|controlled| scope.render_file(&controlled, goal, &description));
                 }
                 finding.client_groups = scope.client_groups(&story);
                 finding.steps = steps;
@@ -167,17 +167,17 @@ impl Report {
         Ok(())
     }
 
-    fn finding(&self, setting: &Setting, goal: &Goal, outcome: &Answer) -> StoryFinding {
+    fn build_finding(&self, setting: &Setting, goal: &Goal, outcome: &GoalOutcome) -> StoryFinding {
         let (faults, survives, not_tested) = match outcome {
-            Answer::Violated { story, .. } => (Some(story.faults), story.faults.checked_sub(1), None),
-            Answer::Survived(faults) => (None, *faults, None),
-            Answer::NotTested(reason) => (None, None, Some(reason.to_string())),
+            GoalOutcome::Violated { execution: story, .. } => (Some(story.faults), story.faults.checked_sub(1), None),
+            GoalOutcome::Survived(faults) => (None, *faults, None),
+            GoalOutcome::NotTested(reason) => (None, None, Some(reason.to_string())),
         };
         let status = match outcome {
-            Answer::Violated { .. } if goal.is_asserted() => Status::Violated,
-            Answer::NotTested(_) if goal.is_named() => Status::Inconclusive,
-            Answer::Survived(faults) if *faults != Some(self.limits.faults) => Status::Inconclusive,
-            Answer::Survived(_) if goal.must_break() => Status::Violated,
+            GoalOutcome::Violated { .. } if goal.is_asserted() => Status::Violated,
+            GoalOutcome::NotTested(_) if goal.is_named() => Status::Inconclusive,
+            GoalOutcome::Survived(faults) if *faults != Some(self.limits.faults) => Status::Inconclusive,
+            GoalOutcome::Survived(_) if goal.must_break() => Status::Violated,
             _ => Status::Passed,
         };
         let suffix = if self.has_one_setting { String::new() } else { format!("-{}", setting.number) };
@@ -197,9 +197,9 @@ impl Report {
             test_command: None,
             command: None,
             file_name: format!("{}{suffix}-{}.json", self.name, String::from_iter(goal.name().chars().map(sanitize))),
-            is_of_interest: goal.is_of_interest() || faults.is_some(),
+            is_listed: goal.is_always_reported() || faults.is_some(),
             is_named: goal.is_named(),
-            values: setting.values.iter().map(|value| value.axis.clone()).zip(labels(&setting.values)).collect(),
+            values: setting.values.iter().map(|value| value.axis.clone()).zip(axis_labels(&setting.values)).collect(),
         }
     }
 
@@ -208,12 +208,17 @@ impl Report {
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
         let reason = "stories have no such fault, and `chaos` has no other";
         let classes = &self.untried_classes;
-        let removed: Vec<_> =
-            classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), reason, Excuse::None)).collect();
+        let removed: Vec<_> = classes
+            .iter()
+            .map(|class| Omission::new(&format!("chaos.{class}"), reason, OmissionKind::Unexcused))
+            .collect();
         let handling = |index: usize, setting: u32| self.handlings[&setting][index];
         let without_steps = Some("stories take the place of the script; `run` judges it");
-        self.checklist =
-            Checklist::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
+        self.checklist = Checklist::new(
+            loaded,
+            expectations,
+            &CommandScope { handling: &handling, steps_skip_reason: without_steps, removed: &removed },
+        );
     }
 
     pub fn failure_count(&self) -> u64 {
@@ -221,8 +226,8 @@ impl Report {
     }
 
     /// Formats the line that reports a violation while the search is still running.
-    pub fn announcement(&self, setting: &Setting, goal: &Goal, faults: u32) -> String {
-        let subject = screen::subject(&goal.name(), &describe(&setting.values));
+    pub fn violation_message(&self, setting: &Setting, goal: &Goal, faults: u32) -> String {
+        let subject = screen::format_subject(&goal.name(), &describe(&setting.values));
         format!("{}: found a violation of {subject} ({})", self.name, pluralize(faults, "fault"))
     }
 
@@ -238,20 +243,20 @@ impl Report {
         format!("{:032x}", self.digest.digest128())
     }
 
-    fn tried(&self) -> impl Iterator<Item = FaultKind> {
-        self.allowed.iter().copied().filter(|kind| self.had.has(*kind))
+    fn tried_faults(&self) -> impl Iterator<Item = FaultKind> {
+        self.allowed_kinds.iter().copied().filter(|kind| self.tried_kinds.contains(*kind))
     }
 
     /// Returns the faults that no execution had. Slow nodes are covered only to the extent of late messages.
-    fn untried(&self) -> Vec<&'static str> {
-        let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried().all(|tried| tried != *kind));
+    fn untried_faults(&self) -> Vec<&'static str> {
+        let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried_faults().all(|tried| tried != *kind));
         let labels = kinds.map(|kind| match kind {
-            FaultKind::Slow if !self.had.has(kind) => "late messages",
+            FaultKind::Slow if !self.tried_kinds.contains(kind) => "late messages",
             FaultKind::Slow => "delays beyond a timeout",
             FaultKind::Link => "lost messages",
-            other => other.words(),
+            other => other.label(),
         });
-        labels.chain(self.beyond.iter().copied()).collect()
+        labels.chain(self.uncovered.iter().copied()).collect()
     }
 
     pub fn json(&self) -> Json {
@@ -267,11 +272,11 @@ impl Report {
             "format": 1,
             "scenario": self.name,
             "status": self.status().key(),
-            "stories": { "count": self.stories, "faults": self.limits.faults, "budget": self.limits.stories },
+            "stories": { "count": self.executions, "faults": self.limits.faults, "budget": self.limits.executions },
             "interrupted": self.is_interrupted,
             "digest": self.digest(),
             "findings": findings.collect::<Json>(),
-            "faults": { "tried": self.tried().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
+            "faults": { "tried": self.tried_faults().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried_faults() },
             "left_out": self.checklist.omissions.encode(),
             "notices": self.notices,
         })
@@ -279,7 +284,7 @@ impl Report {
 }
 
 /// Returns notices about the parts of a scenario that the exhaustive search treats differently.
-fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> {
+fn search_notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> {
     let has_fifo_links = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
     let has_client_coordinators = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
     let candidates = [
@@ -299,12 +304,12 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
 }
 
 /// Returns the `about` text of a counterexample file.
-fn about_a_story(property: &str, faults: u32) -> String {
+fn counterexample_about(property: &str, faults: u32) -> String {
     format!("A test of {property}: a story with {}.", pluralize(faults, "fault"))
 }
 
 /// Returns whether `about` was generated by `counterexample_about`.
-pub(crate) fn is_about_a_story(about: &str) -> bool {
+pub(crate) fn is_counterexample_about(about: &str) -> bool {
     let has_suffix = about.ends_with(" fault.") || about.ends_with(" faults.");
     about.starts_with("A test of ") && about.contains(": a story with ") && has_suffix
 }

@@ -4,13 +4,13 @@ mod latex;
 
 pub(crate) use latex::latex;
 
-use super::ci::markdown::literal;
+use super::ci::markdown::escape_inline;
 use crate::measure::humanize::round_significant;
 use crate::plot::grids::Cell;
 use crate::plot::table::Table;
 
 /// Returns the CSV header and records. Each value takes three columns (value, low, high), and rates are fractions.
-pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
+pub(crate) fn csv_records(table: &Table) -> Vec<Vec<String>> {
     let has_settings = table.rows.iter().any(|row| row.setting.is_some());
     let mut header = Vec::new();
     if has_settings {
@@ -25,7 +25,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
 
     let mut records = vec![header];
     for row in &table.rows {
-        let mut record: Vec<_> = row.setting.map(|number| number.to_string()).collect();
+        let mut record: Vec<_> = row.setting.map(|number| number.to_string()).into_iter().collect();
         record.extend_from_slice(&row.labels);
         for cell in &row.cells {
             let (low, high) = cell.interval.unzip();
@@ -41,7 +41,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
 /// Returns the two Markdown header lines as one string, and one line per row.
 pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
     let line = |cells: Vec<String>| {
-        format!("| {} |", cells.iter().map(|cell| literal(cell, "\\|")).collect::<Vec<_>>().join(" | "))
+        format!("| {} |", cells.iter().map(|cell| escape_inline(cell, "\\|")).collect::<Vec<_>>().join(" | "))
     };
     let cell = |cell: &Cell| {
         if cell.detail.is_empty() { cell.text.clone() } else { format!("{} ({})", cell.text, cell.detail) }
@@ -63,13 +63,13 @@ pub(crate) fn markdown(table: &Table, has_caption: bool) -> String {
     let (header, rows) = markdown_lines(table);
     let mut text = format!("{header}{}\n", rows.join("\n"));
     if has_caption {
-        for paragraph in caption(table) {
-            text += &format!("\n{}\n", super::ci::markdown::line(&paragraph));
+        for paragraph in caption_paragraphs(table) {
+            text += &format!("\n{}\n", super::ci::markdown::escape_line(&paragraph));
         }
     }
     text
 }
 
-fn caption(table: &Table) -> impl Iterator<Item = String> {
+fn caption_paragraphs(table: &Table) -> impl Iterator<Item = String> {
     [format!("{}. {}", table.title, table.subtitle)].into_iter().chain(table.notes.clone())
 }

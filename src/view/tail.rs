@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::place::window_words;
+use super::place::describe_window;
 use crate::kernel::sort;
 use crate::measure::humanize::{percent, pluralize};
 use crate::measure::metrics::OpClass;
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
 /// Returns the breakdowns of the selected settings in a window, as one non-empty list per operation type.
-pub(super) fn by_operation<'a>(
+pub(super) fn group_by_operation<'a>(
     tail: &'a TailSummary,
     window: &str,
     is_selected: impl Fn(usize) -> bool,
@@ -54,7 +54,7 @@ pub(super) fn band_name(band: &LatencyBand) -> String {
 
 /// Describes a window with a leading space, or returns an empty string for the whole run.
 pub(super) fn window_suffix(window: &str) -> String {
-    if window == "all" { String::new() } else { format!(" {}", window_words(window)) }
+    if window == "all" { String::new() } else { format!(" {}", describe_window(window)) }
 }
 
 /// Returns the lowest of the usual percentiles that falls among the failed operations.
@@ -65,7 +65,7 @@ pub(super) fn failing_percentile(breakdown: &LatencyBreakdown) -> Option<&'stati
 }
 
 /// Returns notes that explain which breakdowns are missing in a window, and why.
-pub(super) fn gap_notes(tail: &TailSummary, window: &str) -> Vec<String> {
+pub(super) fn missing_breakdown_notes(tail: &TailSummary, window: &str) -> Vec<String> {
     let mut notes = Vec::new();
     for (settings, reason) in [
         (&tail.sampled_settings, "sampled runs have no latencies"),

@@ -33,13 +33,13 @@ use unicode_width::UnicodeWidthStr;
 use crate::check::Verdict;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::script::ScriptLine;
-pub use changes::changes;
-pub use nines::nines;
+pub use changes::render_comparison;
+pub use nines::render_nines;
 pub(crate) use reproduction::{Replays, Reproduction};
-pub(super) use run::seen_in_run;
-pub use run::{replayed, run};
-pub(super) use sweep::seen_in_sweep;
-pub use sweep::sweep;
+pub(super) use run::render_run_outcomes;
+pub use run::{render_replay_verdict, render_run};
+pub use sweep::render_sweep;
+pub(super) use sweep::render_sweep_outcomes;
 pub(crate) use topic::TopicView;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
@@ -59,7 +59,7 @@ const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was t
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verbosity {
     /// Only as much as fits on one screen.
-    Answer,
+    Summary,
     /// All settings, tables and reasons.
     Details,
 }
@@ -67,7 +67,7 @@ pub enum Verbosity {
 impl Verbosity {
     /// Returns the number of list items to show: `summary_limit` for the summary, and no limit for the details.
     fn item_limit(self, summary_limit: usize) -> usize {
-        if self == Verbosity::Answer { summary_limit } else { usize::MAX }
+        if self == Verbosity::Summary { summary_limit } else { usize::MAX }
     }
 }
 
@@ -84,7 +84,7 @@ pub struct Title<'a> {
 }
 
 /// Returns the display width of `text`, ignoring ANSI styles.
-fn columns(text: &str) -> usize {
+fn display_width(text: &str) -> usize {
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().map_or(0, |piece| piece.width());
     first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.width()).sum::<usize>()
@@ -92,11 +92,11 @@ fn columns(text: &str) -> usize {
 
 /// Returns the spaces that pad `text` to `width` columns. `format!` pads by characters, but some take two columns.
 fn padding(text: &str, width: usize) -> String {
-    " ".repeat(width.saturating_sub(columns(text)))
+    " ".repeat(width.saturating_sub(display_width(text)))
 }
 
 /// Wraps `text` into lines of at most `width` columns.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
+fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
     let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
     let mut words = text.split_whitespace().peekable();
@@ -104,7 +104,7 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
         // A unit stays with its number.
         let word = &words.next_if(is_unit).map_or(word.to_string(), |unit| format!("{word} {unit}"));
         let line = lines.last_mut().expect("there is a first");
-        if !line.is_empty() && columns(line) + 1 + columns(word) > width {
+        if !line.is_empty() && display_width(line) + 1 + display_width(word) > width {
             lines.push(word.to_string());
             continue;
         }
@@ -117,22 +117,22 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Writes a wrapped paragraph. The first line starts with `prefix`, and the others are indented by `indent`.
-pub(super) fn paragraph(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize, style: &str) {
-    for (index, line) in wrapped(text, width.saturating_sub(indent)).iter().enumerate() {
+pub(super) fn write_paragraph(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize, style: &str) {
+    for (index, line) in wrap_text(text, width.saturating_sub(indent)).iter().enumerate() {
         let margin = if index == 0 { prefix.to_string() } else { " ".repeat(indent) };
         let (on, off) = if style.is_empty() { ("", "") } else { (style, RESET) };
         let _ = writeln!(out, "{margin}{on}{line}{off}");
     }
 }
 
-pub(super) fn table(header: &[String]) -> Table {
+pub(super) fn new_table(header: &[String]) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING).set_header(header);
     table
 }
 
 /// Renders a table with its first `left_columns` columns left-aligned and the others right-aligned.
-pub(super) fn align(table: &mut Table, left_columns: usize) -> String {
+pub(super) fn render_table(table: &mut Table, left_columns: usize) -> String {
     for column in table.column_iter_mut().skip(left_columns) {
         column.set_cell_alignment(CellAlignment::Right);
     }
@@ -140,29 +140,34 @@ pub(super) fn align(table: &mut Table, left_columns: usize) -> String {
 }
 
 /// Formats the settings of a planned sweep as a table, truncated if it is long.
-pub fn plan(header: &[String], rows: &[Vec<String>]) -> String {
+pub fn plan_table(header: &[String], rows: &[Vec<String>]) -> String {
     const SHOWN: usize = 40;
-    let mut shown = table(header);
+    let mut shown = new_table(header);
     shown.add_rows(rows.iter().take(SHOWN));
     let more = rows.len().saturating_sub(SHOWN);
     let more = if more > 0 { format!("  and {} more\n", pluralize(more, "setting")) } else { String::new() };
-    align(&mut shown, header.len()) + &more
+    render_table(&mut shown, header.len()) + &more
 }
 
-pub(super) fn head(out: &mut String, title: &Title<'_>) {
+pub(super) fn write_title(out: &mut String, title: &Title<'_>) {
     let _ = writeln!(out, "{BOLD}{}{RESET}", title.name);
     if !title.about.is_empty() {
-        paragraph(out, "", 0, title.about, title.width, "");
+        write_paragraph(out, "", 0, title.about, title.width, "");
     }
 }
 
 /// Writes one paragraph per notice, with `prefix` before the first.
-pub(super) fn notices<'a>(out: &mut String, prefix: &str, notices: impl Iterator<Item = &'a String>, width: usize) {
+pub(super) fn write_notices<'a>(
+    out: &mut String,
+    prefix: &str,
+    notices: impl Iterator<Item = &'a String>,
+    width: usize,
+) {
     for (index, notice) in notices.enumerate() {
         if index == 0 {
             out.push_str(prefix);
         }
-        paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, notice, width, DIM);
+        write_paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, notice, width, DIM);
     }
 }
 
@@ -173,18 +178,18 @@ fn step_label(name: &str, script: &[ScriptLine]) -> String {
 }
 
 /// Removes the leading, trailing and repeated blank lines that omitted sections leave behind.
-fn without_gaps(text: &str) -> String {
+fn collapse_blank_lines(text: &str) -> String {
     let mut lines: Vec<_> = text.trim_matches('\n').lines().collect();
     lines.dedup_by(|next, last| next.is_empty() && last.is_empty());
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
-fn unstyled(text: &str) -> String {
+fn strip_styles(text: &str) -> String {
     [BOLD, DIM, RED, GREEN, YELLOW, RESET].iter().fold(text.into(), |text, style| text.replace(style, ""))
 }
 
 /// Returns the colour and the symbol of a verdict.
-fn sign(verdict: Verdict) -> (&'static str, &'static str) {
+fn verdict_symbol(verdict: Verdict) -> (&'static str, &'static str) {
     match verdict {
         Verdict::Held => (GREEN, "✓"),
         Verdict::Broken => (RED, "✗"),
@@ -193,10 +198,10 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
 }
 
 /// Writes warnings about the requested checks that have no verdict.
-pub(crate) fn omissions(out: &mut String, omissions: &[Omission], width: usize) {
+pub(crate) fn write_omissions(out: &mut String, omissions: &[Omission], width: usize) {
     let prefix = format!("  {YELLOW}!{RESET} ");
-    for text in &super::omissions::sentences(omissions) {
-        paragraph(out, &prefix, 4, &escape_control_chars(text), width, "");
+    for text in &super::omissions::describe_omissions(omissions) {
+        write_paragraph(out, &prefix, 4, &escape_control_chars(text), width, "");
     }
 }
 #[cfg(test)]
@@ -204,11 +209,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_texts_are_broken_between_words() {
-        assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrapped("after 9.36 s, then", 10), ["after", "9.36 s,", "then"]);
+    fn wraps_at_word_boundaries() {
+        assert_eq!(wrap_text("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrap_text("after 9.36 s, then", 10), ["after", "9.36 s,", "then"]);
         let mut out = String::new();
-        paragraph(&mut out, "- ", 2, "one two three", 9, "");
+        write_paragraph(&mut out, "- ", 2, "one two three", 9, "");
         assert_eq!(out, "- one two\n  three\n");
     }
 }

@@ -9,12 +9,12 @@ use dynamo_sim::measure::judged::Judged;
 use crate::common::config;
 
 /// Wraps the checker and records the peak size of its retained state.
-struct Watched<'a> {
+struct PeakTracker<'a> {
     judge: Judge<'a>,
-    most: Kept,
+    peak: Kept,
 }
 
-impl Observer for Watched<'_> {
+impl Observer for PeakTracker<'_> {
     fn interest(&self) -> Interest {
         self.judge.interest()
     }
@@ -22,23 +22,23 @@ impl Observer for Watched<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         self.judge.observe(now, observation);
         let kept = self.judge.kept();
-        self.most.standing = self.most.standing.max(kept.standing);
-        self.most.vulnerable = self.most.vulnerable.max(kept.vulnerable);
+        self.peak.standing = self.peak.standing.max(kept.standing);
+        self.peak.vulnerable = self.peak.vulnerable.max(kept.vulnerable);
     }
 }
 
 /// Runs a scenario, and returns the checker's peak retained state, its final retained state and its metrics.
-fn judged(scenario: &str) -> (Kept, Kept, Judged) {
+fn run_checker(scenario: &str) -> (Kept, Kept, Judged) {
     let config = config(scenario, &[], 1);
-    let mut tracker = Watched { judge: Judge::new(&config, Wants::default()).unbatched(), most: Kept::default() };
+    let mut tracker = PeakTracker { judge: Judge::new(&config, Wants::default()).unbatched(), peak: Kept::default() };
     cluster::run(&config, &mut [&mut tracker]);
     let last = tracker.judge.kept();
-    (tracker.most, last, tracker.judge.finish().1)
+    (tracker.peak, last, tracker.judge.finish().1)
 }
 
 /// Runs one client on one key, and returns the checker's peak retained state and its metrics.
-fn one_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
-    let (peak, _, metrics) = judged(&format!(
+fn run_single_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
+    let (peak, _, metrics) = run_checker(&format!(
         r#"{{ "version": 1, "duration": "60s", "settle": "1s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "versioning": "dotted", "detector": "perfect",
             "read_repair": "off", "anti_entropy": "off", {cluster} }},
@@ -52,18 +52,18 @@ fn one_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
 }
 
 #[test]
-fn the_online_checkers_memory_does_not_grow_with_discarded_tombstones() {
+fn checker_memory_does_not_grow_with_discarded_tombstones() {
     for deletes in [r#"{ "tombstone": { "keep": "50ms" } }"#, r#""remove""#] {
         let cluster = format!(r#""hints": "off", "deletes": {deletes}"#);
-        let (peak, _) = one_key(&cluster, r#"{ "get": 2, "put": 1, "delete": 1 }"#, "");
+        let (peak, _) = run_single_key(&cluster, r#"{ "get": 2, "put": 1, "delete": 1 }"#, "");
         assert!(peak.standing < 10 && peak.vulnerable < 10, "{deletes}: {peak:?}");
     }
 }
 
 #[test]
-fn the_judge_tracks_the_updates_of_one_key_in_an_outage_in_constant_space() {
+fn checker_tracks_updates_during_outage_in_constant_space() {
     let crash = r#"{ "at": "1s", "crash": { "nodes": ["A", "B"] } }"#;
-    let (peak, metrics) = one_key(r#""hints": { "scan_every": "1h" }"#, r#"{ "update": 1 }"#, crash);
+    let (peak, metrics) = run_single_key(r#""hints": { "scan_every": "1h" }"#, r#"{ "update": 1 }"#, crash);
     assert!((1..3).contains(&peak.vulnerable), "{peak:?}");
     assert!(metrics.vulnerability.max() > 20_000_000_000);
 }
@@ -71,8 +71,8 @@ fn the_judge_tracks_the_updates_of_one_key_in_an_outage_in_constant_space() {
 /// Returns the time from the end of each fault on C until key K has recovered, or `None` if it never does.
 ///
 /// A, B and C own K, D is the stand-in, and messages take 1 ms.
-fn recovery(cluster: &str, fault: &str) -> Vec<Option<Span>> {
-    let (_, last, metrics) = judged(&format!(
+fn recovery_times(cluster: &str, fault: &str) -> Vec<Option<Span>> {
+    let (_, last, metrics) = run_checker(&format!(
         r#"{{ "version": 1, "settle": "20s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "ring": {{ "owners": ["A", "B", "C", "D"] }},
             "versioning": "dotted", "detector": "perfect", "read_repair": "off", {cluster} }},
@@ -87,12 +87,12 @@ fn recovery(cluster: &str, fault: &str) -> Vec<Option<Span>> {
 }
 
 #[test]
-fn recovery_ends_when_the_next_hint_scan_has_delivered() {
+fn recovery_ends_when_next_hint_scan_delivers() {
     let mut arrivals = Vec::new();
     for duration_ms in [4_000, 4_700, 5_400, 6_100] {
         let cut =
             format!(r#"{{ "at": "1s", "for": "{duration_ms}ms", "cut": {{ "between": ["C", ["A", "B", "D"]] }} }}"#);
-        let took = recovery(r#""anti_entropy": "off", "hints": { "scan_every": "3s" }"#, &cut);
+        let took = recovery_times(r#""anti_entropy": "off", "hints": { "scan_every": "3s" }"#, &cut);
         let [Some(took)] = took[..] else { panic!("{took:?}") };
         assert!(took > Span::ZERO && took <= Span::from_ms(3_001), "{took}");
         arrivals.push((Span::from_ms(1_000 + duration_ms) + took).0 % 3_000_000_000);
@@ -102,18 +102,18 @@ fn recovery_ends_when_the_next_hint_scan_has_delivered() {
 }
 
 #[test]
-fn without_hints_or_anti_entropy_missed_writes_never_recover() {
+fn missed_writes_never_recover_without_hints_or_anti_entropy() {
     let nothing = r#""anti_entropy": "off", "hints": "off""#;
     let crash = r#"{ "at": "1s", "for": "4s", "crash": { "nodes": "C" } }"#;
-    assert_eq!(recovery(nothing, crash), [None]);
+    assert_eq!(recovery_times(nothing, crash), [None]);
     let early = r#"{ "at": "100ms", "for": "1s", "crash": { "nodes": "C" } }"#;
-    assert_eq!(recovery(nothing, early), [Some(Span::ZERO)], "nothing was written meanwhile");
+    assert_eq!(recovery_times(nothing, early), [Some(Span::ZERO)], "nothing was written meanwhile");
 }
 
 #[test]
-fn recovery_from_a_wipe_waits_for_anti_entropy_even_without_writes() {
+fn recovery_from_wipe_waits_for_anti_entropy_without_writes() {
     let wipe = r#"{ "at": "5s", "wipe": { "nodes": "C" } }"#;
-    assert_eq!(recovery(r#""anti_entropy": "off""#, wipe), [None]);
-    let took = recovery(r#""anti_entropy": { "every": "1s" }"#, wipe);
+    assert_eq!(recovery_times(r#""anti_entropy": "off""#, wipe), [None]);
+    let took = recovery_times(r#""anti_entropy": { "every": "1s" }"#, wipe);
     assert!(matches!(took[..], [Some(took)] if took > Span::ZERO && took < Span::from_secs(15)), "{took:?}");
 }

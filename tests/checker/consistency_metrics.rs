@@ -15,11 +15,11 @@ use dynamo_sim::scenario::{load, metrics};
 use serde_json::Value as Json;
 
 use crate::common::{
-    assert_one_with_terms, assert_terms, folder, load_text, printed, read, run, summary_notices_of_kind,
+    assert_one_with_terms, assert_terms, combined_output, folder, load_text, read, run, summary_notices_of_kind,
 };
 
 /// Returns a scenario that runs `steps` on one key with three owners and no repair mechanism.
-fn script(steps: &str) -> String {
+fn scenario_with_steps(steps: &str) -> String {
     r#"{ "version": 1, "settle": "1s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "dotted",
         "hints": "off", "read_repair": "off", "anti_entropy": "off" },
@@ -30,7 +30,7 @@ fn script(steps: &str) -> String {
 }
 
 /// Parses a metric with an optional filter after `@`, such as `session.monotonic_reads.violations@client:bob`.
-fn query(text: &str) -> Query {
+fn parse_query(text: &str) -> Query {
     let (path, suffix) = text.split_once('@').unwrap_or((text, ""));
     let mut filter = Narrow { window: None, client: None, nodes: None, step: None };
     match suffix.split_once(':') {
@@ -41,11 +41,11 @@ fn query(text: &str) -> Query {
     Query { metric: metrics::parse(path).unwrap_or_else(|error| panic!("{path}: {error:?}")), narrow: filter }
 }
 
-fn simulated(scenario: &str, set: &[(&str, &str)], queries: &[&str]) -> RunResult {
+fn run_with_queries(scenario: &str, set: &[(&str, &str)], queries: &[&str]) -> RunResult {
     let loaded = load_text(scenario, set);
     let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|error| panic!("{error:?}"));
     let checks = Checks {
-        queries: queries.iter().map(|text| query(text)).collect(),
+        queries: queries.iter().map(|text| parse_query(text)).collect(),
         properties: Property::ALL.iter().copied().collect(),
         marks: false,
     };
@@ -57,15 +57,15 @@ fn simulated(scenario: &str, set: &[(&str, &str)], queries: &[&str]) -> RunResul
 }
 
 /// Asserts that the run has the expected metrics, and that no loss is unexplained or due to truncation.
-fn has(scenario: &str, set: &[(&str, &str)], expected: &[(&str, f64)]) -> RunResult {
+fn assert_metrics(scenario: &str, set: &[(&str, &str)], expected: &[(&str, f64)]) -> RunResult {
     let mut queries: Vec<&str> = expected.iter().map(|(text, _)| *text).collect();
     queries.extend(["lost.truncation", "lost.unexplained"]);
-    let run = simulated(scenario, set, &queries);
-    let value = |text: &str| run.answers[&query(text)].number();
+    let run = run_with_queries(scenario, set, &queries);
+    let value = |text: &str| run.answers[&parse_query(text)].number();
     let mut mismatches: Vec<String> = expected
         .iter()
         .filter(|(text, wanted)| value(text) != Some(*wanted))
-        .map(|(text, wanted)| format!("{text} is {:?}, not {wanted}", run.answers[&query(text)]))
+        .map(|(text, wanted)| format!("{text} is {:?}, not {wanted}", run.answers[&parse_query(text)]))
         .collect();
     // Without an acknowledged write there is nothing to lose.
     let forbidden =
@@ -79,18 +79,18 @@ fn is_violated(run: &RunResult, property: Property) -> bool {
     matches!(run.findings[&property], Finding::Violated { .. })
 }
 
-fn of_folder(name: &str) -> String {
+fn shipped_scenario(name: &str) -> String {
     read(format!("scenarios/{name}.json"))
 }
 
 #[test]
-fn copy_counts_and_convergence_times_are_exact_to_the_millisecond() {
+fn replica_counts_and_convergence_times_are_exact() {
     // On A at 1 ms, on B at 20 ms, acknowledged at 22 ms, on C at 41 ms: 40 ms divergent, 19 ms vulnerable.
-    let slow = script(
+    let slow = scenario_with_steps(
         r#"{ "name": "w", "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A",
                "legs": { "write_request": { "B": "19ms", "C": "40ms" } } }, "expect": { "latency": "22ms" } }"#,
     );
-    let run = has(
+    let run = assert_metrics(
         &slow,
         &[],
         &[
@@ -113,37 +113,42 @@ fn copy_counts_and_convergence_times_are_exact_to_the_millisecond() {
     );
     let length = run.end.ended_at.as_ms();
     assert!(length > 1_000.0, "it settles for a second after its last step: {length}");
-    has(&slow, &[("duration", "1s")], &[("divergent_keys.mean", 40.0 / 1_000.0)]);
+    assert_metrics(&slow, &[("duration", "1s")], &[("divergent_keys.mean", 40.0 / 1_000.0)]);
     // All replicas have the write before the client gets the response.
-    let quick = script(r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } }"#);
-    has(&quick, &[], &[("copies.at_ack.mean", 3.0), ("vulnerability.max", 0.0), ("convergence.time", 0.0)]);
+    let quick =
+        scenario_with_steps(r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } }"#);
+    assert_metrics(&quick, &[], &[("copies.at_ack.mean", 3.0), ("vulnerability.max", 0.0), ("convergence.time", 0.0)]);
 }
 
 #[test]
-fn a_write_is_vulnerable_until_it_is_on_three_disks_however_it_gets_there() {
+fn write_is_vulnerable_until_on_three_disks() {
     let put = r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A",
       "legs": { "write_request": { "C": "30ms" } } }, "expect": { "latency": "4ms" } }"#;
     // The unflushed tails survive a crash at 100 ms.
     let crash = r#"{ "at": "100ms", "for": "10ms", "crash": { "nodes": "all", "disk": "kept" } }"#;
-    has(&script(&format!("{put}, {crash}")), &[("cluster.storage.flush", "1000s")], &[("vulnerability.max", 96.0)]);
+    assert_metrics(
+        &scenario_with_steps(&format!("{put}, {crash}")),
+        &[("cluster.storage.flush", "1000s")],
+        &[("vulnerability.max", 96.0)],
+    );
     // C has it in its buffer at 31 ms, and writes it out by 81 ms.
     let buffered =
         [("cluster.storage", r#"{ "write": "50ms", "workers": 2, "buffer": "on" }"#), ("cluster.read_repair", "on")];
-    has(&script(put), &buffered, &[("vulnerability.max", 77.0)]);
+    assert_metrics(&scenario_with_steps(put), &buffered, &[("vulnerability.max", 77.0)]);
     // A read repair reaches C at 14 ms and is on its disk at 64 ms, although by then C already knows the version.
     let get = r#"{ "at": "10ms", "client": "bob", "get": { "key": "K", "via": "A" } }"#;
-    has(&script(&format!("{put}, {get}")), &buffered, &[("vulnerability.max", 60.0)]);
+    assert_metrics(&scenario_with_steps(&format!("{put}, {get}")), &buffered, &[("vulnerability.max", 60.0)]);
 }
 
 /// C never gets the write, and B loses it.
-const ONE_LEFT: &str = r#"
+const ONE_REPLICA_LEFT: &str = r#"
   { "name": "w", "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } },
   { "name": "off", "at": "100ms", "wipe": { "nodes": "B", "keys": ["K"] } }"#;
 
 #[test]
-fn a_write_that_drops_below_w_copies_is_counted_but_not_lost() {
-    let run = has(
-        &script(ONE_LEFT),
+fn write_below_w_replicas_is_counted_but_not_lost() {
+    let run = assert_metrics(
+        &scenario_with_steps(ONE_REPLICA_LEFT),
         &[],
         &[
             ("copies.at_ack.mean", 2.0),
@@ -158,28 +163,29 @@ fn a_write_that_drops_below_w_copies_is_counted_but_not_lost() {
     );
     assert!(is_violated(&run, Property::Convergence));
     // From the ack, at 4 ms, to the end.
-    let exposed = simulated(&script(ONE_LEFT), &[], &["vulnerability.max"]).answers[&query("vulnerability.max")];
+    let exposed = run_with_queries(&scenario_with_steps(ONE_REPLICA_LEFT), &[], &["vulnerability.max"]).answers
+        [&parse_query("vulnerability.max")];
     assert_eq!(exposed, dynamo_sim::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
 }
 
 #[test]
 fn each_lost_write_is_attributed_to_its_cause() {
     let one_loss = |cause: &'static str| vec![(cause, 1.0), ("lost.writes", 1.0)];
-    has(&of_folder("ce-5-skewed-clock"), &[], &one_loss("lost.last_write_wins"));
-    has(&of_folder("ce-5-skewed-clock"), &[], &[("lost.fraction", 0.5)]);
-    let collision = of_folder("ce-6-same-coordinator");
-    has(&collision, &[], &one_loss("lost.clock_collision"));
-    has(&collision, &[], &[("siblings.false_dominance", 1.0), ("lost.fraction", 0.5)]);
+    assert_metrics(&shipped_scenario("ce-5-skewed-clock"), &[], &one_loss("lost.last_write_wins"));
+    assert_metrics(&shipped_scenario("ce-5-skewed-clock"), &[], &[("lost.fraction", 0.5)]);
+    let collision = shipped_scenario("ce-6-same-coordinator");
+    assert_metrics(&collision, &[], &one_loss("lost.clock_collision"));
+    assert_metrics(&collision, &[], &[("siblings.false_dominance", 1.0), ("lost.fraction", 0.5)]);
     // A later write that has seen the winning version hides nothing itself.
     let after = r#"{ "name": "p3", "at": "30ms", "client": "c2", "put": { "key": "K", "value": "v4", "via": "A" } },
     { "name": "final""#;
     let longer = collision.replacen(r#"{ "name": "final""#, after, 1);
     let changed = [("script.final.expect", "null")];
-    has(&longer, &changed, &[("siblings.false_dominance", 1.0), ("lost.clock_collision", 1.0)]);
-    has(&of_folder("buffer-lost"), &[], &one_loss("lost.unflushed"));
+    assert_metrics(&longer, &changed, &[("siblings.false_dominance", 1.0), ("lost.clock_collision", 1.0)]);
+    assert_metrics(&shipped_scenario("buffer-lost"), &[], &one_loss("lost.unflushed"));
 
     // All owners are down. D accepts the write as a stand-in, and then loses its disk or lets the hint expire.
-    let stand_in = script(
+    let stand_in = scenario_with_steps(
         r#"{ "at": "0ms", "for": "10s", "crash": { "nodes": ["A", "B", "C"] } },
            { "name": "w", "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "D", "w": 1 }, "expect": { "outcome": "ok" } },
            LATER"#,
@@ -190,34 +196,34 @@ fn each_lost_write_is_attributed_to_its_cause() {
         ("cluster.coordination.write_coordinator", r#""contacted""#),
     ];
     let dies = stand_in.replace("LATER", r#"{ "at": "5s", "for": "1s", "crash": { "nodes": "D", "disk": "lost" } }"#);
-    has(&dies, &sets, &one_loss("lost.stand_in_crash"));
+    assert_metrics(&dies, &sets, &one_loss("lost.stand_in_crash"));
     let forgets = stand_in.replace(",\n           LATER", "");
     let short = [("cluster.hints", r#"{ "scan_every": "1s", "ttl": "3s" }"#), sets[1], sets[2]];
-    has(&forgets, &short, &one_loss("lost.hint_expired"));
+    assert_metrics(&forgets, &short, &one_loss("lost.hint_expired"));
 
     // The only replica is lost with its disk.
     let only = |then: &str| {
-        script(&format!(
+        scenario_with_steps(&format!(
             r#"{{ "at": "0ms", "client": "ann", "put": {{ "key": "K", "value": "v1", "via": "A", "w": 1, "reaches": ["A"] }} }}, {then}"#
         ))
     };
-    has(&only(r#"{ "at": "1s", "wipe": { "nodes": "A" } }"#), &[], &one_loss("lost.disk_loss"));
+    assert_metrics(&only(r#"{ "at": "1s", "wipe": { "nodes": "A" } }"#), &[], &one_loss("lost.disk_loss"));
     let crash = only(r#"{ "at": "1s", "for": "1s", "crash": { "nodes": "A", "disk": "lost" } }"#);
-    has(&crash, &[], &one_loss("lost.disk_loss"));
+    assert_metrics(&crash, &[], &one_loss("lost.disk_loss"));
 
     // A delete through the same coordinator, from a context without the write.
-    let tombstone = script(
+    let tombstone = scenario_with_steps(
         r#"{ "name": "g1", "at": "0ms", "client": "c1", "get": { "key": "K", "via": "A" } },
            { "name": "g2", "at": "0ms", "client": "c2", "get": { "key": "K", "via": "A" } },
            { "at": "10ms", "client": "c1", "put": { "key": "K", "value": "v2", "via": "A", "context": "g1" } },
            { "at": "20ms", "client": "c2", "delete": { "key": "K", "via": "A", "context": "g2" } }"#,
     );
-    has(&tombstone, &[("cluster.versioning", r#""vector_clock""#)], &one_loss("lost.tombstone"));
-    has(&tombstone, &[], &[("lost.writes", 0.0)]);
+    assert_metrics(&tombstone, &[("cluster.versioning", r#""vector_clock""#)], &one_loss("lost.tombstone"));
+    assert_metrics(&tombstone, &[], &[("lost.writes", 0.0)]);
 }
 
 #[test]
-fn a_hint_that_was_delivered_is_not_lost_with_its_stand_in() {
+fn delivered_hint_is_not_lost_with_its_stand_in() {
     // D hands v1 over to B and loses its disk; later all others lose theirs.
     let steps = r#"{ "at": "0s", "for": "2s", "crash": { "nodes": "B" } },
       { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 }, "expect": { "outcome": "ok" } },
@@ -225,17 +231,17 @@ fn a_hint_that_was_delivered_is_not_lost_with_its_stand_in() {
       { "at": "11s", "wipe": { "nodes": "D" } },
       { "at": "20s", "wipe": { "nodes": ["A", "B", "C"] } }"#;
     let sets = [("cluster.hints", r#"{ "scan_every": "1s" }"#), ("cluster.detector", r#""perfect""#)];
-    has(&script(steps), &sets, &[("lost.disk_loss", 1.0), ("lost.stand_in_crash", 0.0)]);
+    assert_metrics(&scenario_with_steps(steps), &sets, &[("lost.disk_loss", 1.0), ("lost.stand_in_crash", 0.0)]);
 }
 
 /// Returns a scenario that runs `steps` with last write wins, a strict quorum and no repair.
-fn last_write_wins(steps: &str) -> String {
-    script(steps).replace(r#""dotted""#, r#""last_write_wins", "replication": { "quorum": "strict" }"#)
+fn lww_scenario(steps: &str) -> String {
+    scenario_with_steps(steps).replace(r#""dotted""#, r#""last_write_wins", "replication": { "quorum": "strict" }"#)
 }
 
 /// All owners are across a partition, so ann's update is stored as hints. They are delivered after ben's newer update.
 #[test]
-fn a_write_held_only_as_hints_is_lost_to_a_newer_one_under_last_write_wins() {
+fn hinted_write_is_lost_to_newer_write_under_lww() {
     let scenario = r#"{ "version": 1, "settle": "20s",
       "cluster": { "nodes": ["A", "B", "C", "D", "E"], "ring": { "owners": ["A", "B", "C", "D", "E"] }, "detector": "perfect",
         "versioning": "last_write_wins", "hints": { "deliver": "recovery" }, "anti_entropy": "off" },
@@ -244,11 +250,11 @@ fn a_write_held_only_as_hints_is_lost_to_a_newer_one_under_last_write_wins() {
         { "name": "split", "at": "1s", "for": "9s", "cut": { "between": [["A", "B", "C"], ["D", "E"]] } },
         { "at": "2s", "client": "ann", "update": { "key": "K", "add": "x", "via": "D" }, "expect": { "outcome": "ok" } },
         { "at": "3s", "client": "ben", "update": { "key": "K", "add": "y", "via": "A" }, "expect": { "outcome": "ok" } } ] }"#;
-    has(scenario, &[], &[("lost.writes", 1.0), ("lost.last_write_wins", 1.0)]);
+    assert_metrics(scenario, &[], &[("lost.writes", 1.0), ("lost.last_write_wins", 1.0)]);
 }
 
 #[test]
-fn a_put_that_two_nodes_coordinated_is_not_counted_as_lost() {
+fn put_coordinated_twice_is_not_counted_as_lost() {
     // D forwards the put to C, whose response is lost, and then to another owner.
     let put = r#"{ "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "D", "context": "none" }, "expect": { "outcome": "ok" } },
       { "at": "5s", "inspect": { "key": "K" }, "expect": { "copies": { "v1": 3 } } },
@@ -258,13 +264,13 @@ fn a_put_that_two_nodes_coordinated_is_not_counted_as_lost() {
         for from in ["A", "B", "C"] {
             let set = [("cluster.versioning", versioning), ("network.links", &links(from))];
             let none = [("lost.writes", 0.0), ("phantom.writes", 0.0), ("session.read_your_writes.violations", 0.0)];
-            has(&last_write_wins(put), &set, &none);
+            assert_metrics(&lww_scenario(put), &set, &none);
         }
     }
 }
 
 #[test]
-fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
+fn write_with_slow_clock_is_lost_and_violates_read_your_writes() {
     // C's clock is behind, so v2 gets an older timestamp than v1, which it was meant to replace.
     let steps = r#"{ "at": "0s", "skew": { "nodes": "C", "by": "-500ms" } },
       { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } },
@@ -278,7 +284,7 @@ fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
         ("session.read_your_writes.violations", 1.0),
         ("linearizable.violations", 1.0),
     ];
-    let run = has(&last_write_wins(steps), &[], &expected);
+    let run = assert_metrics(&lww_scenario(steps), &[], &expected);
     assert!(is_violated(&run, Property::ReadYourWrites) && is_violated(&run, Property::Regular));
     // Concurrent writes may be ordered either way.
     let together = steps.replace("1100ms", "1s").replace(
@@ -287,23 +293,23 @@ fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
     );
     let expected =
         [("stale.reads", 0.0), ("session.read_your_writes.violations", 0.0), ("linearizable.violations", 0.0)];
-    has(&last_write_wins(&together.replace(r#", "stale": true"#, "")), &[], &expected);
+    assert_metrics(&lww_scenario(&together.replace(r#", "stale": true"#, "")), &[], &expected);
 }
 
 #[test]
-fn a_delayed_put_may_lose_to_a_concurrent_one_without_a_violation() {
+fn delayed_put_losing_to_concurrent_put_is_no_violation() {
     // Ann's put is in flight for 50 ms. Bob's completes in that time, and has the later timestamp.
     let steps = r#"{ "at": "0s", "skew": { "nodes": "C", "by": "-500ms" } },
       { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "C", "legs": { "client_request": "50ms" } } },
       { "at": "1010ms", "client": "bob", "put": { "key": "K", "value": "v2", "via": "A" }, "expect": { "latency": "4ms" } },
       { "at": "1500ms", "client": "ann", "get": { "key": "K", "via": "B" }, "expect": { "values": ["v2"], "stale": false } }"#;
     let none = [("stale.reads", 0.0), ("session.read_your_writes.violations", 0.0), ("linearizable.violations", 0.0)];
-    has(&last_write_wins(steps), &[], &none);
+    assert_metrics(&lww_scenario(steps), &[], &none);
 }
 
 /// In each script, ann's session has two opportunities to violate the guarantee and does so once. Others have none.
 #[test]
-fn each_session_guarantee_counts_its_violations_and_their_rate() {
+fn session_guarantees_report_violation_count_and_rate() {
     let guarantees = ["read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads"];
     let properties =
         [Property::ReadYourWrites, Property::MonotonicReads, Property::MonotonicWrites, Property::WritesFollowReads];
@@ -330,28 +336,28 @@ fn each_session_guarantee_counts_its_violations_and_their_rate() {
         let [violations, per_million] =
             ["violations", "per_million"].map(|statistic| format!("session.{name}.{statistic}"));
         let (ann_query, bob_query) = (format!("{violations}@client:ann"), format!("{violations}@client:bob"));
-        let run = simulated(&script(steps), &[], &[&violations, &per_million, &ann_query]);
-        let value = |text: &str| run.answers[&query(text)].number();
+        let run = run_with_queries(&scenario_with_steps(steps), &[], &[&violations, &per_million, &ann_query]);
+        let value = |text: &str| run.answers[&parse_query(text)].number();
         let actual = [value(&violations), value(&per_million), value(&ann_query)];
         assert_eq!(actual, [Some(1.0), Some(500_000.0), Some(1.0)], "{name}: {:?}", run.findings);
         assert!(is_violated(&run, property), "{name}");
         if steps.contains("bob") {
-            let run = simulated(&script(steps), &[], &[&bob_query]);
-            assert_eq!(run.answers[&query(&bob_query)].number(), None, "{name}: bob never had a chance");
+            let run = run_with_queries(&scenario_with_steps(steps), &[], &[&bob_query]);
+            assert_eq!(run.answers[&parse_query(&bob_query)].number(), None, "{name}: bob never had a chance");
         }
     }
 }
 
 #[test]
-fn a_session_violation_counts_in_the_window_in_which_the_operation_began() {
+fn session_violation_counts_in_window_of_operation_start() {
     let steps = r#"
       { "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } },
       { "at": "10ms", "client": "ann", "get": { "key": "K", "via": "C", "r": 1, "reaches": ["C"] } },
       { "at": "30ms", "client": "ann", "get": { "key": "K", "via": "A", "r": 1, "reaches": ["A"] } }"#;
     let windows =
         [("windows", r#"{ "early": { "from": "0ms", "to": "20ms" }, "late": { "from": "20ms", "to": "40ms" } }"#)];
-    has(
-        &script(steps),
+    assert_metrics(
+        &scenario_with_steps(steps),
         &windows,
         &[
             ("session.read_your_writes.violations@window:early", 1.0),
@@ -364,8 +370,8 @@ fn a_session_violation_counts_in_the_window_in_which_the_operation_began() {
 
 #[test]
 fn visible_failed_writes_and_resurrected_deletes_are_counted() {
-    let run = has(
-        &of_folder("ce-2-failed-write-visible"),
+    let run = assert_metrics(
+        &shipped_scenario("ce-2-failed-write-visible"),
         &[],
         &[
             ("phantom.writes", 1.0),
@@ -377,7 +383,7 @@ fn visible_failed_writes_and_resurrected_deletes_are_counted() {
     assert!(is_violated(&run, Property::Linearizable) && !is_violated(&run, Property::Regular));
     assert!(!is_violated(&run, Property::AvailableWhenReachable), "the script itself lost the messages");
     // Ann removes the dvd, and ben concurrently adds a cd. The merged siblings contain the dvd, and are read twice.
-    let cart = script(
+    let cart = scenario_with_steps(
         r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": ["book"], "via": "A", "reaches": ["A", "B"] } },
            { "at": "10ms", "client": "ben", "put": { "key": "K", "value": ["book", "cd", "dvd"], "via": "C", "w": 1, "reaches": ["C"] } },
            { "at": "20ms", "client": "eve", "get": { "key": "K", "via": "A", "r": 1, "reaches": ["A"] } },
@@ -385,33 +391,37 @@ fn visible_failed_writes_and_resurrected_deletes_are_counted() {
            { "at": "40ms", "client": "eve", "get": { "key": "K", "via": "A", "r": 3 } }"#,
     );
     let value = [("keys.K.value", r#"["book", "dvd"]"#)];
-    has(&cart, &value, &[("resurrected.items", 1.0), ("siblings.false", 0.0), ("siblings.max", 2.0)]);
-    let forgotten = of_folder("tombstone-forgotten");
-    let run = has(&forgotten, &[], &[("resurrected.items", 1.0)]);
+    assert_metrics(&cart, &value, &[("resurrected.items", 1.0), ("siblings.false", 0.0), ("siblings.max", 2.0)]);
+    let forgotten = shipped_scenario("tombstone-forgotten");
+    let run = assert_metrics(&forgotten, &[], &[("resurrected.items", 1.0)]);
     assert!(is_violated(&run, Property::NoResurrectedDeletes));
 }
 
 #[test]
-fn a_crash_that_undoes_a_delete_makes_replicas_differ() {
-    let steps = script(
+fn crash_that_undoes_delete_causes_divergence() {
+    let steps = scenario_with_steps(
         r#"{ "at": "10ms", "client": "ann", "delete": { "key": "K", "via": "A", "w": 3 } },
            { "at": "100ms", "for": "50ms", "crash": { "nodes": ["C"], "disk": "tail_lost" } }"#,
     );
     let set = [("cluster.deletes", r#""remove""#), ("cluster.storage", r#"{ "flush": "1h" }"#)];
-    has(&steps, &set, &[("divergent_keys.end", 1.0), ("divergent_keys.max", 1.0)]);
+    assert_metrics(&steps, &set, &[("divergent_keys.end", 1.0), ("divergent_keys.max", 1.0)]);
 }
 
 #[test]
-fn clock_truncation_is_counted_as_a_false_sibling() {
-    has(&of_folder("ce-8-truncated-clock"), &[], &[("siblings.false", 1.0), ("siblings.false_dominance", 0.0)]);
+fn clock_truncation_counts_as_false_sibling() {
+    assert_metrics(
+        &shipped_scenario("ce-8-truncated-clock"),
+        &[],
+        &[("siblings.false", 1.0), ("siblings.false_dominance", 0.0)],
+    );
 }
 
 #[test]
-fn the_consistency_checker_distinguishes_linearizable_regular_and_weaker_histories() {
+fn checker_distinguishes_linearizable_regular_and_weaker_histories() {
     // v1 is read from 2 to 4 ms, v0 from 5 to 7 ms. Had the second read begun 1 ms sooner, it could have been ordered
     // first. The write lasts from 0 to 22 ms, so it constrains neither read.
-    let inversion = of_folder("ce-1-new-old-inversion");
-    has(
+    let inversion = shipped_scenario("ce-1-new-old-inversion");
+    assert_metrics(
         &inversion,
         &[],
         &[
@@ -424,30 +434,34 @@ fn the_consistency_checker_distinguishes_linearizable_regular_and_weaker_histori
     );
     // v1 is acknowledged at 4 ms; v0 is read from 50 to 52 ms: 46 ms too late.
     let stale = |steps: &str| {
-        script(&format!(
+        scenario_with_steps(&format!(
             r#"{{ "at": "0ms", "client": "ann", "put": {{ "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] }} }},
                {{ "at": "50ms", "client": "bob", "get": {{ "key": "K", "via": "C", "r": 1, "reaches": ["C"] }} }}{steps}"#
         ))
     };
     let broken = [("atomicity.widening.max", 46.0), ("linearizable.violations", 1.0), ("regular.violations", 1.0)];
-    has(&stale(""), &[], &broken);
+    assert_metrics(&stale(""), &[], &broken);
     // A key that is deleted is not checked as a register.
     let deleted = stale(r#", { "at": "90ms", "client": "ann", "delete": { "key": "K", "via": "A" } }"#);
-    let run = simulated(&deleted, &[], &["atomicity.widening.max"]);
-    assert_eq!(run.answers[&query("atomicity.widening.max")].number(), None);
+    let run = run_with_queries(&deleted, &[], &["atomicity.widening.max"]);
+    assert_eq!(run.answers[&parse_query("atomicity.widening.max")].number(), None);
     // A write with an unknown outcome may take effect at any time.
-    let open = script(
+    let open = scenario_with_steps(
         r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] }, "expect": { "outcome": "timeout" } },
            { "at": "5s", "client": "bob", "get": { "key": "K", "via": "B", "r": 1, "reaches": ["B"] }, "expect": { "values": ["v0"] } },
            { "at": "6s", "client": "bob", "get": { "key": "K", "via": "A", "r": 1, "reaches": ["A"] }, "expect": { "values": ["v1"] } }"#,
     );
-    has(&open, &[], &[("atomicity.widening.max", 0.0), ("linearizable.violations", 0.0), ("regular.violations", 0.0)]);
+    assert_metrics(
+        &open,
+        &[],
+        &[("atomicity.widening.max", 0.0), ("linearizable.violations", 0.0), ("regular.violations", 0.0)],
+    );
 }
 
 #[test]
-fn expecting_an_unguaranteed_property_is_a_notice_and_an_impossible_one_an_error() {
+fn expecting_unguaranteed_property_warns_and_impossible_property_fails() {
     let read = |property: &str, r: u32, must: &str| {
-        let scenario = script(r#"{ "at": "0ms", "client": "ann", "get": { "key": "K", "via": "A" } }"#);
+        let scenario = scenario_with_steps(r#"{ "at": "0ms", "client": "ann", "get": { "key": "K", "via": "A" } }"#);
         let expect = format!(r#"[ {{ "property": "{property}"{must} }} ]"#);
         let set = [("expect".to_string(), expect), ("cluster.replication.r".to_string(), r.to_string())];
         let loaded = load(&Memory::new("x.json", &scenario), &set).map_err(|errors| errors.to_string())?;
@@ -464,20 +478,21 @@ fn expecting_an_unguaranteed_property_is_a_notice_and_an_impossible_one_an_error
 
 /// Result files record convergence that never happened, properties, the divergence timeline and ineffective faults.
 #[test]
-fn result_files_record_properties_divergence_and_faults_without_effect() {
+fn result_files_record_properties_divergence_and_ineffective_faults() {
     let directory = folder(&[]);
     let path = directory.path();
-    let steps =
-        format!(r#"{ONE_LEFT}, {{ "name": "idle", "at": "150ms", "for": "1ms", "cut": {{ "between": ["C", "D"] }} }}"#);
+    let steps = format!(
+        r#"{ONE_REPLICA_LEFT}, {{ "name": "idle", "at": "150ms", "for": "1ms", "cut": {{ "between": ["C", "D"] }} }}"#
+    );
     let expect =
         r#""expect": [ { "property": "all" }, { "property": "convergence" } ], "measure": { "bucket": "50ms" },"#;
-    let scenario = script(&steps).replacen(
+    let scenario = scenario_with_steps(&steps).replacen(
         r#""settle": "1s","#,
         &format!(r#""duration": "200ms", "settle": "20ms", {expect}"#),
         1,
     );
     std::fs::write(path.join("left.json"), scenario).expect("it can be written");
-    let run = |arguments: &[&str]| printed(&run(arguments, path));
+    let run = |arguments: &[&str]| combined_output(&run(arguments, path));
     let output = run(&["run", "left.json", "--out", "one"]);
     let read = |name: &str| {
         std::fs::read_to_string(path.join(name)).unwrap_or_else(|error| panic!("{name}: {error}: {output}"))

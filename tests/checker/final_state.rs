@@ -5,17 +5,17 @@ use crate::common::gate_scenarios;
 const CONVERGENCE: &str = r#"--set expect=["convergence"]"#;
 
 #[test]
-fn a_write_under_way_leaves_convergence_open_and_settling_decides() {
+fn in_flight_write_makes_convergence_inconclusive_until_settled() {
     for command in ["run", "check --as-is"] {
         let command = format!("{command} plain.json --seeds 20 {CONVERGENCE}");
-        gate_scenarios().exits(&command, 3, &["raise `settle` ("]);
-        gate_scenarios().ok(&format!("{command} --set settle=1s"));
+        gate_scenarios().assert_exit(&command, 3, &["raise `settle` ("]);
+        gate_scenarios().run_ok(&format!("{command} --set settle=1s"));
     }
 }
 
 /// With constant delays of a microsecond, no request is in flight at the end.
 #[test]
-fn replicas_that_nothing_can_mend_violate_convergence_at_once() {
+fn unrepairable_divergence_violates_convergence_immediately() {
     let folder = gate_scenarios();
     folder.write(
         "x.json",
@@ -24,20 +24,24 @@ fn replicas_that_nothing_can_mend_violate_convergence_at_once() {
         "clients": [{ "rate": "50/s", "keys": 1000, "mix": { "put": 1 } }] }"#,
     );
     for command in ["run --force", "check"] {
-        folder.exits(&format!("{command} x.json --seeds 2"), 1, &["convergence"]);
-        folder.exits(&format!("{command} x.json --seeds 2 --set cluster.anti_entropy=on"), 3, &["raise `settle`"]);
+        folder.assert_exit(&format!("{command} x.json --seeds 2"), 1, &["convergence"]);
+        folder.assert_exit(
+            &format!("{command} x.json --seeds 2 --set cluster.anti_entropy=on"),
+            3,
+            &["raise `settle`"],
+        );
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn check_waits_for_the_slow_anti_entropy_of_riak() {
+fn check_waits_for_slow_riak_anti_entropy() {
     gate_scenarios()
-        .ok(&format!(r#"check riak.json --seeds 20 {CONVERGENCE} --set clients.0.mix={{"get":6,"update":3}}"#));
+        .run_ok(&format!(r#"check riak.json --seeds 20 {CONVERGENCE} --set clients.0.mix={{"get":6,"update":3}}"#));
 }
 
 #[test]
-fn a_deleted_value_on_one_owner_has_returned_once_no_tombstone_is_left() {
-    gate_scenarios().exits("run grace-scripted.json", 1, &["which an acknowledged delete had replaced"]);
-    gate_scenarios().ok("run grace-scripted.json --set cluster.deletes.tombstone.keep=10d --set cluster.hints=off");
+fn deleted_value_is_resurrected_once_tombstones_expire() {
+    gate_scenarios().assert_exit("run grace-scripted.json", 1, &["which an acknowledged delete had replaced"]);
+    gate_scenarios().run_ok("run grace-scripted.json --set cluster.deletes.tombstone.keep=10d --set cluster.hints=off");
 }

@@ -33,11 +33,11 @@ use crate::common::{assert_first_error, assert_only_error, assert_terms, read_js
 
 const BUDGET: u64 = 1_000_000;
 
-fn corpora() -> PathBuf {
+fn corpora_dir() -> PathBuf {
     std::env::var_os("HISTORIES_DIR").expect("HISTORIES_DIR names the folder of the corpora").into()
 }
 
-fn read(text: &str) -> History {
+fn parse_history(text: &str) -> History {
     parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")))
 }
 
@@ -53,12 +53,12 @@ fn is_legal(history: &History) -> bool {
 #[test]
 #[ignore = "needs the outside corpora in HISTORIES_DIR"]
 fn etcd_logs_have_their_known_verdicts() {
-    let folder = corpora();
+    let folder = corpora_dir();
     let verdicts = fs::read_to_string(folder.join("etcd-verdicts.csv")).unwrap();
     let mut count = 0;
     for row in verdicts.lines().skip(1) {
         let (log, linearizable) = row.split_once(',').unwrap();
-        let history = read(&fs::read_to_string(folder.join(log)).unwrap());
+        let history = parse_history(&fs::read_to_string(folder.join(log)).unwrap());
         assert!(history.operations.len() > 40, "{log} has operations");
         assert_eq!(is_legal(&history), linearizable == "true", "{log}");
         count += 1;
@@ -97,10 +97,10 @@ impl<M: Model> Model for Keyed<M> {
 
 #[test]
 #[ignore = "needs the outside corpora in HISTORIES_DIR"]
-fn key_value_logs_have_their_known_verdicts_per_key_and_as_a_whole() {
-    let folder = corpora();
+fn key_value_logs_have_known_verdicts_per_key_and_overall() {
+    let folder = corpora_dir();
     for (name, bad) in [("c01-ok", ""), ("c01-bad", "7"), ("c10-ok", ""), ("c10-bad", "01235679")] {
-        let history = read(&fs::read_to_string(folder.join(format!("{name}.txt"))).unwrap());
+        let history = parse_history(&fs::read_to_string(folder.join(format!("{name}.txt"))).unwrap());
         assert_eq!(history.object, Object::Text);
         let reports = judge(&history, None, BUDGET);
         let found: String = reports.iter().filter(|r| !r.verdict.is_legal()).map(|r| r.key.as_str()).collect();
@@ -121,7 +121,7 @@ fn key_value_logs_have_their_known_verdicts_per_key_and_as_a_whole() {
 }
 
 #[test]
-fn a_failed_compare_and_set_shows_that_the_register_held_another_value() {
+fn failed_cas_implies_register_held_another_value() {
     let log = |cas: &str| {
         let lines = [
             "0\t:invoke\t:write\t0",
@@ -131,13 +131,13 @@ fn a_failed_compare_and_set_shows_that_the_register_held_another_value() {
         ];
         lines.map(|line| format!("INFO  jepsen.util - {line}\n")).concat()
     };
-    assert!(!is_legal(&read(&log("[0 1]"))), "the register held what was expected");
-    assert!(is_legal(&read(&log("[1 2]"))));
+    assert!(!is_legal(&parse_history(&log("[0 1]"))), "the register held what was expected");
+    assert!(is_legal(&parse_history(&log("[1 2]"))));
 }
 
 /// In Knossos histories, a `:fail` operation did not take effect.
 #[test]
-fn reading_a_write_that_jepsen_marks_as_failed_is_not_linearizable() {
+fn reading_failed_jepsen_write_is_not_linearizable() {
     let history = |outcome: &str| {
         format!(
             "{{:process 0, :type :invoke, :f :write, :value 1}}
@@ -148,9 +148,9 @@ fn reading_a_write_that_jepsen_marks_as_failed_is_not_linearizable() {
              {{:process 2, :type :ok, :f :read, :value 3}}"
         )
     };
-    assert!(!is_legal(&read(&history("fail"))));
-    assert!(is_legal(&read(&history("info"))));
-    let reports = judge(&read(&history("fail")), None, BUDGET);
+    assert!(!is_legal(&parse_history(&history("fail"))));
+    assert!(is_legal(&parse_history(&history("info"))));
+    let reports = judge(&parse_history(&history("fail")), None, BUDGET);
     // The failed write is dropped, so the read is the second operation.
     assert!(
         matches!(&reports[..], [KeyReport { verdict: HistoryVerdict::Illegal { witness: 1, .. }, .. }]),
@@ -160,8 +160,8 @@ fn reading_a_write_that_jepsen_marks_as_failed_is_not_linearizable() {
 
 #[test]
 #[ignore = "needs the outside corpora in HISTORIES_DIR"]
-fn the_test_histories_of_conver_have_their_known_verdicts() {
-    let folder = corpora();
+fn conver_test_vectors_have_known_verdicts() {
+    let folder = corpora_dir();
     let vectors = read_json(folder.join("../conver-vectors.json"));
     let vectors = vectors.as_array().unwrap();
     assert_eq!(vectors.len(), 10);
@@ -183,9 +183,9 @@ fn the_test_histories_of_conver_have_their_known_verdicts() {
 #[test]
 #[ignore = "needs the outside corpora in HISTORIES_DIR"]
 fn exported_histories_keep_their_verdicts() {
-    let folder = corpora();
+    let folder = corpora_dir();
     for name in ["c01-ok.txt", "c10-bad.txt", "etcd_000.log", "etcd_002.log", "etcd_005.log", "etcd_010.log"] {
-        let history = read(&fs::read_to_string(folder.join(name)).unwrap());
+        let history = parse_history(&fs::read_to_string(folder.join(name)).unwrap());
         let verdicts = |history: &History| -> Vec<(String, HistoryVerdict)> {
             judge(history, None, BUDGET).into_iter().map(|report| (report.key, report.verdict)).collect()
         };
@@ -198,9 +198,9 @@ fn exported_histories_keep_their_verdicts() {
 }
 
 /// A portable random generator of small single-register histories.
-struct Random(u64);
+struct HistoryGenerator(u64);
 
-impl Random {
+impl HistoryGenerator {
     fn below(&mut self, limit: u64) -> u64 {
         // SplitMix64.
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -235,27 +235,27 @@ impl Random {
     }
 }
 
-const ZERO: Register = Register { initial: Some(0) };
+const ZERO_REGISTER: Register = Register { initial: Some(0) };
 
 /// Returns whether the history is linearizable, by trying every order.
-fn by_permutation<M: Model>(model: &M, history: &[Operation<M::Input>]) -> bool {
-    fn goes_on<M: Model>(model: &M, history: &[Operation<M::Input>], placed: u32, state: &M::State) -> bool {
+fn check_by_brute_force<M: Model>(model: &M, history: &[Operation<M::Input>]) -> bool {
+    fn can_complete<M: Model>(model: &M, history: &[Operation<M::Input>], placed: u32, state: &M::State) -> bool {
         let rest = || (0..history.len()).filter(|index| placed >> index & 1 == 0);
         rest().all(|index| history[index].returned.is_none())
             || rest().any(|index| {
                 let is_eligible = rest().all(|other| !history[other].is_before(&history[index]));
                 let after = model.step(state, &history[index].input).filter(|_| is_eligible);
-                after.is_some_and(|after| goes_on(model, history, placed | 1 << index, &after))
+                after.is_some_and(|after| can_complete(model, history, placed | 1 << index, &after))
             })
     }
-    goes_on(model, history, 0, &model.initial())
+    can_complete(model, history, 0, &model.initial())
 }
 
-fn by_stateright(history: &[Operation<RegisterCall>]) -> bool {
+fn check_with_stateright(history: &[Operation<RegisterCall>]) -> bool {
     use stateright::semantics::register::{Register, RegisterOp, RegisterRet};
     use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
     let mut tester = LinearizabilityTester::new(Register(0));
-    for (index, is_return) in in_order(history) {
+    for (index, is_return) in sorted_events(history) {
         match (history[index].input, is_return) {
             (RegisterCall::Write(Some(value)), false) => tester.on_invoke(index, RegisterOp::Write(value)).unwrap(),
             (RegisterCall::Write(_), _) => tester.on_return(index, RegisterRet::WriteOk).unwrap(),
@@ -266,7 +266,7 @@ fn by_stateright(history: &[Operation<RegisterCall>]) -> bool {
     tester.is_consistent()
 }
 
-fn by_todc(history: &[Operation<RegisterCall>]) -> bool {
+fn check_with_todc(history: &[Operation<RegisterCall>]) -> bool {
     use todc_utils::specifications::register::{RegisterOperation, RegisterSpecification};
     use todc_utils::{Action, History, WGLChecker};
     let action = |(index, is_return): (usize, bool)| {
@@ -277,12 +277,12 @@ fn by_todc(history: &[Operation<RegisterCall>]) -> bool {
         };
         (index, if is_return { Action::Response(operation) } else { Action::Call(operation) })
     };
-    let actions: Vec<_> = in_order(history).into_iter().map(action).collect();
+    let actions: Vec<_> = sorted_events(history).into_iter().map(action).collect();
     WGLChecker::<RegisterSpecification<i64>>::is_linearizable(History::from_actions(actions))
 }
 
 /// Returns invocations and returns in time order, as `(operation index, is_return)`.
-fn in_order(history: &[Operation<RegisterCall>]) -> Vec<(usize, bool)> {
+fn sorted_events(history: &[Operation<RegisterCall>]) -> Vec<(usize, bool)> {
     let mut events: Vec<(u64, usize, bool)> = Vec::new();
     for (index, operation) in history.iter().enumerate() {
         events.push((operation.invoked, index, false));
@@ -294,17 +294,21 @@ fn in_order(history: &[Operation<RegisterCall>]) -> Vec<(usize, bool)> {
 
 #[test]
 #[ignore = "slow"]
-fn ten_thousand_small_histories_get_the_verdicts_of_other_checkers() {
-    let mut random = Random(1);
+fn ten_thousand_small_histories_match_other_checkers() {
+    let mut random = HistoryGenerator(1);
     let mut legal = 0;
     for number in 0..10_000 {
         let history = random.history(false);
-        let verdict = check(&ZERO, &history, BUDGET);
+        let verdict = check(&ZERO_REGISTER, &history, BUDGET);
         let ours = verdict.is_legal();
-        assert_eq!(ours, by_permutation(&ZERO, &history), "by permutation, history {number}: {history:?}");
-        assert_eq!(ours, by_stateright(&history), "by stateright, history {number}: {history:?}");
+        assert_eq!(
+            ours,
+            check_by_brute_force(&ZERO_REGISTER, &history),
+            "by permutation, history {number}: {history:?}"
+        );
+        assert_eq!(ours, check_with_stateright(&history), "by stateright, history {number}: {history:?}");
         if history.iter().all(|operation| operation.returned.is_some()) {
-            assert_eq!(ours, by_todc(&history), "by todc-utils, history {number}: {history:?}");
+            assert_eq!(ours, check_with_todc(&history), "by todc-utils, history {number}: {history:?}");
         }
         if let HistoryVerdict::Illegal { witness, .. } = verdict {
             // The history is legal up to the return of the offending operation, and illegal including it.
@@ -326,7 +330,7 @@ fn ten_thousand_small_histories_get_the_verdicts_of_other_checkers() {
                 if keeps_witness || offender.returned.is_none() {
                     prefix.push(offender);
                 }
-                by_permutation(&ZERO, &prefix)
+                check_by_brute_force(&ZERO_REGISTER, &prefix)
             };
             assert!(prefix(false) && !prefix(true), "witness {witness} of history {number}: {history:?}");
         }
@@ -336,8 +340,8 @@ fn ten_thousand_small_histories_get_the_verdicts_of_other_checkers() {
 }
 
 #[test]
-fn verdicts_on_histories_with_siblings_match_brute_force() {
-    let mut random = Random(3);
+fn sibling_history_verdicts_match_brute_force() {
+    let mut random = HistoryGenerator(3);
     let mut legal = 0;
     for number in 0..5_000 {
         let mut history = Vec::new();
@@ -354,15 +358,23 @@ fn verdicts_on_histories_with_siblings_match_brute_force() {
             history.push(Operation { invoked: operation.invoked, returned: operation.returned, input });
         }
         let ours = check(&MultiValueRegister::default(), &history, BUDGET).is_legal();
-        assert_eq!(ours, by_permutation(&MultiValueRegister::default(), &history), "history {number}: {history:?}");
+        assert_eq!(
+            ours,
+            check_by_brute_force(&MultiValueRegister::default(), &history),
+            "history {number}: {history:?}"
+        );
         legal += u32::from(ours);
     }
     assert!((200..4_800).contains(&legal), "both verdicts occur: {legal}");
 }
 
 /// Returns whether the history is regular, by trying every write order and checking each read independently.
-fn regular_by_permutation(history: &[Operation<RegisterCall>]) -> bool {
-    fn orders(writes: &[&Operation<RegisterCall>], order: &mut Vec<usize>, fits: &dyn Fn(&[usize]) -> bool) -> bool {
+fn is_regular_by_brute_force(history: &[Operation<RegisterCall>]) -> bool {
+    fn any_order_fits(
+        writes: &[&Operation<RegisterCall>],
+        order: &mut Vec<usize>,
+        fits: &dyn Fn(&[usize]) -> bool,
+    ) -> bool {
         if order.len() == writes.len() {
             return fits(order);
         }
@@ -372,7 +384,7 @@ fn regular_by_permutation(history: &[Operation<RegisterCall>]) -> bool {
                 return false;
             }
             order.push(index);
-            let found = orders(writes, order, fits);
+            let found = any_order_fits(writes, order, fits);
             order.pop();
             found
         })
@@ -392,18 +404,18 @@ fn regular_by_permutation(history: &[Operation<RegisterCall>]) -> bool {
             })
         })
     };
-    orders(&writes, &mut Vec::new(), &fits)
+    any_order_fits(&writes, &mut Vec::new(), &fits)
 }
 
 #[test]
-fn verdicts_on_regularity_match_brute_force() {
-    let mut random = Random(2);
+fn regularity_verdicts_match_brute_force() {
+    let mut random = HistoryGenerator(2);
     let mut regular = 0;
     for number in 0..3_000 {
         let history = random.history(true);
         let ours = is_regular(Some(0), &history).expect("values are unique");
-        assert_eq!(ours, regular_by_permutation(&history), "history {number}: {history:?}");
-        assert!(ours || !check(&ZERO, &history, BUDGET).is_legal(), "what is linearizable is regular");
+        assert_eq!(ours, is_regular_by_brute_force(&history), "history {number}: {history:?}");
+        assert!(ours || !check(&ZERO_REGISTER, &history, BUDGET).is_legal(), "what is linearizable is regular");
         regular += u32::from(ours);
     }
     assert!((300..2_700).contains(&regular), "both verdicts occur: {regular}");
@@ -411,29 +423,29 @@ fn verdicts_on_regularity_match_brute_force() {
 
 /// A history that is too complex is undecided instead of being searched forever. One that is merely long is decided.
 #[test]
-fn the_linearizability_search_stops_when_its_budget_is_spent() {
+fn linearizability_search_stops_at_budget() {
     let mut history = Vec::new();
     for value in 0..40 {
         history.push(Operation::new(value, 1_000, RegisterCall::Write(Some(value as i64))));
     }
     history.push(Operation::new(2_000, 2_001, RegisterCall::Read(Some(77))));
-    assert_eq!(check(&ZERO, &history, 5_000), HistoryVerdict::Undecided { states: 5_000 });
+    assert_eq!(check(&ZERO_REGISTER, &history, 5_000), HistoryVerdict::Undecided { states: 5_000 });
     let write = |index: u64| Operation::new(2 * index, 2 * index + 1, RegisterCall::Write(Some(index as i64)));
     let long: Vec<_> = (0..50_000).map(write).collect();
-    assert_eq!(check(&ZERO, &long, 20_000), HistoryVerdict::Undecided { states: 20_000 });
-    assert_eq!(check(&ZERO, &long, BUDGET), HistoryVerdict::Legal);
+    assert_eq!(check(&ZERO_REGISTER, &long, 20_000), HistoryVerdict::Undecided { states: 20_000 });
+    assert_eq!(check(&ZERO_REGISTER, &long, BUDGET), HistoryVerdict::Legal);
 }
 
-fn problems(text: &str) -> String {
+fn parse_errors(text: &str) -> String {
     parse(text, None)
         .map_or_else(|problems| problems.text("h"), |history| format!("{} operations", history.operations.len()))
 }
 
 #[test]
-fn bad_histories_are_refused_with_their_lines() {
-    assert_eq!(problems(""), "0 operations");
+fn invalid_histories_are_rejected_with_line_numbers() {
+    assert_eq!(parse_errors(""), "0 operations");
     let etcd = |lines: &[&str]| {
-        problems(&lines.iter().map(|line| format!("INFO  jepsen.util - {line}\n")).collect::<String>())
+        parse_errors(&lines.iter().map(|line| format!("INFO  jepsen.util - {line}\n")).collect::<String>())
     };
     let in_flight = etcd(&["4\t:invoke\t:write\t1", "4\t:info\t:write\t:timed-out", "4\t:invoke\t:read\tnil"]);
     assert_first_error(&in_flight, "h:3: process", &["4", "in flight", "line 1"]);
@@ -446,19 +458,19 @@ fn bad_histories_are_refused_with_their_lines() {
     let other = etcd(&["4\t:invoke\t:write\t1", "4\t:ok\t:write\t2"]);
     assert_only_error(&other, "h:2: value", &["`2`", "invoked"]);
     assert_first_error(
-        &problems("{:process 1, :type :invoke, :f :read}\n{:process 1, :type :o"),
+        &parse_errors("{:process 1, :type :invoke, :f :read}\n{:process 1, :type :o"),
         "h:2",
         &["file ends"],
     );
-    assert_first_error(&problems("{:process 1, :type :maybe, :f :read}"), "h:1: :type", &["`:maybe`"]);
-    assert_first_error(&problems("[1 2]"), "h:1", &["map"]);
-    assert_first_error(&problems("time,op\n1,2\n"), "h:1", &["unknown", "format"]);
+    assert_first_error(&parse_errors("{:process 1, :type :maybe, :f :read}"), "h:1: :type", &["`:maybe`"]);
+    assert_first_error(&parse_errors("[1 2]"), "h:1", &["map"]);
+    assert_first_error(&parse_errors("time,op\n1,2\n"), "h:1", &["unknown", "format"]);
     let twenty = etcd(&["x\t:ok\t:read\t1"; 25]);
     assert_eq!(twenty.lines().count(), 21);
     assert!(twenty.ends_with("h: and 5 more\n"), "{twenty}");
 }
 
-const OURS: &str = r#"{"format":"dynamo-sim history","version":1,"object":"siblings"}
+const NATIVE_HISTORY: &str = r#"{"format":"dynamo-sim history","version":1,"object":"siblings"}
 {"at_ns":0,"event":"first","key":"K","write":1}
 {"at_ns":5,"event":"invoke","op":1,"client":"a/0","kind":"put","key":"K"}
 {"at_ns":6,"event":"write","op":1,"write":2,"context":[1]}
@@ -472,22 +484,29 @@ const OURS: &str = r#"{"format":"dynamo-sim history","version":1,"object":"sibli
 
 /// A retried put created two versions. The second was acknowledged, and the first may be its sibling.
 #[test]
-fn both_versions_of_a_retried_put_may_be_read() {
-    let history = read(OURS);
+fn both_versions_of_retried_put_may_be_read() {
+    let history = parse_history(NATIVE_HISTORY);
     assert_eq!((history.object, history.operations.len()), (Object::Siblings, 5));
     assert!(is_legal(&history));
-    assert!(is_legal(&read(&OURS.replace("[2,3]}", "[3]}").replace("[2]}", "[1]}"))), "the first try never happened");
-    assert!(!is_legal(&read(&OURS.replace("[2,3]}", "[2]}"))), "the second one did");
-    assert!(!is_legal(&read(&OURS.replace("[2,3]}", "[1,3]}"))), "it replaced the first value");
-    assert!(!is_legal(&read(&OURS.replace("[2,3]}", "[3,4]}"))), "nobody wrote that");
+    assert!(
+        is_legal(&parse_history(&NATIVE_HISTORY.replace("[2,3]}", "[3]}").replace("[2]}", "[1]}"))),
+        "the first try never happened"
+    );
+    assert!(!is_legal(&parse_history(&NATIVE_HISTORY.replace("[2,3]}", "[2]}"))), "the second one did");
+    assert!(!is_legal(&parse_history(&NATIVE_HISTORY.replace("[2,3]}", "[1,3]}"))), "it replaced the first value");
+    assert!(!is_legal(&parse_history(&NATIVE_HISTORY.replace("[2,3]}", "[3,4]}"))), "nobody wrote that");
     let edn = to_edn(&history);
-    assert!(is_legal(&read(&edn)), "{edn}");
-    assert!(!is_legal(&read(&to_edn(&read(&OURS.replace("[2,3]}", "[2]}"))))));
+    assert!(is_legal(&parse_history(&edn)), "{edn}");
+    assert!(!is_legal(&parse_history(&to_edn(&parse_history(&NATIVE_HISTORY.replace("[2,3]}", "[2]}"))))));
 }
 
 #[test]
-fn invalid_native_histories_are_refused_with_line_and_field() {
-    assert_first_error(&problems(&OURS[OURS.find('\n').unwrap() + 1..]), "h:1: format", &["first line"]);
+fn invalid_native_histories_are_rejected_with_line_and_field() {
+    assert_first_error(
+        &parse_errors(&NATIVE_HISTORY[NATIVE_HISTORY.find('\n').unwrap() + 1..]),
+        "h:1: format",
+        &["first line"],
+    );
     for (from, to, location, terms) in [
         (r#""version":1"#, r#""version":3"#, "h:1: version", &["1", "2"][..]),
         (r#""op":2,"client""#, r#""op":1,"client""#, "h:5: op", &["1", "line 3"]),
@@ -502,19 +521,19 @@ fn invalid_native_histories_are_refused_with_line_and_field() {
         ("[2,3]}\n", "[2,", "h:10", &["cut off"]),
         (r#""values":[2]"#, r#""values":[2.5]"#, "h:8: values", &["`[2.5]`", "list"]),
     ] {
-        assert_first_error(&problems(&OURS.replacen(from, to, 1)), location, terms);
+        assert_first_error(&parse_errors(&NATIVE_HISTORY.replacen(from, to, 1)), location, terms);
     }
 }
 
 #[test]
-fn sessions_in_history_files_of_every_version_are_numbered_from_1_as_in_traces() {
+fn sessions_are_numbered_from_1_in_every_file_version() {
     let stored = [
-        (&crate::common::read(crate::common::released("be0eea6/run/history.jsonl"))[..], 1),
-        (&crate::common::read(crate::common::released("1b82a3f/run/history.jsonl"))[..], 1),
+        (&crate::common::read(crate::common::released_path("be0eea6/run/history.jsonl"))[..], 1),
+        (&crate::common::read(crate::common::released_path("1b82a3f/run/history.jsonl"))[..], 1),
         (include_str!("../data/samples/history-2.jsonl"), 0),
     ];
     for (text, shift) in stored {
-        let history = read(text);
+        let history = parse_history(text);
         let lines: Vec<&str> = text.lines().collect();
         let client_ops: Vec<_> = history.operations.iter().filter(|op| op.client != "first value").collect();
         assert!(client_ops.len() > 5 && history.notices.len() == shift, "{:?}", history.notices);
@@ -524,12 +543,12 @@ fn sessions_in_history_files_of_every_version_are_numbered_from_1_as_in_traces()
             assert!(session > 0 && line.contains(&format!("\"users/{}\"", session - shift)), "{session}: {line}");
         }
         let clients = |history: &History| history.operations.iter().map(|op| op.client.clone()).collect::<Vec<_>>();
-        assert_eq!(clients(&read(&to_jsonl(&history))), clients(&history), "a conversion renumbers once");
+        assert_eq!(clients(&parse_history(&to_jsonl(&history))), clients(&history), "a conversion renumbers once");
     }
 }
 
 #[test]
-fn failures_are_exported_as_jepsen_writes_them() {
+fn failures_are_exported_in_jepsen_format() {
     let ours = r#"{"format":"dynamo-sim history","version":2,"object":"register"}
 {"event":"invoke","op":1,"client":"a","kind":"put","key":""}
 {"event":"write","op":1,"write":7}
@@ -557,35 +576,35 @@ fn failures_are_exported_as_jepsen_writes_them() {
 {:process 4, :type :invoke, :f :read, :value nil, :client "a"}
 {:process 4, :type :info, :f :read, :value nil, :error :unfinished, :client "a"}
 "#;
-    assert_eq!(to_edn(&read(ours)), jepsen);
+    assert_eq!(to_edn(&parse_history(ours)), jepsen);
     let types = |edn: &str| edn.lines().map(|line| line.split(", ").nth(1).unwrap().to_string()).collect::<Vec<_>>();
-    assert_eq!(types(&to_edn(&read(jepsen))), types(jepsen), "Jepsen's own failures survive a conversion");
+    assert_eq!(types(&to_edn(&parse_history(jepsen))), types(jepsen), "Jepsen's own failures survive a conversion");
 }
 
 #[test]
-fn timed_out_writes_that_nobody_read_do_not_exhaust_the_budget() {
+fn unread_timed_out_writes_do_not_exhaust_budget() {
     let write = |id| format!("{id} :invoke :write {{:id {id} :replaces []}}\n{id} :info :write nil\n");
     let writes: String = (1..=40).map(write).collect();
     let verdict = |seen: &str| {
-        let history = read(&format!("{writes}0 :invoke :read nil\n0 :ok :read [{seen}]\n"));
+        let history = parse_history(&format!("{writes}0 :invoke :read nil\n0 :ok :read [{seen}]\n"));
         judge(&history, None, 1_000).remove(0).verdict
     };
     assert!(verdict("3 40").is_legal());
     assert!(matches!(verdict("3 41"), HistoryVerdict::Illegal { .. }));
 }
 
-fn checked(text: &str, initial: Option<&str>) -> HistoryCheck {
+fn check_history(text: &str, initial: Option<&str>) -> HistoryCheck {
     let mut options = HistoryOptions::default();
     options.initial = initial.map(String::from);
     dynamo_sim::History::from_bytes("h", text.into(), None).unwrap().check_with(&options).unwrap()
 }
 
 #[test]
-fn a_value_that_only_a_failed_write_has_sent_is_no_initial_value() {
+fn value_of_failed_write_is_not_suggested_as_initial() {
     let read = crate::common::read("tests/data/input/read-of-a-failed-write.edn");
     let exchange = "1 :invoke :cas [3 7]\n1 :fail :cas [3 7] :mismatch\n0 :invoke :cas [7 8]\n0 :ok :cas [7 8]\n";
     for (text, line) in [(&*read, 2), (exchange, 1)] {
-        let check = checked(text, None);
+        let check = check_history(text, None);
         let output = check.text();
         assert_eq!(check.status(), Status::Violated, "{output}");
         assert_terms(&output, &[&format!("7 in line {line}"), "failed"]);
@@ -595,30 +614,30 @@ fn a_value_that_only_a_failed_write_has_sent_is_no_initial_value() {
     let later = "0 :invoke :read nil\n0 :ok :read 7\n1 :invoke :write 7\n1 :fail :write 7\n";
     let other = "1 :invoke :write [a 7]\n1 :fail :write [a 7]\n0 :invoke :read [b nil]\n0 :ok :read [b 7]\n";
     for text in [later, other] {
-        assert!(checked(text, None).text().contains("`--initial 7`"), "{text}");
+        assert!(check_history(text, None).text().contains("`--initial 7`"), "{text}");
     }
 }
 
 #[test]
-fn the_error_of_a_failed_read_is_not_parsed_as_a_value() {
+fn failed_read_error_is_not_parsed_as_value() {
     let text = "1 :invoke :read nil\n1 :fail :read :timed-out\n0 :invoke :read nil\n0 :ok :read 0\n";
-    assert!(checked(text, None).text().contains("`--initial 0`"));
-    assert_eq!(checked(text, Some("0")).status(), Status::Passed);
+    assert!(check_history(text, None).text().contains("`--initial 0`"));
+    assert_eq!(check_history(text, Some("0")).status(), Status::Passed);
 }
 
 #[test]
-fn a_stale_read_of_nil_is_a_violation_with_a_remark_that_knossos_accepts_it() {
-    let check = checked(&crate::common::read("tests/data/input/read-of-nil.edn"), None);
+fn stale_nil_read_is_violation_with_knossos_note() {
+    let check = check_history(&crate::common::read("tests/data/input/read-of-nil.edn"), None);
     assert_eq!(check.status(), Status::Violated);
     assert_terms(&check.text(), &["Knossos", "nil"]);
     assert!(check.json()["keys"][0]["note"].as_str().unwrap().contains("Knossos"));
 }
 
 #[test]
-fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
+fn jepsen_setup_and_analysis_lines_do_not_change_verdict() {
     let log = crate::common::read("tests/data/input/jepsen-log-of-today.txt");
-    assert_eq!(read(&log).operations[0].lines, (3, Some(4)));
-    let notices = read(&log).notices;
+    assert_eq!(parse_history(&log).operations[0].lines, (3, Some(4)));
+    let notices = parse_history(&log).notices;
     assert_eq!(notices.len(), 1, "{notices:?}");
     assert_terms(&notices[0], &["lines", "skipped", "2"]);
 
@@ -637,13 +656,17 @@ fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
                  0\t:invoke\t:cas\t[5 [1 2]]\n0\t:fail\t:cas\t[5 [1 2]]\n1\t:invoke\t:read\t[5 nil]\n1\t:ok\t:read\t[5 {value}]"
             );
             let events: String = rows.lines().map(|row| format!("{prefix}{row}\n")).collect();
-            assert_eq!(checked(&(setup.repeat(600) + &events + analysis), None).status(), status, "{prefix}");
+            assert_eq!(check_history(&(setup.repeat(600) + &events + analysis), None).status(), status, "{prefix}");
         }
     }
-    assert_only_error(&problems(setup), "h:1", &["Jepsen", "history.edn"]);
+    assert_only_error(&parse_errors(setup), "h:1", &["Jepsen", "history.edn"]);
 }
 
 #[test]
-fn times_that_run_backwards_are_ignored_with_a_note() {
-    crate::common::copy_of(&["verdicts"]).exits("history backwards.jsonl", 0, &["times are ignored", "line 1"]);
+fn non_monotonic_times_are_ignored_with_note() {
+    crate::common::copy_fixtures(&["verdicts"]).assert_exit(
+        "history backwards.jsonl",
+        0,
+        &["times are ignored", "line 1"],
+    );
 }

@@ -20,9 +20,9 @@ use dynamo_sim::version::{Scheme, Version};
 use dynamo_sim::workload::OpKind;
 
 /// Subscribes to most kinds of observations, and ignores them.
-struct Ears;
+struct NoopObserver;
 
-impl Observer for Ears {
+impl Observer for NoopObserver {
     fn interest(&self) -> Interest {
         Interest {
             operations: true,
@@ -44,7 +44,7 @@ const CHAOS: &str = r#"{ "version": 1, "duration": "4s", "settle": "1s",
   "chaos": { "crash": { "every": "1s", "for": "500ms", "disk": { "kept": 1, "lost": 1 } }, "cut": { "every": "1s", "for": "300ms" } } }"#;
 
 #[test]
-fn the_online_checker_neither_changes_the_run_nor_depends_on_other_observers() {
+fn online_checker_neither_changes_run_nor_depends_on_observers() {
     let loaded = load(&Memory::new("x.json", CHAOS), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let wants = Wants { messages: true, histories: true, widening: true, answers: true };
     let mut violated = 0;
@@ -54,7 +54,7 @@ fn the_online_checker_neither_changes_the_run_nor_depends_on_other_observers() {
         let mut judge = Judge::new(&config, wants);
         let with_checker = cluster::run(&config, &mut [&mut judge]);
         let (mut other, mut recorder, mut noop) =
-            (Judge::new(&config, wants).unbatched(), Recorder::new(&config), Ears);
+            (Judge::new(&config, wants).unbatched(), Recorder::new(&config), NoopObserver);
         let with_all = cluster::run(&config, &mut [&mut noop, &mut other, &mut recorder]);
         assert_eq!((alone.digest, alone.digest), (with_checker.digest, with_all.digest), "seed {seed}");
         let ((violations, metrics), (other_violations, other_metrics)) = (judge.finish(), other.finish());
@@ -68,7 +68,7 @@ fn the_online_checker_neither_changes_the_run_nor_depends_on_other_observers() {
 
 /// An independent oracle that keeps every version of a run, and counts the acknowledged writes lost at the end.
 #[derive(Default)]
-struct Historian {
+struct FullHistoryOracle {
     last_write_wins: bool,
     /// Every version: its key, its operation, and the operations whose writes it had seen.
     versions: Vec<(KeyId, Version, OpId, BTreeSet<OpId>)>,
@@ -78,9 +78,9 @@ struct Historian {
     /// The acknowledged writes of each key, and the writes that they had seen.
     done: BTreeMap<KeyId, BTreeSet<OpId>>,
     /// All writes, in the order in which they began.
-    begun: Vec<OpId>,
+    started: Vec<OpId>,
     /// Length of `started` when a write was acknowledged or first read, and when its tombstone was last discarded.
-    settled: BTreeMap<OpId, usize>,
+    settled_at: BTreeMap<OpId, usize>,
     discarded: BTreeMap<(KeyId, OpId), usize>,
     /// For each update, the write whose version it read.
     read_by: BTreeMap<OpId, OpId>,
@@ -92,10 +92,10 @@ struct Historian {
     overwritten: u64,
 }
 
-impl Historian {
-    fn of(config: &RunConfig) -> Historian {
+impl FullHistoryOracle {
+    fn new(config: &RunConfig) -> FullHistoryOracle {
         let last_write_wins = config.node.versioning.scheme == Scheme::LastWriteWins;
-        Historian { last_write_wins, ..Historian::default() }
+        FullHistoryOracle { last_write_wins, ..FullHistoryOracle::default() }
     }
 
     /// Returns the operations that wrote these versions, and those that they had seen.
@@ -113,11 +113,11 @@ impl Historian {
 
     /// Returns the writes that a version of `op` accounts for under last write wins. `unsettled` replaces the entry in
     /// `settled_at` for a write that was neither acknowledged nor read.
-    fn stands_for(&self, op: OpId, unsettled: usize) -> BTreeSet<OpId> {
+    fn covered_writes(&self, op: OpId, unsettled: usize) -> BTreeSet<OpId> {
         if self.blind.contains_key(&op) {
-            return self.begun[..self.settled.get(&op).copied().unwrap_or(unsettled)].iter().copied().collect();
+            return self.started[..self.settled_at.get(&op).copied().unwrap_or(unsettled)].iter().copied().collect();
         }
-        let read = self.read_by.get(&op).map(|read| self.stands_for(*read, 0));
+        let read = self.read_by.get(&op).map(|read| self.covered_writes(*read, 0));
         read.into_iter().flatten().chain([op]).collect()
     }
 
@@ -127,7 +127,7 @@ impl Historian {
                 || nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
             let mut covered = self.seen_by(remaining());
             if self.last_write_wins {
-                let held = remaining().map(|version| (operation_of(version.write()), self.begun.len()));
+                let held = remaining().map(|version| (operation_of(version.write()), self.started.len()));
                 let discarded = self
                     .discarded
                     .iter()
@@ -136,7 +136,7 @@ impl Historian {
                 let tombstones = self.versions.iter().filter(|(_, _, op, _)| self.discarded.contains_key(&(*key, *op)));
                 let mut seen = std::mem::take(&mut covered);
                 seen.extend(self.seen_by(tombstones.map(|(_, version, ..)| version)));
-                covered.extend(held.chain(discarded).flat_map(|(op, unsettled)| self.stands_for(op, unsettled)));
+                covered.extend(held.chain(discarded).flat_map(|(op, unsettled)| self.covered_writes(op, unsettled)));
                 self.overwritten += acked.intersection(&covered).filter(|op| !seen.contains(op)).count() as u64;
             }
             self.lost += acked.difference(&covered).count() as u64;
@@ -150,7 +150,7 @@ impl Historian {
     }
 }
 
-impl Observer for Historian {
+impl Observer for FullHistoryOracle {
     fn interest(&self) -> Interest {
         Interest { operations: true, changes: true, faults: true, ..Interest::default() }
     }
@@ -158,7 +158,7 @@ impl Observer for Historian {
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
         match observation {
             Observation::Started { op, kind: OpKind::Put | OpKind::Delete, key, part, .. } if self.last_write_wins => {
-                self.begun.push(*op);
+                self.started.push(*op);
                 if !part {
                     self.blind.insert(*op, self.done.get(key).cloned().unwrap_or_default());
                 }
@@ -167,14 +167,14 @@ impl Observer for Historian {
                 let op = operation_of(version.write());
                 self.tombstones.remove(&(*node, *key));
                 if nodes.get(*node).is_some_and(|node| node.versions(*key).is_empty()) {
-                    self.discarded.insert((*key, op), self.begun.len());
+                    self.discarded.insert((*key, op), self.started.len());
                 } else if version.is_tombstone() {
                     self.tombstones.insert((*node, *key), op);
                 }
             }
             Observation::Node { node, note: NodeEvent::Reaped { key }, .. } => {
                 let op = self.tombstones.remove(&(*node, *key));
-                self.discarded.extend(op.map(|op| ((*key, op), self.begun.len())));
+                self.discarded.extend(op.map(|op| ((*key, op), self.started.len())));
             }
             Observation::Node { note: NodeEvent::Coordinated { op, key, version, context }, .. } => {
                 let mut past = self.seen_by(context.iter());
@@ -184,7 +184,7 @@ impl Observer for Historian {
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
                 for version in finished.read.iter().chain(finished.written) {
-                    self.settled.entry(operation_of(version.write())).or_insert(self.begun.len());
+                    self.settled_at.entry(operation_of(version.write())).or_insert(self.started.len());
                 }
                 if let Some(version) = finished.written {
                     if self.last_write_wins {
@@ -210,7 +210,7 @@ const SHARED_KEYS: &str = r#"{ "version": 1, "duration": "60s", "settle": "40s",
 
 /// Asserts that the batched checker, the unbatched checker and `FullHistoryOracle` agree for each seed. Returns the
 /// numbers of lost and of overwritten writes.
-pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> (u64, u64) {
+pub fn check_against_full_history(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> (u64, u64) {
     let changes: Vec<(String, String)> =
         set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
     let loaded = load(&Memory::new("x.json", SHARED_KEYS), &changes).unwrap_or_else(|errors| panic!("{errors}"));
@@ -218,7 +218,7 @@ pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInc
     for seed in seeds {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let judge = || Judge::new(&config, Wants::default());
-        let (mut batched, mut unbatched, mut oracle) = (judge(), judge().unbatched(), Historian::of(&config));
+        let (mut batched, mut unbatched, mut oracle) = (judge(), judge().unbatched(), FullHistoryOracle::new(&config));
         cluster::run(&config, &mut [&mut batched]);
         cluster::run(&config, &mut [&mut oracle, &mut unbatched]);
         let ((violations, metrics), (other_violations, other_metrics)) = (batched.finish(), unbatched.finish());
@@ -234,15 +234,15 @@ pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInc
     (lost, overwritten)
 }
 
-const DISKS: [&str; 2] = [r#"{}"#, r#"{ "disk": { "kept": 1, "lost": 1 } }"#];
+const CRASH_VARIANTS: [&str; 2] = [r#"{}"#, r#"{ "disk": { "kept": 1, "lost": 1 } }"#];
 
 #[test]
 #[ignore = "slow"]
-fn lost_writes_match_the_full_history_under_each_versioning() {
+fn lost_writes_match_full_history_under_each_versioning() {
     for versioning in [r#""vector_clock""#, r#""dotted""#, r#""last_write_wins""#] {
-        for crash in DISKS {
+        for crash in CRASH_VARIANTS {
             let set = [("cluster.versioning", versioning), ("chaos.crash", crash)];
-            let (lost, _) = judged_beside_a_historian(&set, 1..=10);
+            let (lost, _) = check_against_full_history(&set, 1..=10);
             assert!(lost > 0 || versioning == r#""dotted""#, "{set:?}: nothing was lost");
         }
     }
@@ -250,20 +250,20 @@ fn lost_writes_match_the_full_history_under_each_versioning() {
 
 #[test]
 #[ignore = "slow"]
-fn lost_writes_match_the_full_history_with_flushes_hints_sets_and_new_keys() {
+fn lost_writes_match_full_history_with_flushes_hints_sets_and_new_keys() {
     for set in [
         ("cluster.storage.flush", r#""200ms""#),
         ("cluster.hints.recovered_node", r#""waits""#),
         ("clients.0.data", r#"{ "set": { "merge": "or_set" } }"#),
         ("clients.0.keys", r#""new""#),
     ] {
-        judged_beside_a_historian(&[set], 1..=4);
+        check_against_full_history(&[set], 1..=4);
     }
 }
 
 #[test]
 #[ignore = "too slow for CI: takes five minutes; see scripts/campaign.sh"]
-fn lost_writes_under_last_write_wins_match_the_full_history_in_5000_seeds() {
-    let (lost, _) = judged_beside_a_historian(&[("cluster.versioning", r#""last_write_wins""#)], 1..=5_000);
+fn lww_lost_writes_match_full_history_in_5000_seeds() {
+    let (lost, _) = check_against_full_history(&[("cluster.versioning", r#""last_write_wins""#)], 1..=5_000);
     assert!(lost > 5_000, "{lost}");
 }

@@ -15,7 +15,7 @@ use dynamo_sim::version::Scheme;
 use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, Invocation, config, run_text, search_size};
+use crate::common::{Invocation, TestRng, config, run_text, search_size};
 
 const KEYS: u64 = 40;
 const LOAD_SECONDS: u64 = 6;
@@ -27,10 +27,10 @@ fn key_names() -> Vec<String> {
 }
 
 /// Only one fault of a scenario may stop nodes, since a node cannot crash while it is down.
-fn random_fault(dice: &mut Dice, may_stop_nodes: bool) -> Json {
-    let first = dice.between(0, 5);
+fn random_fault(rng: &mut TestRng, may_stop_nodes: bool) -> Json {
+    let first = rng.between(0, 5);
     let nodes: Vec<_> = (0..6).map(|offset| format!("n{}", (first + offset) % 6 + 1)).collect();
-    let (affected, others) = nodes.split_at(dice.between(2, 3) as usize);
+    let (affected, others) = nodes.split_at(rng.between(2, 3) as usize);
     let faults = [
         json!({ "cut": { "between": [affected, others] } }),
         json!({ "cut": { "between": [affected, others] } }),
@@ -38,24 +38,24 @@ fn random_fault(dice: &mut Dice, may_stop_nodes: bool) -> Json {
         json!({ "pause": { "nodes": affected } }),
         json!({ "crash": { "nodes": affected[0], "disk": "lost" } }),
     ];
-    let mut step = dice.pick(if may_stop_nodes { &faults[..] } else { &faults[..1] });
-    step["at"] = json!(format!("{}ms", dice.between(500, 2_500)));
-    step["for"] = json!(format!("{}ms", dice.between(2_000, 3_400)));
+    let mut step = rng.pick(if may_stop_nodes { &faults[..] } else { &faults[..1] });
+    step["at"] = json!(format!("{}ms", rng.between(500, 2_500)));
+    step["for"] = json!(format!("{}ms", rng.between(2_000, 3_400)));
     step
 }
 
 /// The low four bits of the seed switch the three repair mechanisms and the store, so 16 seeds cover all combinations.
 fn random_scenario(seed: u64) -> Json {
-    let dice = &mut Dice::new(seed);
+    let rng = &mut TestRng::new(seed);
     let switch = |bit: u64, settings: Json| if seed >> bit & 1 == 1 { settings } else { json!("off") };
-    let hints = dice.pick(&[
+    let hints = rng.pick(&[
         json!("on"),
         json!("on"),
         json!({ "scan_every": "never" }),
         json!({ "scan_every": "never", "deliver": "recovery" }),
     ]);
-    let mut script: Vec<_> = (0..dice.between(1, 2)).map(|index| random_fault(dice, index == 0)).collect();
-    match dice.between(0, 5) {
+    let mut script: Vec<_> = (0..rng.between(1, 2)).map(|index| random_fault(rng, index == 0)).collect();
+    match rng.between(0, 5) {
         0 => script.push(json!({ "at": "5950ms", "join": "n7" })),
         1 => script.push(json!({ "at": "5950ms", "leave": "n6" })),
         _ => {}
@@ -63,18 +63,18 @@ fn random_scenario(seed: u64) -> Json {
     let mut scenario = json!({
         "version": 2, "seed": seed, "duration": format!("{LOAD_SECONDS}s"), "settle": format!("{SETTLE_SECONDS}s"),
         "cluster": {
-            "nodes": 6, "spares": 1, "replication": { "w": dice.between(1, 2) },
+            "nodes": 6, "spares": 1, "replication": { "w": rng.between(1, 2) },
             "hints": switch(0, hints), "read_repair": switch(1, json!("on")), "anti_entropy": switch(2, json!({ "every": "5s" })),
         },
         "clients": [{ "name": "app", "count": 4, "rate": "30/s", "keys": { "only": key_names() }, "mix": { "get": 1, "put": 2 } }],
         "script": script,
     });
     if seed >> 3 & 1 == 1 {
-        scenario["store"] = json!(dice.pick(&["cassandra-4.1", "scylladb-6", "riak-3"]));
+        scenario["store"] = json!(rng.pick(&["cassandra-4.1", "scylladb-6", "riak-3"]));
     } else {
-        scenario["cluster"]["versioning"] = json!(dice.pick(&["dotted", "dotted", "last_write_wins"]));
-        scenario["cluster"]["transfer"] = json!({ "leftovers": dice.pick(&["handed_over", "kept"]) });
-        scenario["clients"][0]["mix"]["update"] = json!(dice.between(0, 1));
+        scenario["cluster"]["versioning"] = json!(rng.pick(&["dotted", "dotted", "last_write_wins"]));
+        scenario["cluster"]["transfer"] = json!({ "leftovers": rng.pick(&["handed_over", "kept"]) });
+        scenario["clients"][0]["mix"]["update"] = json!(rng.between(0, 1));
     }
     scenario
 }
@@ -169,7 +169,7 @@ fn replicas_have_caught_up(run: &Invocation) -> bool {
 
 #[test]
 #[ignore = "slow: a search"]
-fn reads_from_all_owners_return_every_write_that_is_not_reported_lost() {
+fn read_back_returns_every_write_not_reported_lost() {
     let mut clean_runs = 0;
     let mut runs_with_losses = 0;
     for seed in 1..=search_size(20, 300) {

@@ -1,24 +1,24 @@
 //! Tests the checks of session guarantees: read your writes, monotonic reads and monotonic writes.
 
-use crate::common::{copy_of, folder_with_scenario, run_file};
+use crate::common::{copy_fixtures, folder_with_scenario, run_file};
 
 #[test]
-fn monotonic_writes_does_not_order_overlapping_writes_of_a_session() {
-    run_file("judge/overlapping-writes-of-a-session", &[]).must_exit(0);
+fn monotonic_writes_does_not_order_overlapping_writes() {
+    run_file("judge/overlapping-writes-of-a-session", &[]).assert_status(0);
     // Sent at the instant of the other's acknowledgement, and just before it.
     let tied = run_file("judge/overlapping-writes-of-a-session", &["script.slow.at=5ms"]);
-    assert_eq!(tied.must_exit(0).summary["steps"][0]["latency_ms"], 4.0);
+    assert_eq!(tied.assert_status(0).summary["steps"][0]["latency_ms"], 4.0);
 }
 
 #[test]
-fn overlapping_operations_of_one_session_violate_no_guaranteed_property() {
+fn overlapping_session_operations_violate_no_guarantee() {
     let clients = r#"clients=[{"name": "u", "arrival": {"open": {"rate": "1000/s"}}, "keys": {"uniform": {"count": 2}},
         "mix": {"get": 1, "put": 1, "update": 1}}]"#;
     let network = r#"network={"within_region": {"exponential": {"mean": "1ms"}}}"#;
     for versioning in ["cluster.versioning=dotted", "cluster.versioning=vector_clock"] {
         let set = [clients, network, versioning, "script=null", "duration=1s", "cluster.read_repair.mode=blocking"];
         let open = run_file("judge/overlapping-writes-of-a-session", &set);
-        open.must_exit(0);
+        open.assert_status(0);
         let properties = open.summary["properties"].as_array().expect("a list");
         let is_asserted =
             properties.iter().any(|property| property["name"] == "monotonic_writes" && property["asserted"] == true);
@@ -27,21 +27,21 @@ fn overlapping_operations_of_one_session_violate_no_guaranteed_property() {
 }
 
 #[test]
-fn monotonic_reads_compares_a_read_with_all_earlier_reads_of_its_session() {
-    folder_with_scenario("judge/new-old-old").ok("run s.json");
+fn monotonic_reads_compares_with_all_earlier_session_reads() {
+    folder_with_scenario("judge/new-old-old").run_ok("run s.json");
 }
 
 #[test]
 #[ignore = "slow"]
-fn majority_quorums_show_new_old_inversions_in_a_tenth_of_the_reads() {
-    folder_with_scenario("judge/inversions").ok("run s.json");
+fn majority_quorums_show_inversions_in_a_tenth_of_reads() {
+    folder_with_scenario("judge/inversions").run_ok("run s.json");
 }
 
 #[test]
-fn reading_another_clients_delete_of_ones_own_write_violates_no_session_guarantee() {
+fn reading_another_clients_delete_violates_no_session_guarantee() {
     for versioning in ["last_write_wins", "dotted"] {
         let read = r#"{"at":"1s","client":"bob","delete":{"key":"K","context":"first"}}"#;
-        copy_of(&["guarantees"]).ok(&format!("run others-delete.json --set cluster.versioning={versioning} --set script.0.name=first --set script.1={read}"));
+        copy_fixtures(&["guarantees"]).run_ok(&format!("run others-delete.json --set cluster.versioning={versioning} --set script.0.name=first --set script.1={read}"));
     }
-    copy_of(&["guarantees"]).ok("run others-delete.json");
+    copy_fixtures(&["guarantees"]).run_ok("run others-delete.json");
 }

@@ -1,12 +1,12 @@
 //! Tests which writes count as shadowed or masked, and how the output reports them.
 
-use crate::common::{copy_of, run_text, scenario_text, three_owners};
+use crate::common::{copy_fixtures, run_text, scenario_text, three_owner_scenario};
 
 /// The output uses this plural only to report that no writes were lost.
 pub(super) const LOST_WRITES: &str = "lost writes";
 
 /// Runs operations on K, 100 ms apart, and returns the harm metrics. A's clock is a minute ahead.
-fn harms_of(operations: &[&str]) -> [f64; 5] {
+fn harm_counts(operations: &[&str]) -> [f64; 5] {
     let step = |(index, text): (usize, &&str)| {
         let action = match text.split_once(' ').unwrap() {
             ("wipe", nodes) => format!(r#""wipe": "{nodes}""#),
@@ -18,32 +18,34 @@ fn harms_of(operations: &[&str]) -> [f64; 5] {
         format!(r#", {{ "at": "{}ms", {action} }}"#, 100 * index + 100)
     };
     let steps = String::from_iter(operations.iter().enumerate().map(step));
-    let run =
-        run_text(&three_owners(&format!(r#"{{ "at": "0s", "skew": {{ "nodes": "A", "by": "1min" }} }}{steps}"#)), &[]);
+    let run = run_text(
+        &three_owner_scenario(&format!(r#"{{ "at": "0s", "skew": {{ "nodes": "A", "by": "1min" }} }}{steps}"#)),
+        &[],
+    );
     ["lost.writes", "shadowed.writes", "masked.writes", "stale.reads", "resurrected.items"].map(|name| run.metric(name))
 }
 
 #[test]
-fn one_tombstone_in_place_of_another_is_no_harm() {
+fn tombstone_replacing_tombstone_is_harmless() {
     let only_deletes = run_text(&scenario_text("verdicts/only-deletes"), &[]);
-    assert_eq!(only_deletes.must_say(LOST_WRITES).metric("ops.success"), 1.0);
+    assert_eq!(only_deletes.assert_prints(LOST_WRITES).metric("ops.success"), 1.0);
     for harm in ["stale.reads", "lost.writes", "shadowed.writes", "masked.writes"] {
         assert_eq!(only_deletes.metric(harm), 0.0, "{harm}");
     }
-    assert_eq!(harms_of(&["delete A", "delete B", "get B", "put A", "get B"]), [0.0; 5]);
+    assert_eq!(harm_counts(&["delete A", "delete B", "get B", "put A", "get B"]), [0.0; 5]);
     // Only the put has no effect. The read returns what the last delete asks for.
-    assert_eq!(harms_of(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);
-    assert_eq!(harms_of(&["delete A", "put B", "get B"]), [1.0, 1.0, 0.0, 1.0, 0.0]);
-    assert_eq!(harms_of(&["put A", "delete B", "get B"]), [1.0, 1.0, 0.0, 1.0, 1.0]);
+    assert_eq!(harm_counts(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);
+    assert_eq!(harm_counts(&["delete A", "put B", "get B"]), [1.0, 1.0, 0.0, 1.0, 0.0]);
+    assert_eq!(harm_counts(&["put A", "delete B", "get B"]), [1.0, 1.0, 0.0, 1.0, 1.0]);
 }
 
 #[test]
-fn a_rival_that_no_node_holds_shadows_nothing() {
-    assert_eq!(harms_of(&["put A", "wipe all", "put B", "get B"])[..3], [0.0, 0.0, 1.0]);
+fn write_that_no_node_holds_shadows_nothing() {
+    assert_eq!(harm_counts(&["put A", "wipe all", "put B", "get B"])[..3], [0.0, 0.0, 1.0]);
 }
 
 #[test]
-fn a_failed_write_that_was_stored_shadows_later_ones() {
+fn stored_failed_write_shadows_later_writes() {
     let file = scenario_text("verdicts/failed-ahead");
     let shadowed_with =
         |legs: &str| run_text(&file.replace(r#""client_response": "lost""#, legs), &[]).metric("shadowed.writes");
@@ -54,11 +56,11 @@ fn a_failed_write_that_was_stored_shadows_later_ones() {
 }
 
 #[test]
-fn masked_writes_come_with_their_keys_and_qualify_a_bound_on_lost_writes() {
-    let (folder, bound) = (copy_of(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
-    folder.exits("run masked-history.json -o plain", 0, &["901 masked writes of 1 key"]);
+fn masked_writes_report_key_count_and_qualify_loss_bound() {
+    let (folder, bound) = (copy_fixtures(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
+    folder.assert_exit("run masked-history.json -o plain", 0, &["901 masked writes of 1 key"]);
     for command in ["run", "sweep --seeds 1", "check --seeds 1"] {
-        let output = crate::common::one_line(&folder.ok(&format!("{command} {bound}")));
+        let output = crate::common::one_line(&folder.run_ok(&format!("{command} {bound}")));
         assert!(output.contains("omits 901 lost writes") && output.contains("no_lost_acknowledged_writes"), "{output}");
     }
 }

@@ -18,7 +18,7 @@ use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Dot, Version};
 use dynamo_sim::workload::OpKind;
 
-use crate::common::{config, config_of, load_source};
+use crate::common::{build_run_config, config, load_source};
 
 /// Four sessions on three keys, with message loss, retries and a crash.
 const LOAD: &str = r#"{
@@ -31,29 +31,29 @@ const LOAD: &str = r#"{
 }"#;
 
 /// Feeds the operations of a run to the online linearizability checker.
-struct Listener {
-    judge: KeyHistories<MultiValueRegister>,
-    numbers: BTreeMap<(u64, Dot, u64), u64>,
+struct OnlineChecker {
+    histories: KeyHistories<MultiValueRegister>,
+    version_ids: BTreeMap<(u64, Dot, u64), u64>,
 }
 
-impl Listener {
-    fn number(&mut self, version: &Version) -> u64 {
-        let next = self.numbers.len() as u64 + 1;
-        *self.numbers.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
+impl OnlineChecker {
+    fn version_id(&mut self, version: &Version) -> u64 {
+        let next = self.version_ids.len() as u64 + 1;
+        *self.version_ids.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
     }
 
-    fn numbers(&mut self, versions: &[Version]) -> Vec<u64> {
-        let mut numbers: Vec<u64> = versions.iter().map(|version| self.number(version)).collect();
+    fn version_ids(&mut self, versions: &[Version]) -> Vec<u64> {
+        let mut numbers: Vec<u64> = versions.iter().map(|version| self.version_id(version)).collect();
         numbers.sort_unstable();
         numbers
     }
 
-    fn write(&mut self, version: &Version, context: &[Version]) -> MultiValueCall {
-        MultiValueCall::Write { id: self.number(version), replaces: self.numbers(context), deletes: false }
+    fn write_call(&mut self, version: &Version, context: &[Version]) -> MultiValueCall {
+        MultiValueCall::Write { id: self.version_id(version), replaces: self.version_ids(context), deletes: false }
     }
 }
 
-impl Observer for Listener {
+impl Observer for OnlineChecker {
     fn interest(&self) -> Interest {
         Interest { operations: true, changes: true, ..Interest::default() }
     }
@@ -61,26 +61,26 @@ impl Observer for Listener {
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::FirstValue { key, version } => {
-                let first = self.write(version, &[]);
-                self.judge.began(key, u64::MAX);
-                self.judge.ended(key, u64::MAX, Ended::Ok(first));
+                let first = self.write_call(version, &[]);
+                self.histories.began(key, u64::MAX);
+                self.histories.ended(key, u64::MAX, Ended::Ok(first));
             }
-            Observation::Started { op, key, kind: OpKind::Get | OpKind::Put, .. } => self.judge.began(key, op.0),
+            Observation::Started { op, key, kind: OpKind::Get | OpKind::Put, .. } => self.histories.began(key, op.0),
             Observation::Node { note: NodeEvent::Coordinated { op, key, version, context }, .. } => {
-                let known = self.numbers.len();
-                let write = self.write(version, context);
-                if self.numbers.len() > known {
-                    self.judge.wrote(*key, op.0, write);
+                let known = self.version_ids.len();
+                let write = self.write_call(version, context);
+                if self.version_ids.len() > known {
+                    self.histories.wrote(*key, op.0, write);
                 }
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
                 let end = match (finished.outcome, finished.kind, finished.written) {
-                    (Outcome::Ok, OpKind::Get, _) => Ended::Ok(MultiValueCall::Read(self.numbers(finished.read))),
-                    (Outcome::Ok, _, Some(version)) => Ended::Ok(self.write(version, finished.context)),
+                    (Outcome::Ok, OpKind::Get, _) => Ended::Ok(MultiValueCall::Read(self.version_ids(finished.read))),
+                    (Outcome::Ok, _, Some(version)) => Ended::Ok(self.write_call(version, finished.context)),
                     (_, OpKind::Get, _) => Ended::NeverHappened,
                     _ => Ended::Unknown,
                 };
-                self.judge.ended(finished.key, finished.op.0, end);
+                self.histories.ended(finished.key, finished.op.0, end);
             }
             _ => {}
         }
@@ -91,14 +91,16 @@ impl Observer for Listener {
 fn simulate(scenario: &str, set: &[(&str, &str)], seed: u64) -> (History, Vec<Option<bool>>) {
     let config = config(scenario, set, seed);
     let limits = Limits { part: 16, ..Limits::default() };
-    let mut checker =
-        Listener { judge: KeyHistories::new(MultiValueRegister::default(), limits), numbers: BTreeMap::new() };
+    let mut checker = OnlineChecker {
+        histories: KeyHistories::new(MultiValueRegister::default(), limits),
+        version_ids: BTreeMap::new(),
+    };
     let mut log = HistoryLog::new(&config, Vec::new());
     let observed = cluster::run(&config, &mut [&mut checker, &mut log]);
     assert_eq!(observed.digest, cluster::run(&config, &mut []).digest, "who listens changes nothing");
     let text = String::from_utf8(log.finish().expect("memory can be written")).expect("it is text");
     let history = parse(&text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
-    let verdicts = checker.judge.finish().into_iter().map(|(_, verdict)| match verdict {
+    let verdicts = checker.histories.finish().into_iter().map(|(_, verdict)| match verdict {
         KeyVerdict::Legal => Some(true),
         KeyVerdict::Illegal { .. } => Some(false),
         KeyVerdict::Undecided => None,
@@ -106,7 +108,7 @@ fn simulate(scenario: &str, set: &[(&str, &str)], seed: u64) -> (History, Vec<Op
     (history, verdicts.collect())
 }
 
-fn verdicts(history: &History) -> Vec<bool> {
+fn offline_verdicts(history: &History) -> Vec<bool> {
     let reports = judge(history, None, 1_000_000);
     assert!(
         reports.iter().all(|report| !matches!(report.verdict, HistoryVerdict::Undecided { .. })),
@@ -119,15 +121,19 @@ const STRICT: [(&str, &str); 2] = [("cluster.replication.quorum", "\"strict\""),
 const WEAK: [(&str, &str); 2] = [("cluster.replication.r", "1"), ("cluster.replication.w", "1")];
 
 #[test]
-fn the_online_judge_agrees_with_the_offline_history_checker() {
+fn online_checker_agrees_with_offline_checker() {
     let (mut legal, mut illegal, mut undecided) = (0, 0, 0);
     for seed in 1..=12 {
         let set = if seed % 2 == 0 { &STRICT } else { &WEAK };
         let (history, mut online) = simulate(LOAD, set, seed);
         assert_eq!(history.object, Object::Siblings);
         assert!(history.operations.len() > 100 && history.operations.iter().any(|o| o.operation.returned.is_none()));
-        let mut offline = verdicts(&history);
-        assert_eq!(verdicts(&parse(&to_edn(&history), None).expect("it is EDN")), offline, "EDN keeps the verdict");
+        let mut offline = offline_verdicts(&history);
+        assert_eq!(
+            offline_verdicts(&parse(&to_edn(&history), None).expect("it is EDN")),
+            offline,
+            "EDN keeps the verdict"
+        );
         // The offline checker orders keys by name, and the online checker by ID.
         let undecided_keys = online.iter().filter(|verdict| verdict.is_none()).count();
         undecided += undecided_keys;
@@ -146,13 +152,13 @@ fn the_online_judge_agrees_with_the_offline_history_checker() {
 
 /// A cluster whose quorums do not overlap is not linearizable, and some seed shows it.
 #[test]
-fn r_1_and_w_1_are_found_not_to_be_linearizable() {
-    let found = (1..=20).find(|&seed| !verdicts(&simulate(LOAD, &WEAK, seed).0).iter().all(|legal| *legal));
+fn r1_w1_is_not_linearizable() {
+    let found = (1..=20).find(|&seed| !offline_verdicts(&simulate(LOAD, &WEAK, seed).0).iter().all(|legal| *legal));
     assert!(found.is_some(), "twenty seeds show nothing: the checker or the cluster is too tame");
 }
 
 #[test]
-fn a_last_write_wins_history_is_checked_as_a_single_value_register() {
+fn lww_history_is_checked_as_single_value_register() {
     let set = [("cluster.versioning", r#"{ "last_write_wins": {} }"#)];
     let (history, _) = simulate(LOAD, &set, 3);
     assert_eq!(history.object, Object::Register);
@@ -165,14 +171,14 @@ fn a_last_write_wins_history_is_checked_as_a_single_value_register() {
 
 /// Each client of a trace runs its operations sequentially, and its writes supersede the versions that it knows.
 #[test]
-fn a_client_of_a_replayed_trace_runs_its_operations_one_at_a_time() {
+fn trace_client_runs_operations_sequentially() {
     let text = r#"{ "version": 1, "duration": "2s", "cluster": { "nodes": 3, "versioning": "dotted" },
         "network": { "within_region": "10ms" },
         "clients": [ { "name": "users", "arrival": { "trace": { "file": "t.csv" } }, "preload": false } ] }"#;
     let trace = "at_ms,op,key,client\n0,write,K,ann\n1,write,K,ann\n2,write,K,bob\n500,read,K,ann\n";
     let mut memory = Memory::new("x.json", text);
     memory.files.insert("t.csv".into(), trace.into());
-    let config = config_of(&load_source(&memory, &[]), 0, 1);
+    let config = build_run_config(&load_source(&memory, &[]), 0, 1);
     let mut log = HistoryLog::new(&config, Vec::new());
     cluster::run(&config, &mut [&mut log]);
     let text = String::from_utf8(log.finish().expect("memory")).expect("a history is text");

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Invocation, copy, folder, released, run_text};
+use crate::common::{Invocation, copy, folder, released_path, run_text};
 
 /// A and B own K. They are cut off during the only put, so the stand-ins C and D acknowledge it.
 const ON_STAND_INS: &str = r#"{ "version": 2, "duration": "3s", "settle": "1s",
@@ -97,22 +97,22 @@ fn superseded_hint_that_will_be_replayed_is_not_stranded() {
 #[test]
 fn trace_finds_stranded_write() {
     for set in ["cluster.hints=off", "cluster.hints.scan_every=never"] {
-        Invocation::of("trace x.json --lost", ON_STAND_INS, &[set]).must_pass().must_say("v1");
+        Invocation::new("trace x.json --lost", ON_STAND_INS, &[set]).assert_success().assert_prints("v1");
     }
 }
 
 #[test]
 fn compare_ignores_stranded_writes_only_against_older_baselines() {
     let folder = folder(&[]);
-    copy(&released("0.13-repair"), folder.path());
-    folder.ok("run stranded.json -o run");
+    copy(&released_path("0.13-repair"), folder.path());
+    folder.run_ok("run stranded.json -o run");
     assert!(folder.json("run/summary.json")["metrics"]["lost.writes"].as_u64() > Some(0));
-    folder.exits("compare stranded-run run", 0, &["lost.stranded"]);
+    folder.assert_exit("compare stranded-run run", 0, &["lost.stranded"]);
 
     // The edit changes the events, so that the runs are not simply recognized as the same.
-    folder.ok("sweep stranded.json --seeds 6 --set cluster.membership.gossip_every=999ms -o edited");
-    folder.exits("compare stranded-sweep edited", 0, &["lost.stranded"]);
+    folder.run_ok("sweep stranded.json --seeds 6 --set cluster.membership.gossip_every=999ms -o edited");
+    folder.assert_exit("compare stranded-sweep edited", 0, &["lost.stranded"]);
 
-    folder.ok("sweep stranded.json --seeds 6 --set cluster.hints=on -o hinted");
-    assert!(!folder.exits("compare hinted edited", 1, &["lost writes"]).contains("lost.stranded"));
+    folder.run_ok("sweep stranded.json --seeds 6 --set cluster.hints=on -o hinted");
+    assert!(!folder.assert_exit("compare hinted edited", 1, &["lost writes"]).contains("lost.stranded"));
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::commands::compare::assert_none_worse;
-use crate::common::{Folder, PROGRAM, assert_same_files, copy_of, folder, printed, read, root, status};
+use crate::common::{Folder, PROGRAM, assert_same_files, combined_output, copy_fixtures, folder, read, root, status};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
   "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 2, "w": 2, "quorum": "strict" } },
@@ -14,18 +14,18 @@ const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } }, "mix": { "write_then_read": 1 } } ] }"#;
 
 /// Runs a script with `examples/RECIPE` as its `$0`. Returns its exit status and output.
-fn shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
+fn run_shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
     let mut bash = Command::new("bash");
     // Within a git hook, such variables would point git to this repository.
     let script = format!("PATH=$PROGRAMS:$PATH; unset ${{!GIT_*}}\n{script}");
     bash.args(["-ec", &script]).arg(root().join("examples").join(recipe)).current_dir(folder.path());
     let output = bash.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap()).output().expect("bash starts");
-    (status(&output), printed(&output))
+    (status(&output), combined_output(&output))
 }
 
 /// Runs the workflow for a pull request that changes the shared base of two scenarios. Returns each step's exit status
 /// and the job summary.
-fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
+fn run_pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     let folder = folder(&[
         ("scenarios/steady.json", r#"{ "extends": "../cluster.json" }"#),
         ("scenarios/far.json", r#"{ "extends": "../cluster.json", "network": { "within_region": "30ms" } }"#),
@@ -33,39 +33,39 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     base.inspect(|base| folder.write("cluster.json", base));
     let commit = "export GIT_CONFIG_GLOBAL=/dev/null; git init -q; git add .
         git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m change";
-    assert_eq!(shell(&folder, "", commit).0, 0);
+    assert_eq!(run_shell(&folder, "", commit).0, 0);
     folder.write("cluster.json", new);
-    assert_eq!(shell(&folder, "", commit).0, 0);
-    (steps_of_the_workflow(&folder, "SEEDS=5 FAULTS=0", |step| !step.contains("cargo")), folder.read("summary.md"))
+    assert_eq!(run_shell(&folder, "", commit).0, 0);
+    (run_workflow_steps(&folder, "SEEDS=5 FAULTS=0", |step| !step.contains("cargo")), folder.read("summary.md"))
 }
 
 /// Runs the workflow steps selected by `is_wanted`, and returns their exit statuses.
-fn steps_of_the_workflow(folder: &Folder, extra_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
+fn run_workflow_steps(folder: &Folder, extra_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
     let env = "BASE=cluster.json SCENARIOS=scenarios DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
     let workflow = read("examples/github/cluster.yml");
     let bounds = workflow.lines().find_map(|line| line.strip_prefix("  DRILL_BOUNDS: ")).unwrap_or_default();
     let env = format!("{env} DRILL_BOUNDS='{bounds}'");
     let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
-    steps.filter(is_wanted).map(|step| shell(folder, "", &format!("{env} {extra_env}\n{step}")).0).collect()
+    steps.filter(is_wanted).map(|step| run_shell(folder, "", &format!("{env} {extra_env}\n{step}")).0).collect()
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
-    let folder = copy_of(&["verdicts/ci"]);
+fn shrunk_regression_test_tracks_base_bug_in_workflow() {
+    let folder = copy_fixtures(&["verdicts/ci"]);
     ["crash", "partition", "rolling", "steady"]
         .iter()
         .for_each(|name| remove_file(folder.join(&format!("scenarios/{name}.json"))).unwrap());
     let [good, buggy] = ["cluster.json", "cluster-buggy.json"].map(|name| folder.read(name));
     let checks = |base: &str, env: &str| {
         folder.write("cluster.json", base);
-        steps_of_the_workflow(&folder, env, |step| step.contains("dynamo-sim check"))
+        run_workflow_steps(&folder, env, |step| step.contains("dynamo-sim check"))
     };
     // Neither a single seed nor an exhaustive search without faults finds the bug.
     let quick = "SEEDS=1 FAULTS=0";
     assert_eq!(checks(&buggy, quick), [0, 0]);
     assert_eq!(checks(&buggy, "SEEDS=10..10 FAULTS=0"), [1, 0]);
-    folder.ok("shrink scenarios/chaos.json --chaos --seed 10 --test -o scenarios/lost.json");
+    folder.run_ok("shrink scenarios/chaos.json --chaos --seed 10 --test -o scenarios/lost.json");
     assert_eq!(
         [&buggy, &good, &buggy].map(|base| checks(base, quick)),
         [[1, 0], [0, 0], [1, 0]],
@@ -76,11 +76,11 @@ fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
 
 #[test]
 #[ignore = "slow"]
-fn the_workflow_is_green_for_a_healthy_project_and_red_if_it_misses_its_sla() {
+fn workflow_passes_healthy_project_and_fails_sla_violation() {
     let step_statuses = |base: &str| {
-        let folder = copy_of(&["gates/project"]);
+        let folder = copy_fixtures(&["gates/project"]);
         folder.write("cluster.json", base);
-        steps_of_the_workflow(&folder, "SCENARIOS=s SEEDS=5 FAULTS=1", |step| step.contains(r#""$SCENARIOS"/"#))
+        run_workflow_steps(&folder, "SCENARIOS=s SEEDS=5 FAULTS=1", |step| step.contains(r#""$SCENARIOS"/"#))
     };
     let healthy = read("tests/data/gates/project/cluster.json");
     assert_eq!(step_statuses(&healthy), [0, 0, 0]);
@@ -89,8 +89,9 @@ fn the_workflow_is_green_for_a_healthy_project_and_red_if_it_misses_its_sla() {
 
 #[test]
 #[ignore = "slow"]
-fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
-    let (statuses, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
+fn workflow_fails_pull_request_that_weakens_quorum() {
+    let (statuses, summary) =
+        run_pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
     assert_eq!(statuses, [0, 0, 0, 0, 0, 1, 1], "{summary}");
     assert!(summary.contains("### ❌ 2 scenarios: 2 worse."), "{summary}");
     for (row, verdict) in
@@ -102,61 +103,61 @@ fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
 
 #[test]
 #[ignore = "slow"]
-fn the_ci_workflow_passes_a_harmless_change_of_the_base() {
+fn workflow_passes_harmless_base_change() {
     let (statuses, summary) =
-        pull_request(Some(SCENARIO), &SCENARIO.replace(r#""client": "1ms""#, r#""client": "900us""#));
+        run_pull_request(Some(SCENARIO), &SCENARIO.replace(r#""client": "1ms""#, r#""client": "900us""#));
     assert_eq!(statuses, [0; 7], "{summary}");
     assert_none_worse(&summary, 2);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
-    let (statuses, summary) = pull_request(None, SCENARIO);
+fn workflow_reports_missing_baseline_and_passes() {
+    let (statuses, summary) = run_pull_request(None, SCENARIO);
     assert_eq!(statuses, [0; 7], "{summary}");
     assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
     assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
 }
 
 #[test]
-fn the_drill_step_fails_if_acknowledged_writes_are_lost() {
+fn drill_step_fails_on_lost_acknowledged_writes() {
     // Updates of one key overlap, and last write wins keeps only one of them.
     for (versioning, status) in [("dotted", 0), ("last_write_wins", 1)] {
         let base = serde_json::json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": versioning },
             "network": { "client": "100ms" }, "clients": [{ "count": 2, "rate": "4/s", "keys": 1, "mix": { "update": 1 } }] });
         let folder = folder(&[("cluster.json", &base.to_string())]);
-        assert_eq!(steps_of_the_workflow(&folder, "DRILL_SEEDS=1", |step| step.contains(r#"drill "$BASE""#)), [status]);
+        assert_eq!(run_workflow_steps(&folder, "DRILL_SEEDS=1", |step| step.contains(r#"drill "$BASE""#)), [status]);
     }
 }
 
 #[test]
-fn a_report_without_expectations_has_no_check_mark() {
+fn report_without_expectations_has_no_check_mark() {
     let folder = folder(&[("s.json", SCENARIO)]);
-    assert!(folder.ok("run s.json --format markdown").starts_with("### ✅"));
-    assert!(folder.ok("run s.json --format markdown --set expect=null -o untested").starts_with("### s\n"));
+    assert!(folder.run_ok("run s.json --format markdown").starts_with("### ✅"));
+    assert!(folder.run_ok("run s.json --format markdown --set expect=null -o untested").starts_with("### s\n"));
 }
 
 #[test]
-fn the_policies_option_points_to_the_python_package() {
+fn policies_option_points_to_python_package() {
     for command in ["--policies mine.py run smallest", "run smallest --policies mine.py"] {
-        folder(&[]).refused(command, 2, "python -m dynamo_sim");
+        folder(&[]).assert_refused(command, 2, "python -m dynamo_sim");
     }
 }
 
 /// Runs a recipe on a shortened `trade.json`, and asserts that it produces the same files as a local sweep.
-fn follow(recipe: &str, script: &str) -> Folder {
+fn run_recipe(recipe: &str, script: &str) -> Folder {
     let scenario = read("examples/trade.json").replace("500/s", "20/s").replace(r#""seeds": 10"#, r#""seeds": 2"#);
     let folder = folder(&[("trade.json", &scenario)]);
-    let (status, output) = shell(&folder, recipe, script);
+    let (status, output) = run_shell(&folder, recipe, script);
     assert_eq!(status, 0, "{output}");
-    folder.ok("sweep trade.json -o local");
+    folder.run_ok("sweep trade.json -o local");
     assert_same_files(&folder.files("results/trade/sweep"), &folder.files("local"));
     folder
 }
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn the_merge_of_a_slurm_retry_gets_the_options_and_waits_for_earlier_jobs() {
+fn slurm_retry_merge_gets_options_and_job_dependencies() {
     let script = r#"
         squeue() { echo 7; }
         sbatch() {
@@ -168,13 +169,13 @@ fn the_merge_of_a_slurm_retry_gets_the_options_and_waits_for_earlier_jobs() {
         SHARDS=2
         . "$0" trade.json --array=1
         . "$0" trade.json --array=2 --partition=all"#;
-    let merge = follow("slurm/submit.sh", script).read("last");
+    let merge = run_recipe("slurm/submit.sh", script).read("last");
     assert!(merge.contains("--partition=all") && merge.contains("--dependency=afterany:7:9 "), "{merge}");
 }
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn the_kubernetes_recipe_takes_the_scenario_in_and_the_results_out() {
+fn kubernetes_recipe_copies_scenario_in_and_results_out() {
     let script = r#"
         kubectl() {
           case $1 in
@@ -187,5 +188,5 @@ fn the_kubernetes_recipe_takes_the_scenario_in_and_the_results_out() {
         mkdir work
         SHARDS=2
         . "$0" image trade.json"#;
-    follow("kubernetes/run.sh", script);
+    run_recipe("kubernetes/run.sh", script);
 }

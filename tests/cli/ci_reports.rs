@@ -3,22 +3,22 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::commands::compare::folder_with;
-use crate::common::{Folder, PROGRAM, printed, status, text};
+use crate::commands::compare::compare_fixture;
+use crate::common::{Folder, PROGRAM, combined_output, status, text};
 
 /// Runs a shell script, and returns its exit status and output.
-pub fn shell(folder: &Folder, script: &str) -> (i32, String) {
+pub fn run_shell(folder: &Folder, script: &str) -> (i32, String) {
     let script = format!("PATH=$PROGRAMS:$PATH\n{script}");
     let mut bash = Command::new("bash");
     bash.args(["-ec", &script]).current_dir(folder.path()).env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
     let output = bash.output().expect("bash starts");
-    (status(&output), printed(&output))
+    (status(&output), combined_output(&output))
 }
 
 #[test]
 #[ignore = "slow"]
 fn markdown_and_junit_reports_agree_with_the_exit_status() {
-    let folder = folder_with("calm");
+    let folder = compare_fixture("calm");
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
     for (command, expected) in [
         (r#"run s.json -o a --set expect=[{"metric":"get.count","at_least":1}]"#, 0),
@@ -36,7 +36,7 @@ fn markdown_and_junit_reports_agree_with_the_exit_status() {
     ] {
         let [xml, markdown] = ["junit", "markdown"].map(|format| {
             let output = folder.run(&format!("{command} --format {format}"));
-            assert_eq!(status(&output), expected, "{command}: {}", printed(&output));
+            assert_eq!(status(&output), expected, "{command}: {}", combined_output(&output));
             text(&output.stdout)
         });
         // A failure outranks an error, as the exit status 1 outranks 3.
@@ -50,10 +50,10 @@ fn markdown_and_junit_reports_agree_with_the_exit_status() {
         );
     }
     let (stale, xml) =
-        (&folder.json("a/summary.json")["metrics"]["stale.reads"], folder.ok("run s.json --format junit"));
+        (&folder.json("a/summary.json")["metrics"]["stale.reads"], folder.run_ok("run s.json --format junit"));
     assert!(xml.contains(r#"name="harm: stale reads""#) && xml.contains(&format!("{stale} stale reads")), "{xml}");
     let xml = text(&folder.run("sweep s.json -o f --seeds 7..8 --require get.count<1 --format junit").stdout);
     assert!(xml.contains(r#"<failure message="seed 7: "#), "{xml}");
     let command = &xml[xml.find("dynamo-sim replay f/").unwrap()..xml.find("</failure>").unwrap()];
-    assert!(shell(&folder, command).1.contains(&folder.table("f/runs.csv")[0]["digest"]));
+    assert!(run_shell(&folder, command).1.contains(&folder.table("f/runs.csv")[0]["digest"]));
 }

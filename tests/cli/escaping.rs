@@ -1,6 +1,6 @@
 //! Tests that user text is escaped in terminal output, CSV files, suggested commands and file names.
 
-use crate::common::{folder, printed};
+use crate::common::{combined_output, folder};
 
 /// A sweep with labels that need escaping. Its expectation fails in every setting.
 const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
@@ -10,11 +10,11 @@ const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nod
       { "label": "+repair", "set": {} }, { "label": "a\u001b[2J\u009b", "set": {} }] }] } }"#;
 
 #[test]
-fn labels_and_keys_cannot_control_a_terminal() {
+fn control_characters_in_labels_and_keys_are_escaped() {
     let history = "0 :invoke :write [\"\u{1b}[2J\" a\u{1b}b]\n0 :ok :write [\"\u{1b}[2J\" a\u{1b}b]\n";
     let folder = folder(&[("x.json", LABELLED), ("h.txt", history), ("bad.txt", "0 :invoke :\u{1b}x 1")]);
     for command in ["check x.json --as-is --seeds 9 --details", "run x.json", "trace x.json", "history h.txt bad.txt"] {
-        let output = printed(&folder.run(command));
+        let output = combined_output(&folder.run(command));
         assert!(output.contains("\\u{1b}") && !output.contains(['\u{1b}', '\u{9b}']), "{command}: {output:?}");
     }
 }
@@ -22,22 +22,22 @@ fn labels_and_keys_cannot_control_a_terminal() {
 #[test]
 fn labels_in_csv_files_are_escaped_against_formula_injection() {
     let folder = folder(&[("x.json", LABELLED)]);
-    folder.exits("run x.json -o out", 1, &[]);
+    folder.assert_exit("run x.json -o out", 1, &[]);
     let labels: Vec<String> = folder.table("out/summary.csv").iter().map(|row| row["case"].clone()).collect();
     assert_eq!(labels[..2], ["'-hints", "'+repair"]);
 }
 
 #[test]
-fn the_command_for_a_file_that_begins_with_a_dash_works() {
+fn suggested_command_handles_file_name_with_leading_dash() {
     let folder = folder(&[("-x.json", LABELLED)]);
-    let output = folder.exits("check --as-is --seeds 1 -- -x.json", 1, &[]);
+    let output = folder.assert_exit("check --as-is --seeds 1 -- -x.json", 1, &[]);
     let command = "check ./-x.json --as-is --seeds 1..1";
     assert!(output.contains(command), "{output}");
-    folder.exits(command, 1, &[]);
+    folder.assert_exit(command, 1, &[]);
 }
 
 #[test]
-fn scenario_files_with_unusual_names_get_their_own_output_directories() {
+fn unusual_file_names_get_own_output_directories() {
     const SMALL: &str = r#"{ "version": 1, "cluster": { "nodes": 3 } }"#;
     let folder = folder(&[]);
     for (file, directory) in [("Über.json", "Über"), ("2026-05 run.json", "2026-05 run"), ("...json", "scenario")] {

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::common::{Process, folder, program, refused, run, status, text};
+use crate::common::{Process, assert_command_refused, folder, program, run, status, text};
 
 const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
   "script": [ { "at": "0ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
@@ -40,7 +40,8 @@ fn help_has_groups_and_examples() {
 #[test]
 fn usage_errors_come_with_a_hint() {
     let directory = folder(&[("a.json", PAIR)]);
-    let assert_rejected = |arguments: &[&str], message: &str| refused(&run(arguments, directory.path()), 2, message);
+    let assert_rejected =
+        |arguments: &[&str], message: &str| assert_command_refused(&run(arguments, directory.path()), 2, message);
     assert_rejected(&["run", "a.json", "--forse"], "--force");
     assert_rejected(&["run"], "FILE");
     assert_rejected(&["rum", "a.json"], "run");
@@ -62,12 +63,12 @@ fn usage_errors_come_with_a_hint() {
 }
 
 #[test]
-fn input_that_cannot_be_read_is_named() {
+fn unreadable_input_errors_name_the_cause() {
     let directory =
         folder(&[("empty.json", ""), ("bom.json", "\u{feff}"), ("typo.json", &PAIR.replace("cluster", "claster"))]);
     let assert_rejected = |file: &str, message: &str| {
-        refused(&run(&["run", file], directory.path()), 2, message);
-        refused(&run(&["validate", file], directory.path()), 2, message);
+        assert_command_refused(&run(&["run", file], directory.path()), 2, message);
+        assert_command_refused(&run(&["validate", file], directory.path()), 2, message);
     };
     assert_rejected("missing.json", "missing.json");
     assert_rejected(".", "directory");
@@ -82,7 +83,7 @@ fn input_that_cannot_be_read_is_named() {
 
 #[test]
 #[ignore = "slow"]
-fn names_and_values_of_megabytes_are_refused_at_once() {
+fn huge_names_and_values_are_rejected_quickly() {
     let long = "x".repeat(10_000_000);
     let directory = folder(&[
         ("key.json", &PAIR.replace("\"version\"", &format!("\"{long}\": 1, \"version\""))),
@@ -91,21 +92,21 @@ fn names_and_values_of_megabytes_are_refused_at_once() {
     for file in ["key.json", "value.json"] {
         // Comparing such a name with the known ones would take minutes, which counts as a hang.
         let output = Process::start(&mut program(&["validate", file], directory.path())).output();
-        refused(&output, 2, "xxx");
+        assert_command_refused(&output, 2, "xxx");
         assert!(output.stderr.len() < 10_000, "{file}: {} bytes are printed", output.stderr.len());
     }
 }
 
 #[cfg(unix)]
 #[test]
-fn a_named_pipe_as_input_does_not_hang_the_program() {
+fn named_pipe_input_does_not_hang() {
     let directory = folder(&[]);
     let made =
         std::process::Command::new("mkfifo").arg(directory.path().join("pipe.json")).status().expect("mkfifo is there");
     assert!(made.success());
     for command in ["validate", "history"] {
-        directory.refused_with(&format!("{command} pipe.json"), 2, &["pipe.json:", "regular file"]);
-        refused(&run(&[command, "."], directory.path()), 2, ".: is a directory");
+        directory.assert_refused_with(&format!("{command} pipe.json"), 2, &["pipe.json:", "regular file"]);
+        assert_command_refused(&run(&[command, "."], directory.path()), 2, ".: is a directory");
     }
     let listed = run(&["list", "."], directory.path());
     assert!(text(&listed.stdout).starts_with("pipe  (has errors"), "{}", text(&listed.stderr));
@@ -128,13 +129,13 @@ fn labels_cannot_inject_terminal_escapes_or_spreadsheet_formulas() {
 }
 
 #[test]
-fn list_shows_the_examples_where_there_is_no_folder_of_scenarios() {
+fn list_shows_examples_without_scenarios_directory() {
     let directory = folder(&[]);
     let path = directory.path();
     let listed = run(&["list"], path);
     assert_eq!(status(&listed), 0, "{}", text(&listed.stderr));
     assert!(text(&listed.stdout).contains("\nquickstart "), "{}", text(&listed.stdout));
-    refused(&run(&["list", "scenarios"], path), 2, "scenarios: ");
+    assert_command_refused(&run(&["list", "scenarios"], path), 2, "scenarios: ");
 
     std::fs::create_dir(path.join("scenarios")).expect("the folder is writable");
     std::fs::write(path.join("scenarios/mine.json"), PAIR).expect("the folder is writable");
@@ -142,7 +143,7 @@ fn list_shows_the_examples_where_there_is_no_folder_of_scenarios() {
 }
 
 #[test]
-fn examples_need_no_files() {
+fn built_in_examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();
     let first = text(&run(&["example"], path).stdout);
@@ -155,23 +156,27 @@ fn examples_need_no_files() {
     assert_eq!(status(&output), 0, "{}", text(&output.stderr));
     assert!(path.join("results/trace-replay/run-1/manifest.json").exists());
     // Near misses of the name of an example or of an existing file get a suggestion.
-    refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
-    refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
+    assert_command_refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
+    assert_command_refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
+    assert_command_refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
     std::fs::create_dir(path.join("mine")).expect("it can be made");
     std::fs::write(path.join("mine/trace-relay.json"), PAIR).expect("it can be written");
-    refused(&run(&["validate", "mine/trace-rely.json"], path), 2, "did you mean `mine/trace-relay.json`?");
+    assert_command_refused(
+        &run(&["validate", "mine/trace-rely.json"], path),
+        2,
+        "did you mean `mine/trace-relay.json`?",
+    );
 }
 
 #[test]
-fn an_example_is_written_once_with_the_files_that_it_names() {
+fn example_writes_data_files_and_does_not_overwrite() {
     let directory = folder(&[("trace-replay.csv", "mine")]);
     let path = directory.path();
     let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
-    refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
+    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
     assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
-    refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    directory.refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
+    assert_command_refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
+    directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
     let written = run(&["example", "trace-replay", "--force"], path);
     assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
     assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
@@ -182,7 +187,7 @@ fn an_example_is_written_once_with_the_files_that_it_names() {
 }
 
 #[test]
-fn a_scenario_may_come_from_standard_input() {
+fn scenario_can_be_read_from_stdin() {
     let directory = folder(&[]);
     let mut process = Process::start(directory.command("run - -o out").stdin(Stdio::piped()));
     process.child.stdin.take().expect("it was asked for").write_all(PAIR.as_bytes()).expect("it reads");
@@ -192,24 +197,28 @@ fn a_scenario_may_come_from_standard_input() {
 }
 
 #[test]
-fn the_output_directory_is_created_and_other_results_are_not_overwritten() {
+fn output_directory_is_created_but_not_overwritten() {
     let directory = folder(&[("a.json", PAIR), ("b.json", &PAIR.replace("v1", "v2")), ("file", "")]);
     let path = directory.path();
     let code = |arguments: &[&str]| status(&run(arguments, path));
     assert_eq!(code(&["run", "a.json", "-o", "deep/er/out"]), 0, "a missing directory is made");
     assert_eq!(code(&["run", "a.json", "-o", "deep/er/out"]), 0, "the same results may be written again");
-    refused(&run(&["run", "b.json", "-o", "deep/er/out"], path), 4, "--force");
+    assert_command_refused(&run(&["run", "b.json", "-o", "deep/er/out"], path), 4, "--force");
     assert_eq!(code(&["run", "b.json", "-o", "deep/er/out", "--force"]), 0);
-    refused(&run(&["run", "b.json", "-o", "deep/er/out", "--seed", "2"], path), 4, "results of other seeds; --force");
-    refused(&run(&["run", "a.json", "-o", "file"], path), 4, "is a file");
-    refused(&run(&["run", "a.json", "-o", "file/below"], path), 4, "file/below");
+    assert_command_refused(
+        &run(&["run", "b.json", "-o", "deep/er/out", "--seed", "2"], path),
+        4,
+        "results of other seeds; --force",
+    );
+    assert_command_refused(&run(&["run", "a.json", "-o", "file"], path), 4, "is a file");
+    assert_command_refused(&run(&["run", "a.json", "-o", "file/below"], path), 4, "file/below");
     if Path::new("/proc/version").exists() {
-        refused(&run(&["run", "a.json", "-o", "/proc/out"], path), 4, "/proc/out");
+        assert_command_refused(&run(&["run", "a.json", "-o", "/proc/out"], path), 4, "/proc/out");
     }
 }
 
 #[test]
-fn a_full_disk_is_an_error_and_a_closed_pipe_is_not() {
+fn full_disk_is_an_error_but_closed_pipe_is_not() {
     let directory = folder(&[("a.json", PAIR)]);
     if let Ok(full) = std::fs::OpenOptions::new().write(true).open("/dev/full") {
         let output = program(&["schema"], directory.path()).stdout(full).output().expect("it starts");
@@ -230,16 +239,16 @@ fn exceeding_the_ulimit_on_file_size_is_reported() {
     let directory = folder(&[("pair.json", PAIR)]);
     let limited = ["-c", "ulimit -f 1; exec \"$0\" run pair.json --quiet", crate::common::PROGRAM];
     let output = std::process::Command::new("sh").args(limited).current_dir(directory.path()).output();
-    refused(&output.expect("it starts"), 4, "File too large");
+    assert_command_refused(&output.expect("it starts"), 4, "File too large");
     let left = directory.files("results/pair/run-1");
     assert!(left.keys().all(|name| name.ends_with(".partial")), "nothing is half-written");
 }
 
 /// A xorshift generator with a fixed seed, so that failures are reproducible.
-struct Dice(u64);
+struct XorShift(u64);
 
-impl Dice {
-    fn roll(&mut self, below: usize) -> usize {
+impl XorShift {
+    fn next_below(&mut self, below: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -248,7 +257,7 @@ impl Dice {
 }
 
 /// A small scenario that uses a bit of every feature.
-const RICH: &str = r#"{ "version": 1, "duration": "200ms", "settle": "100ms", "warmup": "10ms",
+const FUZZ_BASE: &str = r#"{ "version": 1, "duration": "200ms", "settle": "100ms", "warmup": "10ms",
   "cluster": { "nodes": 5, "spares": 1, "racks": 2, "ring": { "equal_partitions": { "per_node": 4 } }, "replication": { "n": 3, "r": 2, "w": 2 },
     "versioning": { "vector_clock": { "max_entries": 3 } }, "hints": { "scan_every": "20ms", "ttl": "1s", "throttle": "10kB/s" },
     "detector": { "phi": { "window": 10 } }, "membership": { "gossip_every": "10ms", "fan_out": 2 },
@@ -265,8 +274,8 @@ const RICH: &str = r#"{ "version": 1, "duration": "200ms", "settle": "100ms", "w
   "chaos": { "from": "10ms", "crash": { "every": "50ms", "for": "20ms" }, "cut": { "every": "50ms", "for": "20ms" } },
   "sweep": { "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] } }"#;
 
-fn mutant(dice: &mut Dice) -> Vec<u8> {
-    let mut bytes = RICH.as_bytes().to_vec();
+fn corrupt_scenario(rng: &mut XorShift) -> Vec<u8> {
+    let mut bytes = FUZZ_BASE.as_bytes().to_vec();
     let numbers = [
         "0",
         "-1",
@@ -291,25 +300,25 @@ fn mutant(dice: &mut Dice) -> Vec<u8> {
         "1000000",
     ];
     // Half of the inputs get only one wrong value, which more often leaves a valid scenario.
-    let single_value = dice.roll(2) == 0;
-    for _ in 0..=if single_value { 0 } else { dice.roll(3) } {
-        let offset = dice.roll(bytes.len());
-        match if single_value { 2 } else { dice.roll(5) } {
-            0 => bytes[offset] = dice.roll(256) as u8,
-            1 => drop(bytes.drain(offset..(offset + dice.roll(30)).min(bytes.len()))),
+    let single_value = rng.next_below(2) == 0;
+    for _ in 0..=if single_value { 0 } else { rng.next_below(3) } {
+        let offset = rng.next_below(bytes.len());
+        match if single_value { 2 } else { rng.next_below(5) } {
+            0 => bytes[offset] = rng.next_below(256) as u8,
+            1 => drop(bytes.drain(offset..(offset + rng.next_below(30)).min(bytes.len()))),
             2 => {
                 // Replace a number or string with another value.
                 let from = (offset..bytes.len()).find(|&i| bytes[i] == b':').map_or(offset, |i| i + 1);
                 let to = (from..bytes.len()).find(|&i| matches!(bytes[i], b',' | b'}' | b']')).unwrap_or(bytes.len());
-                bytes.splice(from..to, numbers[dice.roll(numbers.len())].bytes());
+                bytes.splice(from..to, numbers[rng.next_below(numbers.len())].bytes());
             }
             3 => {
-                let deep = "[".repeat(dice.roll(3000));
+                let deep = "[".repeat(rng.next_below(3000));
                 bytes.splice(offset..offset, deep.bytes());
             }
             _ => {
-                let part = bytes[offset..(offset + dice.roll(200)).min(bytes.len())].to_vec();
-                let to = dice.roll(bytes.len());
+                let part = bytes[offset..(offset + rng.next_below(200)).min(bytes.len())].to_vec();
+                let to = rng.next_below(bytes.len());
                 bytes.splice(to..to, part);
             }
         }
@@ -322,10 +331,10 @@ fn mutant(dice: &mut Dice) -> Vec<u8> {
 fn corrupted_scenarios_never_crash_the_program() {
     let directory = folder(&[]);
     let file = directory.path().join("m.json");
-    let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
+    let mut rng = XorShift(0x9e37_79b9_7f4a_7c15);
     let mut valid = 0;
     for round in 0..150 {
-        let bytes = if round == 0 { RICH.as_bytes().to_vec() } else { mutant(&mut dice) };
+        let bytes = if round == 0 { FUZZ_BASE.as_bytes().to_vec() } else { corrupt_scenario(&mut rng) };
         std::fs::write(&file, &bytes).expect("it can be written");
         let output = Process::start(&mut directory.command("validate m.json")).output();
         let stderr = text(&output.stderr);
@@ -347,7 +356,7 @@ fn corrupted_scenarios_never_crash_the_program() {
 }
 
 #[test]
-fn a_run_writes_its_history_and_the_program_judges_it() {
+fn history_command_checks_history_written_by_run() {
     let directory =
         folder(&[("pair.json", PAIR), ("empty.log", ""), ("bad.log", "INFO  jepsen.util - 0\t:ok\t:read\t1\n")]);
     let path = directory.path();
@@ -358,7 +367,7 @@ fn a_run_writes_its_history_and_the_program_judges_it() {
     let edn = run(&["history", "out/history.jsonl", "--to", "edn"], path);
     assert!(text(&edn.stdout).starts_with("{:process 0, :type :invoke, :f :write, :value [\"K\" {:id 1"), "{edn:?}");
     assert_eq!(text(&run(&["history", "empty.log"], path).stdout), "empty.log: valid, 0 operations\n");
-    directory.refused_with("history bad.log", 2, &["bad.log:1: process:", "process 0"]);
-    refused(&run(&["history", "missing"], path), 2, "missing: ");
-    directory.refused_with("history a b --to edn", 2, &["--to", "one file"]);
+    directory.assert_refused_with("history bad.log", 2, &["bad.log:1: process:", "process 0"]);
+    assert_command_refused(&run(&["history", "missing"], path), 2, "missing: ");
+    directory.assert_refused_with("history a b --to edn", 2, &["--to", "one file"]);
 }

@@ -15,20 +15,20 @@ fn scenarios() -> Folder {
 }
 
 /// Starts a command and waits until it has created its journal. By then its signal handlers are installed.
-fn begun(command: &mut std::process::Command, directory: &Folder) -> Process {
+fn start_until_journal_exists(command: &mut std::process::Command, directory: &Folder) -> Process {
     let process = Process::start(command);
     wait_until("the journal exists", || directory.join("out/journal.partial").exists());
     process
 }
 
 #[test]
-fn a_signal_ends_the_program_with_status_130_and_no_results() {
+fn signal_exits_with_130_and_leaves_no_results() {
     for signal in ["INT", "TERM", "HUP"] {
         if signal == "HUP" && !cfg!(target_os = "linux") {
             continue;
         }
         let directory = scenarios();
-        let mut process = begun(&mut directory.command(RUN), &directory);
+        let mut process = start_until_journal_exists(&mut directory.command(RUN), &directory);
         process.signal(signal);
         assert_eq!(status(&process.output()), 130, "{signal}");
         assert!(directory.files("out").keys().all(|name| name.ends_with(".partial")), "nothing looks like results");
@@ -36,7 +36,7 @@ fn a_signal_ends_the_program_with_status_130_and_no_results() {
 }
 
 #[test]
-fn a_signal_ends_a_whole_suite() {
+fn signal_stops_whole_suite() {
     let directory = scenarios();
     let mut process = Process::start(&mut directory.command(&format!("{RUN} short.json")));
     wait_until("the journal exists", || directory.join("out/endless/journal.partial").exists());
@@ -47,12 +47,14 @@ fn a_signal_ends_a_whole_suite() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_signal_that_is_ignored_stays_ignored() {
+fn ignored_signals_stay_ignored() {
     let directory = scenarios();
     let line = format!("trap '' HUP INT; exec \"$0\" {RUN} 2>/dev/null >&2");
     let mut shell = std::process::Command::new("sh");
-    let mut process =
-        begun(shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()), &directory);
+    let mut process = start_until_journal_exists(
+        shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()),
+        &directory,
+    );
     let state = crate::common::read(format!("/proc/{}/status", process.child.id()));
     let ignored = state.lines().find_map(|line| line.strip_prefix("SigIgn:")).expect("Linux lists them");
     // SIGHUP and SIGINT are signals 1 and 2.
@@ -62,18 +64,18 @@ fn a_signal_that_is_ignored_stays_ignored() {
 }
 
 #[test]
-fn two_processes_do_not_write_the_same_results() {
+fn output_directory_is_locked_against_second_process() {
     let directory = scenarios();
-    let first = begun(&mut directory.command(RUN), &directory);
-    directory.refused_with("run short.json -o out --force", 4, &["out:", "another process"]);
+    let first = start_until_journal_exists(&mut directory.command(RUN), &directory);
+    directory.assert_refused_with("run short.json -o out --force", 4, &["out:", "another process"]);
     drop(first);
-    directory.ok("run short.json -o out --force");
+    directory.run_ok("run short.json -o out --force");
 }
 
 #[test]
-fn after_a_kill_the_next_run_gives_the_same_files() {
+fn rerun_after_kill_writes_same_files() {
     let directory = scenarios();
-    directory.ok("run short.json -o fresh -q");
+    directory.run_ok("run short.json -o fresh -q");
     let fresh = directory.files("fresh");
     for (out, awaited) in [("early", ""), ("running", "journal.partial"), ("writing", "runs.csv")] {
         let mut process = Process::start(&mut directory.command(&format!("run short.json -o {out} -q -j 1")));
@@ -82,54 +84,54 @@ fn after_a_kill_the_next_run_gives_the_same_files() {
         for (name, bytes) in directory.files(out) {
             assert!(name.ends_with(".partial") || bytes == fresh[&name], "{out}/{name} is whole");
         }
-        directory.ok(&format!("run short.json -o {out} -q"));
+        directory.run_ok(&format!("run short.json -o {out} -q"));
         assert_same_files(&directory.files(out), &fresh);
     }
 }
 
 /// Runs a command with a file size limit of `blocks`, and asserts that it exits with status 4.
-fn with_full_disk(directory: &Folder, blocks: u32, command: &str) {
+fn run_with_full_disk(directory: &Folder, blocks: u32, command: &str) {
     let line = format!("ulimit -f {blocks}; exec \"$0\" {command}");
     let mut shell = std::process::Command::new("sh");
     let output = shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()).output().unwrap();
-    assert_eq!(status(&output), 4, "{}", crate::common::printed(&output));
+    assert_eq!(status(&output), 4, "{}", crate::common::combined_output(&output));
 }
 
 #[test]
-fn after_a_full_disk_the_same_run_works() {
+fn rerun_after_full_disk_succeeds() {
     // The summary fits within the limit, but the timeline written after it does not.
     let run = "run smallest --set duration=3s --set measure.bucket=1ms -q -o out";
     let directory = folder(&[]);
-    with_full_disk(&directory, 150, run);
+    run_with_full_disk(&directory, 150, run);
     assert!(directory.join("out/summary.json").exists());
-    directory.refused("report out", 2, "holds unfinished results");
-    directory.ok(run);
+    directory.assert_refused("report out", 2, "holds unfinished results");
+    directory.run_ok(run);
     directory.write("out/notes.txt", "mine");
     let complete = directory.files("out");
-    with_full_disk(&directory, 150, run);
-    directory.refused("run smallest -o out", 4, "holds other files");
-    directory.ok(run);
+    run_with_full_disk(&directory, 150, run);
+    directory.assert_refused("run smallest -o out", 4, "holds other files");
+    directory.run_ok(run);
     assert_same_files(&directory.files("out"), &complete);
 }
 
 #[test]
-fn a_sweep_that_filled_the_disk_says_how_to_resume() {
+fn sweep_stopped_by_full_disk_suggests_resume() {
     let (directory, sweep) = (folder(&[]), "sweep smallest --set duration=100ms --seeds 30 -q");
-    with_full_disk(&directory, 40, sweep);
+    run_with_full_disk(&directory, 40, sweep);
     for path in ["results/smallest", "results/smallest/sweep"] {
-        directory.exits(&format!("report {path}"), 2, &["--resume", "merge --partial"]);
+        directory.assert_exit(&format!("report {path}"), 2, &["--resume", "merge --partial"]);
     }
-    directory.ok(&format!("{sweep} --resume"));
+    directory.run_ok(&format!("{sweep} --resume"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_shrink_that_failed_on_a_full_disk_can_be_repeated() {
+fn shrink_can_be_retried_after_full_disk() {
     let failing = ENDLESS
         .replace("10h", "5ms")
         .replace(r#""sweep": { "seeds": 2 }"#, r#""expect": [{ "metric": "ops.count", "equals": 0 }]"#);
     let directory = folder(&[("a.json", &failing)]);
-    with_full_disk(&directory, 4, "shrink a.json --budget 50");
-    directory.ok("shrink a.json --budget 50");
-    directory.refused("shrink a.json", 4, "already exists");
+    run_with_full_disk(&directory, 4, "shrink a.json --budget 50");
+    directory.run_ok("shrink a.json --budget 50");
+    directory.assert_refused("shrink a.json", 4, "already exists");
 }

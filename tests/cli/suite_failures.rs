@@ -2,17 +2,17 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, assert_same_files, folder, printed, read, status, text};
+use crate::common::{Folder, assert_same_files, combined_output, folder, read, status, text};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 const SUITE: &str = "run a.json b.json c.json -o out -j 1 --format json --max-memory 150MB";
 
-fn tiny() -> String {
+fn tiny_scenario() -> String {
     read("tests/data/suites/tiny.json")
 }
 
 fn suite() -> Folder {
-    folder(&[("a.json", &tiny()), ("b.json", &tiny()), ("c.json", &tiny())])
+    folder(&[("a.json", &tiny_scenario()), ("b.json", &tiny_scenario()), ("c.json", &tiny_scenario())])
 }
 
 fn statuses(report: &[u8]) -> Vec<i64> {
@@ -22,18 +22,18 @@ fn statuses(report: &[u8]) -> Vec<i64> {
 
 /// Asserts that rerunning the suite in `disturbed` gives the same report and files as in a fresh folder.
 #[track_caller]
-fn assert_undisturbed(disturbed: &Folder) {
+fn assert_matches_fresh_run(disturbed: &Folder) {
     let fresh = folder(&[]);
     NAMES.map(|name| format!("{name}.json")).iter().for_each(|file| fresh.write(file, disturbed.read(file)));
     let [again, first] = [disturbed, &fresh].map(|folder| folder.run(SUITE));
-    assert_eq!((status(&again), text(&again.stdout)), (0, text(&first.stdout)), "{}", printed(&again));
+    assert_eq!((status(&again), text(&again.stdout)), (0, text(&first.stdout)), "{}", combined_output(&again));
     for path in NAMES.map(|name| format!("out/{name}")) {
         assert_same_files(&disturbed.files(&path), &fresh.files(&path));
     }
 }
 
 /// Replaces each scenario of the suite with `scenario` in turn, and asserts that only that one fails.
-fn ends_only_itself(scenario: &str, reason: &str) {
+fn assert_failure_is_isolated(scenario: &str, reason: &str) {
     for (index, name) in NAMES.into_iter().enumerate() {
         let (folder, file) = (suite(), format!("{name}.json"));
         folder.write(&file, scenario);
@@ -41,28 +41,28 @@ fn ends_only_itself(scenario: &str, reason: &str) {
         assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|position| if position == index { 2 } else { 0 }));
         let stderr = text(&output.stderr);
         assert!(status(&output) == 2 && stderr.contains(&file) && stderr.contains(reason), "{stderr}");
-        folder.write(&file, tiny());
-        assert_undisturbed(&folder);
+        folder.write(&file, tiny_scenario());
+        assert_matches_fresh_run(&folder);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_unparsable_scenario_file_does_not_stop_the_rest_of_the_suite() {
-    ends_only_itself("{", "");
+fn unparsable_scenario_does_not_stop_suite() {
+    assert_failure_is_isolated("{", "");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow"]
-fn a_scenario_that_exceeds_max_memory_does_not_stop_the_rest_of_the_suite() {
-    ends_only_itself(&read("tests/data/suites/overload.json"), "above --max-memory");
+fn scenario_exceeding_max_memory_does_not_stop_suite() {
+    assert_failure_is_isolated(&read("tests/data/suites/overload.json"), "above --max-memory");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow"]
-fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
+fn address_space_limit_stops_overloaded_run_with_message() {
     let folder = suite();
     folder.write("b.json", read("tests/data/suites/overload.json"));
     for (files, report) in [("b.json", 1), ("a.json b.json c.json", 3)] {
@@ -79,11 +79,14 @@ fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
 #[test]
 #[cfg(unix)]
 #[ignore = "slow"]
-fn an_interrupted_suite_keeps_finished_verdicts_and_the_same_command_resumes_it() {
+fn interrupted_suite_keeps_finished_verdicts_and_resumes() {
     use crate::common::{Process, wait_until};
     for (index, name) in NAMES.into_iter().enumerate() {
         let folder = suite();
-        folder.write(&format!("{name}.json"), tiny().replace("\"cluster\"", "\"sweep\":{\"seeds\":150},\"cluster\""));
+        folder.write(
+            &format!("{name}.json"),
+            tiny_scenario().replace("\"cluster\"", "\"sweep\":{\"seeds\":150},\"cluster\""),
+        );
         let pipe = std::process::Stdio::piped;
         let mut process = Process::start(folder.command(SUITE).stdout(pipe()).stderr(pipe()));
         let journal = folder.join(&format!("out/{name}/journal.partial"));
@@ -94,30 +97,34 @@ fn an_interrupted_suite_keeps_finished_verdicts_and_the_same_command_resumes_it(
         let stderr = text(&output.stderr);
         assert!(status(&output) == 130 && stderr.starts_with(&format!("{name}.json: interrupted")), "{stderr}");
         assert!(stderr.contains("; the same command continues it"), "{stderr}");
-        folder.refused(&format!("run {name}.json -o out/{name} --set cluster.nodes=4"), 4, "repeat its own command");
-        assert_undisturbed(&folder);
+        folder.assert_refused(
+            &format!("run {name}.json -o out/{name} --set cluster.nodes=4"),
+            4,
+            "repeat its own command",
+        );
+        assert_matches_fresh_run(&folder);
     }
 }
 
 #[test]
-fn an_invalid_scenario_keeps_its_output_folder_from_another_of_the_same_name() {
+fn invalid_scenario_still_reserves_its_output_directory() {
     let named = |nodes: &str| {
-        tiny().replace("\"cluster\":{\"nodes\":3", &format!("\"name\":\"x\",\"cluster\":{{\"nodes\":{nodes}"))
+        tiny_scenario().replace("\"cluster\":{\"nodes\":3", &format!("\"name\":\"x\",\"cluster\":{{\"nodes\":{nodes}"))
     };
     let cut_off = named("3").split("\"clients\"").next().unwrap().to_string();
     for (file, invalid) in [("a/x.json", "{".into()), ("y.json", named("0")), ("y.json", cut_off)] {
         let folder = folder(&[(file, &named("3")), ("x.json", &named("4"))]);
-        folder.ok(&format!("run {file} x.json -o out"));
+        folder.run_ok(&format!("run {file} x.json -o out"));
         let before = folder.files("out/x");
         folder.write(file, invalid);
-        folder.exits(&format!("run {file} x.json -o out --force"), 2, &["out/x-2"]);
+        folder.assert_exit(&format!("run {file} x.json -o out --force"), 2, &["out/x-2"]);
         assert_same_files(&folder.files("out/x"), &before);
     }
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_suite_finishes_if_its_program_is_replaced_or_the_end_of_children_is_ignored() {
+fn suite_survives_deleted_binary_and_ignored_sigchld() {
     // The first command starts the program from a deleted file.
     for start in ["cp \"$0\" own; exec 3<own; rm own; exec /dev/fd/3", "trap '' CHLD; exec \"$0\""] {
         let (folder, mut shell) = (suite(), std::process::Command::new("bash"));

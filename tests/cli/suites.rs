@@ -25,7 +25,7 @@ fn scenarios() -> Folder {
 
 #[test]
 #[ignore = "slow"]
-fn the_worst_status_of_a_suite_is_shown_first_in_every_format() {
+fn every_format_shows_worst_suite_status_first() {
     for command in ["run", "run --seeds 2", "check --as-is --seeds 2"] {
         for (files, code, marks, sign) in [
             ("a.json b.json", 0, "✓✓✓", "✅"),
@@ -55,17 +55,17 @@ fn the_worst_status_of_a_suite_is_shown_first_in_every_format() {
 }
 
 #[test]
-fn scenarios_of_one_name_keep_their_own_results() {
+fn scenarios_with_same_name_get_separate_results() {
     let folder = scenarios();
     for (options, paths) in [("", ["results/a/run-1", "results/a-2/run-1"]), ("-o out", ["out/a", "out/a-2"])] {
-        folder.exits(&format!("run a.json bad/a.json --force {options}"), 1, &paths);
+        folder.assert_exit(&format!("run a.json bad/a.json --force {options}"), 1, &paths);
         assert_eq!(paths.map(|path| folder.json(&format!("{path}/summary.json"))["status"] == "held"), [true, false]);
     }
-    folder.refused("run a.json b.json --format csv", 2, "takes one scenario");
+    folder.assert_refused("run a.json b.json --format csv", 2, "takes one scenario");
 }
 
 #[test]
-fn the_where_option_keeps_matching_settings_and_their_expectations() {
+fn where_option_filters_settings_and_expectations() {
     // Node A is a replica, so R=1 takes two messages and a higher R takes four.
     let mut file = scenario(&json!([
         { "metric": "get.latency.max", "along": "r", "equals": ["2ms", "4ms", "4ms"] },
@@ -75,17 +75,17 @@ fn the_where_option_keeps_matching_settings_and_their_expectations() {
     file["sweep"] = json!({ "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2, 3] }] });
     let folder = folder(&[("s.json", &file.to_string())]);
     for command in ["run -o one --force", "sweep", "check --as-is --seeds 1"] {
-        folder.exits(&format!("{command} s.json --where r=2"), 1, &["leaves out 1 expectation"]);
-        folder.exits(&format!("{command} s.json --where r=3"), 0, &["leaves out 2 expectations"]);
-        folder.refused(&format!("{command} s.json --where r=4"), 2, "no point");
+        folder.assert_exit(&format!("{command} s.json --where r=2"), 1, &["leaves out 1 expectation"]);
+        folder.assert_exit(&format!("{command} s.json --where r=3"), 0, &["leaves out 2 expectations"]);
+        folder.assert_refused(&format!("{command} s.json --where r=4"), 2, "no point");
     }
-    folder.ok("replay one");
-    folder.exits("run s.json --where r=1 --where r=3 -o two", 1, &[]);
+    folder.run_ok("replay one");
+    folder.assert_exit("run s.json --where r=1 --where r=3 -o two", 1, &[]);
     assert_eq!(folder.table("two/runs.csv").iter().map(|run| run["r"].clone()).collect::<Vec<_>>(), ["1", "3"]);
 }
 
 #[test]
-fn the_where_option_handles_numeric_labels_and_invalid_combinations() {
+fn where_option_handles_numeric_labels_and_invalid_combinations() {
     let mut file = scenario(&json!([
         { "metric": "get.count", "where": { "n": "2" }, "equals": 1 },
         { "metric": "get.count", "where": { "r": 3 }, "equals": 0 },
@@ -93,24 +93,28 @@ fn the_where_option_handles_numeric_labels_and_invalid_combinations() {
     let points = [2, 3].map(|n| json!({ "label": n.to_string(), "set": { "cluster.replication.n": n } }));
     let reads = json!({ "name": "r", "path": "cluster.replication.r", "values": [1, 3] });
     file["sweep"] = json!({ "axes": [{ "name": "n", "points": points }, reads] });
-    folder(&[("s.json", &file.to_string())]).exits("run s.json --where n=2", 0, &["leaves out 1 ", "✓"]);
+    folder(&[("s.json", &file.to_string())]).assert_exit("run s.json --where n=2", 0, &["leaves out 1 ", "✓"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn quiet_commands_say_nothing_and_a_dry_drill_writes_nothing() {
+fn quiet_prints_nothing_and_dry_drill_writes_nothing() {
     let folder = scenarios();
-    assert_eq!(folder.exits("check bad/a.json --as-is --seeds 1 --quiet", 1, &[]), "");
-    assert_eq!(folder.exits("shrink bad/a.json --budget 5 --quiet", 0, &[]), "");
-    folder.exits("drill quickstart node-down --dry-run", 0, &["node-down", "CPU time"]);
+    assert_eq!(folder.assert_exit("check bad/a.json --as-is --seeds 1 --quiet", 1, &[]), "");
+    assert_eq!(folder.assert_exit("shrink bad/a.json --budget 5 --quiet", 0, &[]), "");
+    folder.assert_exit("drill quickstart node-down --dry-run", 0, &["node-down", "CPU time"]);
     assert!(!folder.join("results").exists());
 }
 
 #[test]
-fn a_scenario_without_expectations_is_not_counted_as_passed() {
+fn scenario_without_expectations_is_not_counted_as_passed() {
     let tested = scenario(&json!([{ "metric": "get.count", "equals": 1 }])).to_string();
     let dir = folder(&[("a.json", &tested), ("b.json", &scenario(&json!([])).to_string())]);
     for format in ["text", "markdown"] {
-        dir.exits(&format!("run a.json b.json --format {format}"), 0, &["1 passed, 1 without expectations", "– b"]);
+        dir.assert_exit(
+            &format!("run a.json b.json --format {format}"),
+            0,
+            &["1 passed, 1 without expectations", "– b"],
+        );
     }
 }

@@ -42,7 +42,7 @@ print -r -- $out
 "#;
 
 /// Returns the shell's completions for the last word of `line`.
-fn offered(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
+fn completion_candidates(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
     let mut command = Command::new(shell);
     match shell {
         "bash" => command.current_dir(folder.path()).args(["--norc", "-c", BASH, "bash"]),
@@ -56,7 +56,7 @@ fn offered(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn completes(shell: &str) {
+fn assert_completes(shell: &str) {
     let folder = folder(&[]);
     for (line, expected, unexpected) in [
         ("dynamo-sim sw", "sweep", "run"),
@@ -71,7 +71,7 @@ fn completes(shell: &str) {
         if (shell, expected) == ("fish", "quickstart") {
             continue;
         }
-        let words = offered(&folder, shell, line);
+        let words = completion_candidates(&folder, shell, line);
         let has = |word: &str| words.iter().any(|candidate| candidate == word);
         assert!(has(expected) && !has(unexpected), "{shell} offers for `{line}`: {words:?}");
     }
@@ -80,17 +80,17 @@ fn completes(shell: &str) {
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
 fn bash_completes_after_a_subcommand() {
-    completes("bash");
+    assert_completes("bash");
 }
 
 #[test]
 #[ignore = "needs fish"]
 fn fish_completes_after_a_subcommand() {
-    completes("fish");
+    assert_completes("fish");
 }
 
 #[test]
 #[ignore = "needs zsh"]
 fn zsh_completes_after_a_subcommand() {
-    completes("zsh");
+    assert_completes("zsh");
 }

@@ -25,7 +25,7 @@ fn every_file_in_scenarios_is_a_built_in_example() {
     }
 }
 
-fn title(file: &Path, setting: &Setting) -> String {
+fn setting_title(file: &Path, setting: &Setting) -> String {
     let stem = file.file_stem().expect("a file has a name").to_string_lossy();
     let values: Vec<String> =
         setting.values.iter().map(|value| format!("{}={}", value.axis, value.value.label())).collect();
@@ -34,7 +34,7 @@ fn title(file: &Path, setting: &Setting) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn every_example_becomes_a_run_in_every_setting() {
+fn every_example_setting_builds_a_run_config() {
     let mut failures = Vec::new();
     for file in json_files("scenarios") {
         let loaded = load_file(&file, &[]);
@@ -42,7 +42,7 @@ fn every_example_becomes_a_run_in_every_setting() {
             match run_config(&setting.spec, 1, &loaded.files) {
                 Ok(built) => assert_eq!(built.config.seed, 1),
                 Err(errors) => {
-                    failures.extend(errors.iter().map(|error| format!("{}: {error}", title(&file, setting))))
+                    failures.extend(errors.iter().map(|error| format!("{}: {error}", setting_title(&file, setting))))
                 }
             }
         }
@@ -51,11 +51,11 @@ fn every_example_becomes_a_run_in_every_setting() {
 }
 
 /// Returns a message for each violated step expectation of an example, and for each setting with unchecked steps.
-fn broken(file: &Path) -> Vec<String> {
+fn step_violations(file: &Path) -> Vec<String> {
     let loaded = load_file(file, &[]);
     let mut violations = Vec::new();
     for setting in &loaded.settings {
-        let title = title(file, setting);
+        let title = setting_title(file, setting);
         let built = run_config(&setting.spec, 1, &loaded.files).unwrap_or_else(|errors| panic!("{title}: {errors:?}"));
         let end = cluster::run(&built.config, &mut []);
         for result in &end.steps {
@@ -75,7 +75,7 @@ fn broken(file: &Path) -> Vec<String> {
 }
 
 #[test]
-fn scripted_examples_meet_the_expectations_of_their_steps() {
+fn scripted_examples_meet_step_expectations() {
     let scripted = |file: &PathBuf| {
         std::fs::read_to_string(file).is_ok_and(|text| {
             let value: serde_json::Value = serde_json::from_str(&text).expect("an example is JSON");
@@ -84,27 +84,27 @@ fn scripted_examples_meet_the_expectations_of_their_steps() {
         })
     };
     let broken: Vec<String> =
-        json_files("scenarios").iter().filter(|file| scripted(file)).flat_map(|file| broken(file)).collect();
+        json_files("scenarios").iter().filter(|file| scripted(file)).flat_map(|file| step_violations(file)).collect();
     assert!(broken.is_empty(), "every step comes out as its script says:\n{}", broken.join("\n"));
 }
 
 /// Long enough for each kind of event to occur once, and short enough to run every setting of every example.
-const GLIMPSE: Span = Span::from_ms(300);
+const SMOKE_TEST_DURATION: Span = Span::from_ms(300);
 
 #[test]
 #[ignore = "slow"]
-fn every_example_begins_to_run_in_every_setting() {
+fn every_example_setting_runs_briefly() {
     for file in json_files("scenarios") {
         let loaded = load_file(&file, &[]);
         for setting in &loaded.settings {
-            let title = title(&file, setting);
+            let title = setting_title(&file, setting);
             let mut spec = setting.spec.clone();
             // Long traces and large rings are left to the optimised build.
-            spec.duration = spec.duration.map(|duration| duration.min(GLIMPSE));
-            spec.settle = spec.settle.min(GLIMPSE);
+            spec.duration = spec.duration.map(|duration| duration.min(SMOKE_TEST_DURATION));
+            spec.settle = spec.settle.min(SMOKE_TEST_DURATION);
             let built = run_config(&spec, 1, &loaded.files).unwrap_or_else(|errors| panic!("{title}: {errors:?}"));
             let end = cluster::run(&built.config, &mut []);
-            let began = !spec.clients.is_empty() && spec.clients.iter().any(|group| group.start < GLIMPSE);
+            let began = !spec.clients.is_empty() && spec.clients.iter().any(|group| group.start < SMOKE_TEST_DURATION);
             let rate_is_low = title.contains("figure-6");
             assert!(end.events > 0 || !began || rate_is_low, "{title} has clients and events");
         }

@@ -17,23 +17,23 @@ use crate::common::{config, folder, read_json, root, run, text};
 
 const TRIALS: usize = 200_000;
 /// The trial count for tests that cover many deployments.
-const FEWER: usize = 100_000;
+const REDUCED_TRIALS: usize = 100_000;
 /// The `(R, W)` pairs that allow stale reads with N = 3.
-const PARTIAL: [(usize, usize); 3] = [(1, 1), (1, 2), (2, 1)];
+const PARTIAL_QUORUMS: [(usize, usize); 3] = [(1, 1), (1, 2), (2, 1)];
 
 /// Delay distributions of the legs W, A, R and S.
-type Four = [Dist; 4];
+type LegDelays = [Dist; 4];
 
-fn all_like(write: Dist, other: Dist) -> Four {
+fn leg_delays(write: Dist, other: Dist) -> LegDelays {
     [write, other.clone(), other.clone(), other]
 }
 
-fn ssd() -> Four {
-    all_like(Dist::lnkd_ssd(), Dist::lnkd_ssd())
+fn ssd() -> LegDelays {
+    leg_delays(Dist::lnkd_ssd(), Dist::lnkd_ssd())
 }
 
-fn disk() -> Four {
-    all_like(Dist::lnkd_disk_write(), Dist::lnkd_ssd())
+fn disk() -> LegDelays {
+    leg_delays(Dist::lnkd_disk_write(), Dist::lnkd_ssd())
 }
 
 /// Returns an exponential distribution with `rate` per millisecond.
@@ -41,28 +41,28 @@ fn exponential(rate: f64) -> Dist {
     Dist::Exponential { mean: 1e6 / rate }
 }
 
-fn legs(delays: &Four) -> Legs {
+fn legs(delays: &LegDelays) -> Legs {
     let [write, ack, read, response] = delays.each_ref().map(DelaySampler::of);
     Legs { write, ack, read, response }
 }
 
-fn of_three(delays: &Four) -> Deployment {
+fn three_replicas(delays: &LegDelays) -> Deployment {
     Deployment::of(vec![legs(delays); 3])
 }
 
 /// Statistics by name: `1,1 p0`, `1,1 t99` (ms), `r1 p50`, `w2 p999`.
-type Numbers = BTreeMap<String, f64>;
+type Statistics = BTreeMap<String, f64>;
 
-fn numbers(outcome: &Prediction) -> Numbers {
+fn statistics(outcome: &Prediction) -> Statistics {
     let ms = |estimate: Estimate| estimate.value / 1e6;
-    let mut stats = Numbers::new();
+    let mut stats = Statistics::new();
     for k in 1..=3 {
         for (name, q) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
             stats.insert(format!("r{k} {name}"), ms(outcome.reads(k).quantile(q)));
             stats.insert(format!("w{k} {name}"), ms(outcome.writes(k).quantile(q)));
         }
     }
-    for (r, w) in PARTIAL {
+    for (r, w) in PARTIAL_QUORUMS {
         stats.insert(format!("{r},{w} p0"), outcome.waits(r, w).share_up_to(0).value);
         stats.insert(format!("{r},{w} t99"), ms(outcome.waits(r, w).quantile(0.99)));
         stats.insert(format!("{r},{w} t999"), ms(outcome.waits(r, w).quantile(0.999)));
@@ -72,7 +72,7 @@ fn numbers(outcome: &Prediction) -> Numbers {
 
 /// Lists the statistics that differ from `reference` by more than four standard errors plus one nanosecond tick.
 /// `reference` holds each value with the standard error of a single trial.
-fn disagreements(measured: &Numbers, reference: &BTreeMap<String, (f64, f64)>, trials: usize) -> Vec<String> {
+fn disagreements(measured: &Statistics, reference: &BTreeMap<String, (f64, f64)>, trials: usize) -> Vec<String> {
     let limit = |se1: f64| 4.0 * se1 / sqrt(trials as f64) + 1e-6;
     let wrong = reference.iter().filter(|(name, (value, se1))| (measured[*name] - value).abs() > limit(*se1));
     wrong.map(|(name, (value, se1))| format!("{name}: {}, not {value} ± {}", measured[name], limit(*se1))).collect()
@@ -94,7 +94,7 @@ fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
             }
         }
     }
-    for (r, w) in PARTIAL {
+    for (r, w) in PARTIAL_QUORUMS {
         let cell = &entry["RW"][format!("{r},{w}")];
         for name in ["p0", "t99", "t999"] {
             values.insert(format!("{r},{w} {name}"), (number(&cell[name]), number(&cell[format!("{name}_se1")])));
@@ -105,23 +105,23 @@ fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
 
 #[test]
 #[ignore = "slow"]
-fn published_environments_come_out_at_every_r_and_w() {
+fn published_environments_match_for_every_r_and_w() {
     let file = read_json(REFERENCE);
     for (name, delays) in [("LNKD-SSD", ssd()), ("LNKD-DISK", disk())] {
-        let outcome = simulate(&of_three(&delays), &all_pairs(3), TRIALS, 1);
-        let wrong = disagreements(&numbers(&outcome), &reference(&file, name), TRIALS);
+        let outcome = simulate(&three_replicas(&delays), &all_pairs(3), TRIALS, 1);
+        let wrong = disagreements(&statistics(&outcome), &reference(&file, name), TRIALS);
         assert!(wrong.is_empty(), "{name}: {wrong:#?}");
     }
 }
 
 /// The correct model, and plausible ways to implement it wrongly.
 #[derive(Clone, Copy, PartialEq, Debug)]
-enum Wiring {
-    Right,
+enum ModelVariant {
+    Correct,
     /// A read queries only R replicas, sampled anew in each trial.
     AsksOnlyR,
     /// The value is read when the response arrives.
-    JudgedAtReply,
+    ValueReadAtReply,
     /// The coordinators are two of the replicas, and their own legs take no time.
     OwnLegsAreFree,
     /// The inequality points the way the paper prints it: fresh if w_t + t + R <= W.
@@ -131,7 +131,7 @@ enum Wiring {
 }
 
 /// Runs trials without any code from `wars`, evaluating each R, W and time separately.
-fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
+fn brute_force(delays: &LegDelays, wiring: ModelVariant, trials: usize) -> Statistics {
     let [write, ack, read, response] = delays.each_ref().map(Dist::compile);
     let mut random = Stream::new(5, Purpose::Prediction, 99);
     // Indexed by R and W. Write latencies are at R = 0, and read latencies at W = 0.
@@ -140,12 +140,12 @@ fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
         let (write_coordinator, read_coordinator) = (random.below(3) as usize, random.below(3) as usize);
         let mut draw = |sampler: &dynamo_sim::kernel::dist::Sampler, replica: usize, coordinator: usize| {
             let ms = sampler.sample(random.bits()) as f64 / 1e6;
-            if wiring == Wiring::OwnLegsAreFree && replica == coordinator { 0.0 } else { ms }
+            if wiring == ModelVariant::OwnLegsAreFree && replica == coordinator { 0.0 } else { ms }
         };
         let w: Vec<f64> = (0..3).map(|replica| draw(&write, replica, write_coordinator)).collect();
         let a: Vec<f64> = (0..3).map(|replica| draw(&ack, replica, write_coordinator)).collect();
         let r: Vec<f64> = (0..3).map(|replica| draw(&read, replica, read_coordinator)).collect();
-        let back = if wiring == Wiring::ResponseAsWrite { &write } else { &response };
+        let back = if wiring == ModelVariant::ResponseAsWrite { &write } else { &response };
         let s: Vec<f64> = (0..3).map(|replica| draw(back, replica, read_coordinator)).collect();
         let mut acks: Vec<f64> = (0..3).map(|replica| w[replica] + a[replica]).collect();
         acks.sort_by(f64::total_cmp);
@@ -155,14 +155,15 @@ fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
         let mut order: Vec<usize> = (0..3).collect();
         random.shuffle(&mut order);
         for k in 1..=3 {
-            let mut queried = if wiring == Wiring::AsksOnlyR { order[..k].to_vec() } else { order.clone() };
+            let mut queried = if wiring == ModelVariant::AsksOnlyR { order[..k].to_vec() } else { order.clone() };
             queried.sort_by(|x, y| (r[*x] + s[*x]).total_cmp(&(r[*y] + s[*y])));
             columns[k][0].push(r[queried[k - 1]] + s[queried[k - 1]]);
             for w_count in 1..=3 - k.min(2) {
                 let deficits = queried[..k].iter().map(|&replica| {
-                    let seen_at = if wiring == Wiring::JudgedAtReply { r[replica] + s[replica] } else { r[replica] };
+                    let seen_at =
+                        if wiring == ModelVariant::ValueReadAtReply { r[replica] + s[replica] } else { r[replica] };
                     match wiring {
-                        Wiring::AsPrinted => seen_at - w[replica] + acks[w_count - 1],
+                        ModelVariant::AsPrinted => seen_at - w[replica] + acks[w_count - 1],
                         _ => w[replica] - seen_at - acks[w_count - 1],
                     }
                 });
@@ -171,7 +172,7 @@ fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
             }
         }
     }
-    let mut stats = Numbers::new();
+    let mut stats = Statistics::new();
     for (index, mut column) in columns.into_iter().flatten().enumerate().filter(|(_, column)| !column.is_empty()) {
         let name = match (index / 4, index % 4) {
             (0, w) => format!("w{w}"),
@@ -194,12 +195,17 @@ fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
 
 #[test]
 #[ignore = "slow"]
-fn the_reference_values_detect_incorrect_variants_of_the_model() {
+fn reference_values_detect_incorrect_model_variants() {
     let file = read_json(REFERENCE);
-    let wirings =
-        [Wiring::AsksOnlyR, Wiring::JudgedAtReply, Wiring::OwnLegsAreFree, Wiring::AsPrinted, Wiring::ResponseAsWrite];
+    let wirings = [
+        ModelVariant::AsksOnlyR,
+        ModelVariant::ValueReadAtReply,
+        ModelVariant::OwnLegsAreFree,
+        ModelVariant::AsPrinted,
+        ModelVariant::ResponseAsWrite,
+    ];
     let trials = TRIALS / 5;
-    let right = brute_force(&disk(), Wiring::Right, trials);
+    let right = brute_force(&disk(), ModelVariant::Correct, trials);
     let exact = reference(&file, "LNKD-DISK");
     assert_eq!(disagreements(&right, &exact, trials), [""; 0], "brute force is right itself");
     for wiring in wirings {
@@ -207,12 +213,13 @@ fn the_reference_values_detect_incorrect_variants_of_the_model() {
         assert!(!found.is_empty(), "{wiring:?} passes for the model");
         let sees_staleness = found.iter().any(|message| message.contains("p0"));
         assert!(
-            sees_staleness || wiring == Wiring::ResponseAsWrite,
+            sees_staleness || wiring == ModelVariant::ResponseAsWrite,
             "{wiring:?} changes the share of fresh reads: {found:?}"
         );
     }
     // Querying only R replicas shows up as slow reads, regardless of the write delays.
-    let found = disagreements(&brute_force(&ssd(), Wiring::AsksOnlyR, trials), &reference(&file, "LNKD-SSD"), trials);
+    let found =
+        disagreements(&brute_force(&ssd(), ModelVariant::AsksOnlyR, trials), &reference(&file, "LNKD-SSD"), trials);
     assert!(found.iter().any(|message| message.starts_with("r1 p999")), "{found:?}");
 }
 
@@ -256,8 +263,8 @@ fn exponential_delays_agree_with_their_closed_forms() {
         (0.1, [0.419559, 0.713221, 0.757302], [63.6379, 56.5871, 27.4591]),
     ];
     for (rate, fresh, after) in table {
-        let deployment = of_three(&all_like(exponential(rate), exponential(1.0)));
-        let outcome = simulate(&deployment, &PARTIAL, FEWER, 1);
+        let deployment = three_replicas(&leg_delays(exponential(rate), exponential(1.0)));
+        let outcome = simulate(&deployment, &PARTIAL_QUORUMS, REDUCED_TRIALS, 1);
         for (index, (r, w, stale, decay)) in closed_forms(rate).into_iter().enumerate() {
             let name = format!("rate {rate}, r {r}, w {w}");
             assert!((1.0 - stale - fresh[index]).abs() < 1.5e-6, "{name}: the closed form gives {}", 1.0 - stale);
@@ -265,13 +272,13 @@ fn exponential_delays_agree_with_their_closed_forms() {
             for t in [0.0, 0.5, 2.0, 10.0] {
                 let expected = 1.0 - stale * exp(-decay * t);
                 let share = waits.share_up_to((t * 1e6) as u64).value;
-                let limit = 4.0 * sqrt(expected * (1.0 - expected) / FEWER as f64) + 1e-5;
+                let limit = 4.0 * sqrt(expected * (1.0 - expected) / REDUCED_TRIALS as f64) + 1e-5;
                 assert!((share - expected).abs() < limit, "{name}: {share} at {t} ms, not {expected} ± {limit}");
             }
             for q in [0.99, 0.999] {
                 let expected = (ln(stale / (1.0 - q)) / decay).max(0.0);
                 // The density there is decay · (1 - q).
-                let limit = 4.0 * sqrt(q / (1.0 - q) / FEWER as f64) / decay + 1e-5;
+                let limit = 4.0 * sqrt(q / (1.0 - q) / REDUCED_TRIALS as f64) / decay + 1e-5;
                 let found = waits.quantile(q).value / 1e6;
                 assert!((found - expected).abs() < limit, "{name}: {found} ms at {q}, not {expected} ± {limit}");
                 assert!(
@@ -284,9 +291,9 @@ fn exponential_delays_agree_with_their_closed_forms() {
 }
 
 #[test]
-fn quorums_that_overlap_are_always_fresh() {
-    for delays in [ssd(), disk(), all_like(exponential(0.1), exponential(1.0))] {
-        let outcome = simulate(&of_three(&delays), &all_pairs(3), 50_000, 2);
+fn overlapping_quorums_are_always_fresh() {
+    for delays in [ssd(), disk(), leg_delays(exponential(0.1), exponential(1.0))] {
+        let outcome = simulate(&three_replicas(&delays), &all_pairs(3), 50_000, 2);
         for (r, w) in all_pairs(3) {
             let share = outcome.waits(r, w).share_up_to(0).value;
             assert_eq!(share == 1.0, r + w > 3, "r {r}, w {w}: {share}");
@@ -295,13 +302,13 @@ fn quorums_that_overlap_are_always_fresh() {
 }
 
 #[test]
-fn scaling_all_delays_scales_the_visibility_time_and_keeps_the_stale_share() {
+fn scaling_delays_scales_visibility_but_not_stale_fraction() {
     let simulate_at = |scale: f64| {
-        let deployment = of_three(&all_like(exponential(0.5 / scale), exponential(1.0 / scale)));
-        simulate(&deployment, &PARTIAL, 50_000, 3)
+        let deployment = three_replicas(&leg_delays(exponential(0.5 / scale), exponential(1.0 / scale)));
+        simulate(&deployment, &PARTIAL_QUORUMS, 50_000, 3)
     };
     let (one, seven) = (simulate_at(1.0), simulate_at(7.0));
-    for (r, w) in PARTIAL {
+    for (r, w) in PARTIAL_QUORUMS {
         let (a, b) = (one.waits(r, w), seven.waits(r, w));
         assert!((a.share_up_to(0).value - b.share_up_to(0).value).abs() < 1e-4);
         let ratio = b.quantile(0.99).value / a.quantile(0.99).value;
@@ -313,29 +320,30 @@ fn scaling_all_delays_scales_the_visibility_time_and_keeps_the_stale_share() {
 #[ignore = "slow"]
 fn replicas_with_different_delays_match_the_reference_values() {
     let file = read_json(REFERENCE);
-    let ms = |w: f64| all_like(exponential(w), exponential(1.0));
+    let ms = |w: f64| leg_delays(exponential(w), exponential(1.0));
     let cases = [
         ("EXP one W=.1", [ms(0.1), ms(1.0), ms(1.0)]),
         ("EXP two W=.1", [ms(0.1), ms(0.1), ms(1.0)]),
         ("EXP one W=.5", [ms(0.5), ms(1.0), ms(1.0)]),
         ("1 DISK+2 SSD", [disk(), ssd(), ssd()]),
         ("2 DISK+1 SSD", [disk(), disk(), ssd()]),
-        ("EXP one replica all-legs .1", [all_like(exponential(0.1), exponential(0.1)), ms(1.0), ms(1.0)]),
+        ("EXP one replica all-legs .1", [leg_delays(exponential(0.1), exponential(0.1)), ms(1.0), ms(1.0)]),
     ];
     for (name, replicas) in cases {
-        let outcome = simulate(&Deployment::of(replicas.iter().map(legs).collect()), &PARTIAL, FEWER, 1);
-        for (r, w) in PARTIAL {
+        let outcome =
+            simulate(&Deployment::of(replicas.iter().map(legs).collect()), &PARTIAL_QUORUMS, REDUCED_TRIALS, 1);
+        for (r, w) in PARTIAL_QUORUMS {
             let expected = file["heterogeneous_replicas_mc"][name][format!("{r},{w}")]["p0"].as_f64().expect("a share");
             let found = outcome.waits(r, w).share_up_to(0).value;
             // The reference has its own sampling error, from five million trials.
-            let limit = 4.0 * sqrt(expected * (1.0 - expected) * (1.0 / FEWER as f64 + 1.0 / 5e6));
+            let limit = 4.0 * sqrt(expected * (1.0 - expected) * (1.0 / REDUCED_TRIALS as f64 + 1.0 / 5e6));
             assert!((found - expected).abs() < limit, "{name}, r {r}, w {w}: {found}, not {expected} ± {limit}");
         }
     }
 }
 
 /// Returns the deployment for a scenario's first setting.
-fn of_scenario(source: &dyn Source, set: &[(String, String)]) -> Deployment {
+fn scenario_deployment(source: &dyn Source, set: &[(String, String)]) -> Deployment {
     let loaded = load(source, set).unwrap_or_else(|errors| panic!("{errors}"));
     let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it is a run");
     trial_setup(&built.config, &questions(&built.config)[0]).expect("it can be predicted").deployment
@@ -351,10 +359,10 @@ fn one_region(fit: &str) -> Memory {
 }
 
 #[test]
-fn both_exponents_of_the_yammer_latency_fit_give_their_own_values() {
+fn both_yammer_fit_exponents_match_their_expected_values() {
     // P(fresh at 0) and write P99.9 at R = W = 1, for the exponent 3.5 used in the computation and the printed 3.35.
     for (fit, fresh, write) in [("ymmr", 0.8930, 10.77), ("ymmr_as_printed", 0.8872, 11.12)] {
-        let deployment = of_scenario(&one_region(fit), &[]);
+        let deployment = scenario_deployment(&one_region(fit), &[]);
         assert_eq!(deployment.legs.len(), 1, "racks without a delay of their own make no difference");
         let outcome = simulate(&deployment, &[(1, 1)], TRIALS, 1);
         let share = outcome.waits(1, 1).share_up_to(0);
@@ -371,8 +379,8 @@ fn both_exponents_of_the_yammer_latency_fit_give_their_own_values() {
 fn wide_area_predictions_place_writer_and_reader_independently() {
     let path = root().join("scenarios/pbs-wan.json");
     let source = Disk::open(&path.to_string_lossy()).expect("it is there");
-    let deployment = of_scenario(&source, &[]);
-    let found = numbers(&simulate(&deployment, &all_pairs(3), TRIALS, 1));
+    let deployment = scenario_deployment(&source, &[]);
+    let found = statistics(&simulate(&deployment, &all_pairs(3), TRIALS, 1));
     // Brute force: one replica per site, and 75 ms more on each leg that leaves a site.
     let mut random = Stream::new(8, Purpose::Prediction, 7);
     let (write, other) = (Dist::lnkd_disk_write().compile(), Dist::lnkd_ssd().compile());
@@ -390,7 +398,7 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
         let mut acks: Vec<u64> = trial.iter().map(|legs| legs[0] + legs[1]).collect();
         acks.sort_unstable();
         trial.sort_by_key(|legs| legs[2] + legs[3]);
-        for (index, (r, w)) in PARTIAL.into_iter().enumerate() {
+        for (index, (r, w)) in PARTIAL_QUORUMS.into_iter().enumerate() {
             fresh[index] += u32::from(trial[..r].iter().any(|legs| acks[w - 1] + legs[2] >= legs[0]));
         }
         for k in 0..3 {
@@ -398,7 +406,7 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
             latencies[3 + k].push(trial[k][2] + trial[k][3]);
         }
     }
-    for (index, (r, w)) in PARTIAL.into_iter().enumerate() {
+    for (index, (r, w)) in PARTIAL_QUORUMS.into_iter().enumerate() {
         let (predicted, expected) = (found[&format!("{r},{w} p0")], f64::from(fresh[index]) / TRIALS as f64);
         let limit = 4.0 * sqrt(2.0 * expected * (1.0 - expected) / TRIALS as f64);
         assert!((predicted - expected).abs() < limit, "r {r}, w {w}: {predicted}, not {expected} ± {limit}");
@@ -413,17 +421,17 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
 }
 
 #[test]
-fn a_slow_link_delays_only_its_own_replica_and_direction() {
+fn slow_link_delays_only_its_replica_and_direction() {
     let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": ["a", "b", "c", { "name": "x", "capacity": 0 }] },
         "network": { "within_region": "1ms", "links": [ { "from": "x", "to": "b", "delay": "9ms" } ] },
         "clients": [ { "name": "users", "arrival": { "open": { "rate": "10/s" } }, "routing": { "load_balancer": { "among": "x" } } } ] }"#;
-    let outcome = simulate(&of_scenario(&Memory::new("link.json", text), &[]), &all_pairs(3), 1_000, 1);
+    let outcome = simulate(&scenario_deployment(&Memory::new("link.json", text), &[]), &all_pairs(3), 1_000, 1);
     let exact = |k: usize| (outcome.writes(k).quantile(0.001).value, outcome.writes(k).quantile(0.999).value);
     assert_eq!([exact(1), exact(2), exact(3)], [(2e6, 2e6), (2e6, 2e6), (10e6, 10e6)], "there 9 ms, back 1 ms");
 }
 
 #[test]
-fn a_group_that_writes_is_predicted_from_its_own_writes() {
+fn writing_group_is_predicted_from_its_own_writes() {
     let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3, "regions": ["e", "w"] },
         "network": { "within_region": "1ms", "between_regions": "20ms" },
         "clients": [
@@ -479,7 +487,7 @@ const SMALL: &str = r#"{ "version": 1, "duration": "4s",
   "sweep": { "seeds": 2, "axes": [ { "name": "w", "path": "cluster.replication.w", "values": [1, 3] } ] } }"#;
 
 #[test]
-fn the_same_seed_gives_the_same_bytes() {
+fn output_depends_on_seed_but_not_on_jobs() {
     let with = |more: &[&str]| {
         let arguments = [&["--trials", "20000", "--format", "csv"], more].concat();
         predict(SMALL, &arguments).expect("it can be predicted")
@@ -496,7 +504,7 @@ fn the_same_seed_gives_the_same_bytes() {
 
 #[test]
 #[ignore = "slow"]
-fn the_ladder_leads_from_the_model_to_what_the_runs_show() {
+fn ladder_steps_from_model_to_full_simulation() {
     let output =
         predict(SMALL, &["--trials", "20000", "--ladder", "--all", "--format", "json"]).expect("it can be predicted");
     let output: Json = serde_json::from_str(&output).expect("it is JSON");
@@ -538,7 +546,7 @@ fn the_ladder_leads_from_the_model_to_what_the_runs_show() {
 }
 
 #[test]
-fn scenarios_that_cannot_be_predicted_are_refused_with_the_reason() {
+fn unsupported_scenarios_are_rejected_with_reason() {
     let cases = [
         (
             r#""cluster": { "nodes": 3 }, "script": [ { "at": "0s", "client": "z", "get": { "key": "K" } } ]"#,
@@ -570,7 +578,7 @@ fn scenarios_that_cannot_be_predicted_are_refused_with_the_reason() {
 
 #[test]
 #[ignore = "slow"]
-fn lines_fit_into_a_hundred_columns() {
+fn output_fits_in_100_columns() {
     let output = predict(SMALL, &["--trials", "20000", "--ladder", "--all"]).expect("it can be predicted");
     let long: Vec<&str> = output.lines().filter(|line| line.chars().count() > 100).collect();
     assert!(long.is_empty(), "{long:#?}");

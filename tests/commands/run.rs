@@ -27,25 +27,25 @@ const LOAD: &str = r#"{
 }"#;
 
 /// Returns a folder whose `pair.json` is [`PAIR`] with the given expectations.
-fn pair(expect: &str) -> Folder {
+fn folder_with_expectations(expect: &str) -> Folder {
     folder(&[("pair.json", &PAIR.replace("EXPECT", expect))])
 }
 
 /// Returns a folder with one run of [`LOAD`] in `out`.
 fn run_under_load(seed: u64) -> Folder {
     let folder = folder(&[("load.json", LOAD)]);
-    folder.ok(&format!("run load.json --seed {seed} --set sweep=null -o out"));
+    folder.run_ok(&format!("run load.json --seed {seed} --set sweep=null -o out"));
     folder
 }
 
-fn status_of(expect: &str) -> i32 {
-    status(&pair(expect).run("run pair.json"))
+fn exit_status(expect: &str) -> i32 {
+    status(&folder_with_expectations(expect).run("run pair.json"))
 }
 
 #[test]
-fn a_run_writes_its_metrics_to_disk() {
-    let folder = pair(r#"{ "metric": "stale.reads", "equals": 0 }"#);
-    folder.ok("run pair.json -o a");
+fn run_writes_metrics_to_disk() {
+    let folder = folder_with_expectations(r#"{ "metric": "stale.reads", "equals": 0 }"#);
+    folder.run_ok("run pair.json -o a");
     let names: Vec<_> = folder.files("a").into_keys().collect();
     let expected = [
         "distributions.csv",
@@ -71,15 +71,15 @@ fn a_run_writes_its_metrics_to_disk() {
     );
     assert_eq!(summary["clients"]["bob"]["get.count"], json!(1));
     // A second run gives the same bytes.
-    folder.ok("run pair.json -o b");
+    folder.run_ok("run pair.json -o b");
     assert_eq!(folder.files("a"), folder.files("b"));
 }
 
 #[test]
-fn the_history_of_a_run_is_written_and_judged() {
-    let folder = pair("");
-    folder.ok("run pair.json -o plain");
-    folder.ok("run pair.json -o out --history");
+fn run_history_is_written_and_checked() {
+    let folder = folder_with_expectations("");
+    folder.run_ok("run pair.json -o plain");
+    folder.run_ok("run pair.json -o out --history");
     assert_eq!(folder.read("out/history.jsonl"), GOLDEN_HISTORY);
     let check = History::load(folder.join("out/history.jsonl"), None).expect("it is a history").check();
     assert_eq!(check.keys().collect::<Vec<_>>(), [("K", Status::Passed)]);
@@ -88,7 +88,7 @@ fn the_history_of_a_run_is_written_and_judged() {
     assert_eq!(folder.json("plain/manifest.json")["digests"], manifest["digests"]);
     let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(GOLDEN_HISTORY.as_bytes()));
     assert_eq!(manifest["files"]["history.jsonl"], json!(hash));
-    folder.ok("run pair.json -o field --set measure.history=true");
+    folder.run_ok("run pair.json -o field --set measure.history=true");
     assert_eq!(folder.read("field/history.jsonl"), GOLDEN_HISTORY);
 }
 
@@ -101,17 +101,17 @@ const GOLDEN_HISTORY: &str = r#"{"format":"dynamo-sim history","version":2,"obje
 "#;
 
 #[test]
-fn the_exit_status_reflects_the_verdict() {
-    assert_eq!(status_of(r#"{ "metric": "get.count", "equals": 1 }"#), 0);
-    assert_eq!(status_of(r#"{ "metric": "get.count", "above": 1 }"#), 1);
-    assert_eq!(status_of(r#"{ "metric": "get.latency.p999", "at_most": "1s" }"#), 3, "one sample is no percentile");
-    assert_eq!(status_of(r#"{ "metric": "lost.writes", "equals": 0 }"#), 0);
-    assert_eq!(status_of(r#"{ "metric": "no.such.metric", "equals": 0 }"#), 2);
-    assert_eq!(status_of(r#"{ "property": "lists_are_distinct" }, { "property": "ranges_cover_ring" }"#), 0);
+fn run_exit_status_reflects_verdict() {
+    assert_eq!(exit_status(r#"{ "metric": "get.count", "equals": 1 }"#), 0);
+    assert_eq!(exit_status(r#"{ "metric": "get.count", "above": 1 }"#), 1);
+    assert_eq!(exit_status(r#"{ "metric": "get.latency.p999", "at_most": "1s" }"#), 3, "one sample is no percentile");
+    assert_eq!(exit_status(r#"{ "metric": "lost.writes", "equals": 0 }"#), 0);
+    assert_eq!(exit_status(r#"{ "metric": "no.such.metric", "equals": 0 }"#), 2);
+    assert_eq!(exit_status(r#"{ "property": "lists_are_distinct" }, { "property": "ranges_cover_ring" }"#), 0);
 }
 
 #[test]
-fn the_manifest_names_every_file_by_its_hash() {
+fn manifest_lists_hash_of_every_file() {
     let folder = run_under_load(3);
     let (files, manifest) = (folder.files("out"), folder.json("out/manifest.json"));
     let others: Vec<_> = files.iter().filter(|(name, _)| *name != "manifest.json").collect();
@@ -153,7 +153,7 @@ fn the_manifest_names_every_file_by_its_hash() {
 }
 
 #[test]
-fn the_histograms_of_a_run_are_read_back_whole() {
+fn histogram_log_decodes_and_matches_latency_table() {
     use dynamo_sim_data::files::histogram_log::decode_base64;
     use hdrhistogram::serialization::Deserializer;
     use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
@@ -180,8 +180,8 @@ fn the_histograms_of_a_run_are_read_back_whole() {
 #[test]
 fn results_do_not_depend_on_the_number_of_jobs() {
     let folder = folder(&[("load.json", LOAD)]);
-    folder.ok("run load.json -j 1 -o one");
-    folder.ok("run load.json -j 3 -o three");
+    folder.run_ok("run load.json -j 1 -o one");
+    folder.run_ok("run load.json -j 3 -o three");
     let files = folder.files("one");
     assert_eq!(files, folder.files("three"));
     let runs = text(&files["runs.csv"]);
@@ -205,7 +205,7 @@ fn results_do_not_depend_on_the_number_of_jobs() {
 }
 
 #[test]
-fn a_fault_shows_in_windows_nodes_and_timeline() {
+fn fault_appears_in_windows_nodes_and_timeline() {
     let folder = run_under_load(7);
     let summary = folder.json("out/summary.json");
     let number = |json: &Json| json.as_f64().unwrap_or_else(|| panic!("{json} is no number in {summary}"));
@@ -234,28 +234,29 @@ fn a_fault_shows_in_windows_nodes_and_timeline() {
 }
 
 #[test]
-fn output_that_cannot_be_written_is_refused_before_the_run() {
-    let folder = pair("");
+fn unwritable_output_is_rejected_before_run() {
+    let folder = folder_with_expectations("");
     folder.write("file", "");
-    folder.exits("run pair.json -o file", 4, &[]);
+    folder.assert_exit("run pair.json -o file", 4, &[]);
     folder.write("full/mine.txt", "keep");
-    folder.exits("run pair.json -o full", 4, &[]);
+    folder.assert_exit("run pair.json -o full", 4, &[]);
     assert_eq!(folder.files("full").len(), 1, "nothing was written");
-    folder.ok("run pair.json -o full --force");
+    folder.run_ok("run pair.json -o full --force");
 }
 
 #[test]
-fn bad_input_has_its_own_exit_status() {
+fn invalid_input_exits_with_status_2() {
     let folder = folder(&[("torn.json", "{"), ("load.json", LOAD)]);
     for input in ["torn.json", "missing.json", r#"load.json --set sweep.seeds="1..9000000000""#] {
-        folder.exits(&format!("run {input} -o out"), 2, &[]);
+        folder.assert_exit(&format!("run {input} -o out"), 2, &[]);
     }
     assert!(!folder.join("out").exists(), "nothing is written for a scenario that cannot run");
 }
 
 #[test]
-fn the_text_summarizes_the_run() {
-    let folder = pair(r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
+fn text_summary_matches_golden_output() {
+    let folder =
+        folder_with_expectations(r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
     let text =
         Scenario::load(folder.join("pair.json")).and_then(|scenario| scenario.run()).expect("it runs").details(80);
     let plain = anstream::adapter::strip_str(&text).to_string();

@@ -16,7 +16,7 @@ pub fn project() -> Folder {
 
 /// Runs `command` in a folder that contains `SCENARIO`. `overrides` is whitespace-separated.
 pub fn invoke(command: &str, overrides: &str) -> Invocation {
-    Invocation::of(command, SCENARIO, &overrides.split_whitespace().collect::<Vec<_>>())
+    Invocation::new(command, SCENARIO, &overrides.split_whitespace().collect::<Vec<_>>())
 }
 
 pub fn run(overrides: &str) -> Invocation {
@@ -32,13 +32,13 @@ pub fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
 
 /// Asserts that `before` prints `complaint`, and that `after` passes without printing it and shows no more harm.
 #[track_caller]
-pub fn assert_cured(complaint: &str, before: &Invocation, after: &Invocation) {
-    before.must_say(complaint);
-    after.must_pass().must_not_say(complaint);
-    assert!(after.metric("ops.success") >= before.metric("ops.success"), "{}", after.screen);
+pub fn assert_advice_resolves(complaint: &str, before: &Invocation, after: &Invocation) {
+    before.assert_prints(complaint);
+    after.assert_success().assert_does_not_print(complaint);
+    assert!(after.metric("ops.success") >= before.metric("ops.success"), "{}", after.output);
     for harm in ["stale.reads", "lost.writes"] {
         // `lost.writes` is absent from a run without writes.
         let count = |run: &Invocation| run.summary()["metrics"][harm].as_f64().unwrap_or(0.0);
-        assert!(count(after) <= count(before), "{harm}: {}", after.screen);
+        assert!(count(after) <= count(before), "{harm}: {}", after.output);
     }
 }

@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load};
 
-use crate::common::{config_of, root};
+use crate::common::{build_run_config, root};
 
 pub const ROUND_TRIPS: &str = r#"{ "version": 1, "duration": "1s",
     "cluster": { "nodes": 3, "regions": ["london", "tokyo", "sydney"] },
@@ -20,7 +20,7 @@ pub fn fixture_file(name: &str) -> Vec<u8> {
 }
 
 /// Loads `scenario` with `data` as its data file. Errors are returned as text.
-pub fn with_data(scenario: &str, data: impl Into<Vec<u8>>) -> Result<Loaded, String> {
+pub fn load_with_data(scenario: &str, data: impl Into<Vec<u8>>) -> Result<Loaded, String> {
     let mut source = Memory::new("x.json", scenario);
     source.files.insert("data".into(), data.into());
     load(&source, &[]).map_err(|errors| errors.to_string())
@@ -28,7 +28,7 @@ pub fn with_data(scenario: &str, data: impl Into<Vec<u8>>) -> Result<Loaded, Str
 
 /// Returns the `Debug` output of the run configuration, so that two configurations can be compared.
 #[track_caller]
-pub fn run_of(scenario: &str, data: impl Into<Vec<u8>>) -> String {
-    let config = config_of(&with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
+pub fn config_debug_string(scenario: &str, data: impl Into<Vec<u8>>) -> String {
+    let config = build_run_config(&load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
     format!("{config:?}")
 }

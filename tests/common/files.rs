@@ -67,13 +67,13 @@ pub fn rust_files_below(directory: impl AsRef<Path>) -> Vec<PathBuf> {
 /// Compares `actual` with a golden file, or rewrites the file if `UPDATE_GOLDEN` is set.
 #[track_caller]
 pub fn assert_golden(path: &str, actual: &str, update_command: &str) {
-    if is_renewing() {
+    if is_updating_golden() {
         write(&root().join(path), actual);
     }
     assert_eq!(read(path), actual, "{path} differs; if it should, renew it: {update_command}");
 }
 
-pub fn is_renewing() -> bool {
+pub fn is_updating_golden() -> bool {
     std::env::var_os("UPDATE_GOLDEN").is_some()
 }
 
@@ -92,7 +92,7 @@ pub fn write(path: &Path, bytes: impl AsRef<[u8]>) {
 }
 
 /// Edits the manifest in a results directory and recomputes its checksum, which needs no secret.
-pub fn reseal(results: &Path, edit: impl FnOnce(&mut Json)) {
+pub fn edit_sealed_manifest(results: &Path, edit: impl FnOnce(&mut Json)) {
     let mut manifest = read_json(results.join("manifest.json"));
     manifest.as_object_mut().expect("an object").shift_remove("xxh3");
     edit(&mut manifest);
@@ -100,10 +100,10 @@ pub fn reseal(results: &Path, edit: impl FnOnce(&mut Json)) {
 }
 
 /// Replaces a result file and updates its hash in the manifest.
-pub fn forge(results: &Path, name: &str, text: &str) {
+pub fn replace_result_file(results: &Path, name: &str, text: &str) {
     write(&results.join(name), text);
     let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
-    reseal(results, |manifest| manifest["files"][name] = hash.into());
+    edit_sealed_manifest(results, |manifest| manifest["files"][name] = hash.into());
 }
 
 /// Copies a file or a directory.
@@ -126,7 +126,7 @@ pub fn folder(files: &[(&str, &str)]) -> Folder {
 }
 
 /// Creates a temporary directory with the contents of the given subdirectories of `tests/data`.
-pub fn copy_of(subjects: &[&str]) -> Folder {
+pub fn copy_fixtures(subjects: &[&str]) -> Folder {
     let folder = folder(&[]);
     subjects.iter().for_each(|subject| copy(&root().join("tests/data").join(subject), folder.path()));
     folder
@@ -172,10 +172,10 @@ impl Folder {
 
 /// Returns a temporary copy of the measurements in `tests/data/measurements`.
 pub fn measurement_files() -> Folder {
-    copy_of(&["measurements"])
+    copy_fixtures(&["measurements"])
 }
 
 /// Returns a temporary copy of the scenarios in `tests/data/gates`.
 pub fn gate_scenarios() -> Folder {
-    copy_of(&["gates"])
+    copy_fixtures(&["gates"])
 }

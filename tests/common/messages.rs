@@ -4,7 +4,7 @@ use std::process::Output;
 
 use serde_json::Value as Json;
 
-use super::refused;
+use super::assert_command_refused;
 
 /// Introduces a suggested name or value. Tests that expect no suggestion share it with tests that expect one.
 pub const DID_YOU_MEAN: &str = "did you mean";
@@ -82,7 +82,7 @@ pub fn assert_only_error(errors: &str, location: &str, terms: &[&str]) {
 pub fn assert_usage_error(output: &Output, parts: &[&str]) {
     assert!(!parts.is_empty(), "nothing would be checked");
     for part in parts {
-        refused(output, 2, part);
+        assert_command_refused(output, 2, part);
     }
 }
 

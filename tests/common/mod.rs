@@ -20,7 +20,7 @@ pub use invocation::*;
 pub use messages::*;
 pub use process::*;
 pub use program::*;
-pub use random::Dice;
+pub use random::TestRng;
 pub use released::*;
 pub use scenarios::*;
 pub use searches::*;

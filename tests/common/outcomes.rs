@@ -5,7 +5,7 @@
 
 use std::process::{Command, Output};
 
-use crate::common::{Folder, one_line, printed, status, tested_program};
+use crate::common::{Folder, combined_output, one_line, status, tested_program};
 
 pub fn run(folder: &Folder, arguments: &str) -> Output {
     let mut program = Command::new(tested_program());
@@ -14,9 +14,9 @@ pub fn run(folder: &Folder, arguments: &str) -> Output {
 
 /// Asserts the exit status and that every `expected` string is printed. Returns the output with whitespace collapsed.
 #[track_caller]
-pub fn exits(folder: &Folder, arguments: &str, code: i32, expected: &[&str]) -> String {
+pub fn assert_exit(folder: &Folder, arguments: &str, code: i32, expected: &[&str]) -> String {
     let output = run(folder, arguments);
-    let text = one_line(&printed(&output));
+    let text = one_line(&combined_output(&output));
     assert!(
         status(&output) == code && expected.iter().all(|part| text.contains(part)),
         "{arguments}: {}: {text}",

@@ -7,14 +7,14 @@ use std::process::{Child, Command, Output};
 use std::time::{Duration, Instant};
 
 /// Tests wait for states that take a fraction of a second, so only a hang reaches this limit.
-const HANG_AFTER: Duration = Duration::from_secs(60);
+const HANG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Polls until `is_reached` returns true. `state` describes the condition in the timeout message.
 #[track_caller]
 pub fn wait_until(state: &str, mut is_reached: impl FnMut() -> bool) {
     let began_at = Instant::now();
     while !is_reached() {
-        assert!(began_at.elapsed() < HANG_AFTER, "waited in vain until {state}");
+        assert!(began_at.elapsed() < HANG_TIMEOUT, "waited in vain until {state}");
         std::thread::sleep(Duration::from_millis(2));
     }
 }

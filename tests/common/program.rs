@@ -11,13 +11,13 @@ use super::{Folder, root};
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
 
 /// Returns the binary named by `DYNAMO_SIM`, usually a release build.
-pub fn other_build() -> Option<PathBuf> {
+pub fn program_from_env() -> Option<PathBuf> {
     std::env::var_os("DYNAMO_SIM").map(PathBuf::from)
 }
 
 /// Returns the binary under test: `DYNAMO_SIM` if set, otherwise `PROGRAM`.
 pub fn tested_program() -> PathBuf {
-    other_build().unwrap_or(PROGRAM.into())
+    program_from_env().unwrap_or(PROGRAM.into())
 }
 
 /// Builds a command with no standard input and with captured output.
@@ -41,7 +41,7 @@ pub fn run_in_root(arguments: &[&str]) -> (i32, String, String) {
 
 /// Runs `trace`, asserts that it succeeds, and returns its standard output.
 #[track_caller]
-pub fn traced(arguments: &[&str]) -> String {
+pub fn trace_stdout(arguments: &[&str]) -> String {
     let (status, stdout, stderr) = run_in_root(&[&["trace"], arguments].concat());
     assert_eq!(status, 0, "{stderr}");
     stdout
@@ -65,7 +65,7 @@ fn is_logged_progress(line: &str) -> bool {
 }
 
 /// Returns standard output [without the override list](without_overrides), followed by standard error.
-pub fn printed(output: &Output) -> String {
+pub fn combined_output(output: &Output) -> String {
     without_overrides(&text(&output.stdout)) + &text(&output.stderr)
 }
 
@@ -95,15 +95,18 @@ pub fn first_lines(lines: usize, screen: &str) -> String {
 
 /// Asserts the exit status and the error message, and that there is no data on standard output and no panic.
 #[track_caller]
-pub fn refused(output: &Output, code: i32, expected: &str) {
+pub fn assert_command_refused(output: &Output, code: i32, expected: &str) {
     let stderr = text(&output.stderr);
     assert_eq!(status(output), code, "{stderr}");
     assert!(output.stdout.is_empty(), "data on standard output: {}", text(&output.stdout));
-    assert!(mentions(&stderr, expected) && !stderr.contains("panicked"), "{stderr:?} does not say {expected:?}");
+    assert!(
+        contains_normalized(&stderr, expected) && !stderr.contains("panicked"),
+        "{stderr:?} does not say {expected:?}"
+    );
 }
 
 /// Like `str::contains`, but also matches native path separators, because tests use slashes on every platform.
-fn mentions(output: &str, part: &str) -> bool {
+fn contains_normalized(output: &str, part: &str) -> bool {
     output.contains(part) || output.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
 }
 
@@ -175,30 +178,30 @@ impl Folder {
     /// Asserts that the command succeeds, and returns its standard output [without the override
     /// list](without_overrides).
     #[track_caller]
-    pub fn ok(&self, arguments: &str) -> String {
+    pub fn run_ok(&self, arguments: &str) -> String {
         let output = self.run(arguments);
         assert_eq!(status(&output), 0, "{arguments}: {}", text(&output.stderr));
         without_overrides(&text(&output.stdout))
     }
 
     #[track_caller]
-    pub fn refused(&self, arguments: &str, code: i32, expected: &str) {
-        refused(&self.run(arguments), code, expected);
+    pub fn assert_refused(&self, arguments: &str, code: i32, expected: &str) {
+        assert_command_refused(&self.run(arguments), code, expected);
     }
 
     /// Like [`Folder::assert_refused`], but one line of the error message must contain all `parts`.
     #[track_caller]
-    pub fn refused_with(&self, arguments: &str, code: i32, parts: &[&str]) {
+    pub fn assert_refused_with(&self, arguments: &str, code: i32, parts: &[&str]) {
         let output = self.run(arguments);
-        refused(&output, code, "");
+        assert_command_refused(&output, code, "");
         assert_line(&text(&output.stderr), parts);
     }
 
     /// Asserts the exit status. Returns [both streams](combined_output) with their line breaks, for [`assert_line`].
     #[track_caller]
-    pub fn screen(&self, arguments: &str, code: i32) -> String {
+    pub fn run_expecting(&self, arguments: &str, code: i32) -> String {
         let output = self.run(arguments);
-        let screen = printed(&output);
+        let screen = combined_output(&output);
         assert_eq!(status(&output), code, "{arguments}: {screen}");
         screen
     }
@@ -207,18 +210,18 @@ impl Folder {
     #[track_caller]
     pub fn json_output(&self, arguments: &str, code: i32) -> Json {
         let output = self.run(&format!("{arguments} --format json"));
-        assert_eq!(status(&output), code, "{arguments}: {}", printed(&output));
+        assert_eq!(status(&output), code, "{arguments}: {}", combined_output(&output));
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{arguments}: {error}"))
     }
 
     /// Asserts the exit status and that every `expected` string is printed. Returns both streams as one line.
     #[track_caller]
-    pub fn exits(&self, arguments: &str, code: i32, expected: &[&str]) -> String {
+    pub fn assert_exit(&self, arguments: &str, code: i32, expected: &[&str]) -> String {
         let output = self.run(arguments);
-        let combined = one_line(&printed(&output));
+        let combined = one_line(&combined_output(&output));
         assert_eq!(status(&output), code, "{arguments}: {combined}");
         for part in expected {
-            assert!(mentions(&combined, part), "{arguments} does not say {part:?}: {combined}");
+            assert!(contains_normalized(&combined, part), "{arguments} does not say {part:?}: {combined}");
         }
         combined
     }

@@ -2,20 +2,20 @@
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-pub struct Dice {
+pub struct TestRng {
     seed: u64,
-    throws: u64,
+    counter: u64,
 }
 
-impl Dice {
-    pub fn new(seed: u64) -> Dice {
-        Dice { seed, throws: 0 }
+impl TestRng {
+    pub fn new(seed: u64) -> TestRng {
+        TestRng { seed, counter: 0 }
     }
 
     /// Returns a random number in `min..=max`.
     pub fn between(&mut self, min: u64, max: u64) -> u64 {
-        self.throws += 1;
-        min + xxh3_64_with_seed(&[self.seed, self.throws].map(u64::to_le_bytes).concat(), 0) % (max - min + 1)
+        self.counter += 1;
+        min + xxh3_64_with_seed(&[self.seed, self.counter].map(u64::to_le_bytes).concat(), 0) % (max - min + 1)
     }
 
     pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {

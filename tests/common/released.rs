@@ -12,7 +12,7 @@ use flate2::read::GzDecoder;
 use super::entries;
 
 /// Returns the path of an unpacked file or folder, such as `be0eea6/run`. Tests must not modify it.
-pub fn released(path: impl AsRef<Path>) -> PathBuf {
+pub fn released_path(path: impl AsRef<Path>) -> PathBuf {
     static UNPACKED: LazyLock<PathBuf> = LazyLock::new(unpack);
     UNPACKED.join(path)
 }

@@ -10,30 +10,30 @@ use dynamo_sim::scenario::{Loaded, load};
 use super::root;
 
 /// `(path, value)` overrides, as passed to `--set`.
-pub type Set<'a> = &'a [(&'a str, &'a str)];
+pub type OverrideList<'a> = &'a [(&'a str, &'a str)];
 
-pub fn load_source(source: &dyn Source, set: Set<'_>) -> Loaded {
+pub fn load_source(source: &dyn Source, set: OverrideList<'_>) -> Loaded {
     let owned: Vec<_> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
     load(source, &owned).unwrap_or_else(|errors| panic!("{errors}\noverrides: {set:?}"))
 }
 
-pub fn load_text(text: &str, set: Set<'_>) -> Loaded {
+pub fn load_text(text: &str, set: OverrideList<'_>) -> Loaded {
     load_source(&Memory::new("x.json", text), set)
 }
 
 /// Loads a scenario file. Relative paths are resolved against the repository root.
-pub fn load_file(path: impl AsRef<Path>, set: Set<'_>) -> Loaded {
+pub fn load_file(path: impl AsRef<Path>, set: OverrideList<'_>) -> Loaded {
     load_source(&Disk::open(&root().join(path).to_string_lossy()).expect("the scenario is readable"), set)
 }
 
-pub fn config_of(loaded: &Loaded, setting: usize, seed: u64) -> RunConfig {
+pub fn build_run_config(loaded: &Loaded, setting: usize, seed: u64) -> RunConfig {
     let built = run_config(&loaded.settings[setting].spec, seed, &loaded.files);
     built.unwrap_or_else(|errors| panic!("{}: {errors:?}", loaded.name)).config
 }
 
 /// Builds the run configuration for a scenario's first setting.
-pub fn config(text: &str, set: Set<'_>, seed: u64) -> RunConfig {
-    config_of(&load_text(text, set), 0, seed)
+pub fn config(text: &str, set: OverrideList<'_>, seed: u64) -> RunConfig {
+    build_run_config(&load_text(text, set), 0, seed)
 }
 
 /// Four nodes, of which one is down until the load ends.
@@ -45,7 +45,7 @@ pub const SHOP: &str = r#"{ "version": 1, "duration": "2s",
   "script": [ { "name": "down", "at": "1500ms", "for": "500ms", "crash": { "nodes": "n2" } } ] }"#;
 
 /// Runs the scenario's last setting with seed 1 and returns the digest.
-pub fn digest_of(file: &serde_json::Value, set: Set<'_>) -> u128 {
+pub fn scenario_digest(file: &serde_json::Value, set: OverrideList<'_>) -> u128 {
     let loaded = load_text(&file.to_string(), set);
-    dynamo_sim::cluster::run(&config_of(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
+    dynamo_sim::cluster::run(&build_run_config(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
 }

@@ -3,14 +3,14 @@
 use dynamo_sim::kernel::dist::Dist;
 use dynamo_sim::{Policies, Scenario};
 
-use crate::common::{config_of, folder, load_source};
+use crate::common::{build_run_config, folder, load_source};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "1s",
     "cluster": { "nodes": 3, "storage": { "read": { "samples": { "file": "d.csv" } } } },
     "clients": [{ "name": "u", "arrival": { "open": { "rate": "10/s" } } }] }"#;
 
 #[test]
-fn a_delay_distribution_read_from_a_file_stays_valid_after_its_scenario_is_dropped() {
+fn file_backed_distribution_outlives_its_scenario() {
     let folder = folder(&[("a.json", SCENARIO), ("d.csv", "3ms\n2ms\n7ms\n")]);
     let transforms: [fn(Scenario) -> Scenario; 4] = [
         |scenario| scenario,
@@ -21,7 +21,7 @@ fn a_delay_distribution_read_from_a_file_stays_valid_after_its_scenario_is_dropp
     for transform in transforms {
         let delay = {
             let scenario = transform(Scenario::load(folder.join("a.json")).unwrap());
-            config_of(&load_source(scenario.source(), &[]), 0, 1).node.storage.read
+            build_run_config(&load_source(scenario.source(), &[]), 0, 1).node.storage.read
         };
         assert_eq!(delay, Dist::Samples(vec![3_000_000, 2_000_000, 7_000_000]));
         assert_eq!(delay.mean(), 4e6);

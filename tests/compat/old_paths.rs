@@ -237,7 +237,7 @@ resolve! {
 /// `cargo test` builds the programs in `examples/`. As long as they are unchanged since c970450, that build shows that
 /// programs written against its API still compile.
 #[test]
-fn the_examples_of_release_c970450_compile_unchanged() {
+fn examples_of_release_c970450_compile_unchanged() {
     let released: [(&str, u64); 5] = [
         ("examples/c3.rs", 0x289e_cf8f_6b5e_74fd),
         ("examples/counterexample.rs", 0x30ce_fa32_8367_0583),

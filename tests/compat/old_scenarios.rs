@@ -11,7 +11,7 @@ use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use dynamo_sim::scenario::sweep::is_column;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, released};
+use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, released_path};
 
 /// Loads a scenario, configures a run of each setting, and returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
@@ -19,20 +19,20 @@ fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
     Ok(Campaign::new(loaded, None)?.first_runs()?.1)
 }
 
-fn with(scenario: &Json) -> Folder {
+fn scenario_folder(scenario: &Json) -> Folder {
     folder(&[("x.json", &scenario.to_string())])
 }
 
-fn stored(name: &str) -> Json {
+fn read_fixture(name: &str) -> Json {
     read_json(format!("tests/data/compat/{name}"))
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_scenario_that_a_release_shipped_is_valid() {
+fn every_released_scenario_is_valid() {
     let mut wrong = Vec::new();
     for (commit, count) in [("be0eea6", 126), ("1b82a3f", 33)] {
-        let files = json_files_below(released(format!("{commit}/scenarios")));
+        let files = json_files_below(released_path(format!("{commit}/scenarios")));
         assert_eq!(files.len(), count, "scenarios of {commit}");
         for file in files {
             let source = Disk::open(file.to_str().expect("the path is text")).expect("it can be read");
@@ -50,8 +50,8 @@ fn from_base64url(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_released_playground_link_carries_a_valid_scenario() {
-    let link = std::fs::read_to_string(released("1b82a3f/playground-link.txt")).expect("it is there");
+fn released_playground_link_contains_valid_scenario() {
+    let link = std::fs::read_to_string(released_path("1b82a3f/playground-link.txt")).expect("it is there");
     let packed = from_base64url(link.trim().strip_prefix("#run=").expect("it is a link"));
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&packed[..]).read_to_string(&mut text).expect("it is deflated text");
@@ -61,17 +61,17 @@ fn a_released_playground_link_carries_a_valid_scenario() {
 }
 
 #[test]
-fn an_axis_that_is_called_like_a_column_gets_another_name_in_results() {
-    let workspace = with(&stored("old-axis-level.json"));
-    let printed = workspace.exits("run x.json -o out", 0, &[]);
+fn axis_named_like_column_is_renamed_in_results() {
+    let workspace = scenario_folder(&read_fixture("old-axis-level.json"));
+    let printed = workspace.assert_exit("run x.json -o out", 0, &[]);
     assert_terms(&printed, &["column", r#""level""#, r#""level_axis""#]);
     assert!(workspace.read("out/runs.csv").starts_with("setting,level_axis,seed,"));
     assert!(workspace.read("out/staleness.csv").starts_with("setting,level_axis,after_ms,fresh,low,high,level,"));
 }
 
 #[test]
-fn expectations_and_options_know_a_renamed_axis_by_its_name_in_the_file() {
-    let workspace = with(&json!({
+fn expectations_and_options_use_original_name_of_renamed_axis() {
+    let workspace = scenario_folder(&json!({
         "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
         "clients": [ { "name": "users", "operations": 5, "arrival": { "closed": {} }, "mix": { "get": 1 } } ],
         "sweep": { "axes": [
@@ -83,27 +83,27 @@ fn expectations_and_options_know_a_renamed_axis_by_its_name_in_the_file() {
             { "metric": "get.count", "where": { "seeds": 30 }, "versus": { "where": { "seeds": 10 } }, "equals": 3 }
         ]
     }));
-    workspace.exits("run x.json -o out", 0, &[]);
+    workspace.assert_exit("run x.json -o out", 0, &[]);
     assert!(workspace.read("out/summary.csv").starts_with("setting,seeds_axis_axis,seeds_axis,seeds,"));
     let summary: Json = workspace.json("out/summary.json");
     assert_eq!(summary["expect"].as_array().map(Vec::len), Some(4 + 2));
     assert_eq!(summary["skipped"][0]["values"], json!({ "seeds_axis_axis": "10", "seeds_axis": "9" }));
-    let by_name = workspace.exits("trace x.json --where seeds=30 --where seeds_axis=1", 0, &[]);
-    assert_eq!(by_name, workspace.exits("trace x.json --setting 2", 0, &[]));
-    workspace.exits("plot out --y get.count --x seeds --by seeds_axis", 0, &[]);
-    workspace.exits("report out", 0, &[]);
+    let by_name = workspace.assert_exit("trace x.json --where seeds=30 --where seeds_axis=1", 0, &[]);
+    assert_eq!(by_name, workspace.assert_exit("trace x.json --setting 2", 0, &[]));
+    workspace.assert_exit("plot out --y get.count --x seeds --by seeds_axis", 0, &[]);
+    workspace.assert_exit("report out", 0, &[]);
 }
 
 #[test]
-fn every_metric_column_name_is_reserved_against_axis_names() {
+fn metric_column_names_are_reserved() {
     assert!(Metric::all().iter().all(|metric| is_column(&metric.column())));
     assert!(!is_column("r"));
 }
 
 #[test]
-fn a_window_on_a_metric_of_the_whole_run_is_ignored() {
-    let mut scenario = stored("old-window-lost.json");
-    let printed = with(&scenario).exits("run x.json", 0, &[]);
+fn window_on_whole_run_metric_is_ignored() {
+    let mut scenario = read_fixture("old-window-lost.json");
+    let printed = scenario_folder(&scenario).assert_exit("run x.json", 0, &[]);
     assert_terms(&printed, &["expect.0.window:", r#""during""#, "ignored", "`lost.writes`"]);
 
     // The write is lost after the window.
@@ -117,17 +117,17 @@ fn a_window_on_a_metric_of_the_whole_run_is_ignored() {
         { "metric": "put.count", "versus": { "metric": "lost.writes", "window": "f" }, "equals": 1 },
         { "metric": "put.count", "window": "f", "equals": 0 }
     ]);
-    let workspace = with(&scenario);
-    let printed = workspace.exits("run x.json -o out", 0, &[]);
+    let workspace = scenario_folder(&scenario);
+    let printed = workspace.assert_exit("run x.json -o out", 0, &[]);
     assert!(printed.contains("expect.1.versus.window") && !printed.contains("expect.2"), "{printed}");
     let summary: Json = workspace.json("out/summary.json");
     assert_eq!(summary["expect"][0]["text"], "lost.writes equals 1", "the verdict names no window");
 }
 
 #[test]
-fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
+fn narrow_gamma_distribution_keeps_mean_and_variance() {
     // A read from one replica crosses the client's link twice: 200 ms on average, with a deviation of 0.707 ms.
-    let workspace = with(&json!({
+    let workspace = scenario_folder(&json!({
         "version": 1, "duration": "2s", "settle": "1s", "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
         "network": { "client": { "gamma": { "mean": "100ms", "shape": 40_000 } } },
         "clients": [ { "name": "users", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } } ],
@@ -136,5 +136,5 @@ fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
             { "metric": "get.latency.p99", "close_to": "201.645ms", "within": "0.4ms" }
         ]
     }));
-    assert_terms(&workspace.exits("run x.json", 0, &[]), &["gamma", "normal"]);
+    assert_terms(&workspace.assert_exit("run x.json", 0, &[]), &["gamma", "normal"]);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use dynamo_sim::campaign::aggregate::window_vocabulary;
+use dynamo_sim::campaign::aggregate::stored_window_metrics;
 use dynamo_sim::measure::Metric;
 use dynamo_sim::report::provenance::{BUILD, Build};
 use dynamo_sim::report::run_dir::sealed;
@@ -51,19 +51,19 @@ const WITH_DATA: &str = r#"{ "version": 1, "duration": "300ms", "cluster": { "no
 const FAST: &str = "latency_ms\n1\n2\n";
 const SLOW: &str = "latency_ms\n10\n20\n";
 
-fn with_data() -> Folder {
+fn folder_with_data_file() -> Folder {
     folder(&[("data.json", WITH_DATA), ("delays.csv", FAST)])
 }
 
 impl Folder {
-    fn of(release: &str) -> Folder {
+    fn from_release(release: &str) -> Folder {
         let folder = folder(&[]);
-        folder.add(release, "");
+        folder.add_released(release, "");
         folder
     }
 
-    fn add(&self, released: &str, name: &str) {
-        copy(&crate::common::released(released), &self.join(name));
+    fn add_released(&self, released: &str, name: &str) {
+        copy(&crate::common::released_path(released), &self.join(name));
     }
 
     /// Edits a journal and recomputes its checksums, as if another build had written it.
@@ -94,7 +94,7 @@ impl Folder {
     }
 
     /// Sets a field in a shard's journal header and manifest.
-    fn relabel(&self, shard: &str, field: &str, value: &str) {
+    fn set_shard_field(&self, shard: &str, field: &str, value: &str) {
         self.edit_journal(&format!("{shard}/runs.jsonl"), |number, line| {
             if number == 0 {
                 line[field] = json!(value);
@@ -107,11 +107,11 @@ impl Folder {
     #[track_caller]
     fn salvage(&self, build: &str) -> Table {
         let before = self.files("interrupted");
-        let output = self.exits(RESUME, 2, &[build, &Build::current().to_string()]);
+        let output = self.assert_exit(RESUME, 2, &[build, &Build::current().to_string()]);
         let command = output.split('`').nth(1).and_then(|command| command.strip_prefix("dynamo-sim "));
-        self.exits(command.expect("a command is named"), 0, &["partial", build]);
+        self.assert_exit(command.expect("a command is named"), 0, &["partial", build]);
         assert_eq!(before, self.files("interrupted"), "the journal stays as it is");
-        self.exits("report interrupted-partial", 0, &[]);
+        self.assert_exit("report interrupted-partial", 0, &[]);
         self.table("interrupted-partial/runs.csv")
     }
 }
@@ -131,10 +131,10 @@ fn assert_same_values(actual: &[BTreeMap<String, String>], expected: &[BTreeMap<
 }
 
 #[test]
-fn the_build_id_is_the_hash_of_the_golden_runs_store_presets_and_metric_names() {
+fn build_id_hashes_golden_runs_presets_and_metric_names() {
     let read = |name: &str| fs::read_to_string(root().join("tests/golden").join(name)).expect("it is there");
     let golden = ["digests.txt", "metrics.txt", "stores.txt"].map(read).concat();
-    let columns = Metric::all().into_iter().chain(window_vocabulary()).map(|metric| metric.column());
+    let columns = Metric::all().into_iter().chain(stored_window_metrics()).map(|metric| metric.column());
     let lines: Vec<String> = golden.lines().map(String::from).chain(columns).collect();
     let build_id = format!("{:012x}", xxh3_64(lines.join("\n").as_bytes()) >> 16);
     assert!(
@@ -144,12 +144,12 @@ fn the_build_id_is_the_hash_of_the_golden_runs_store_presets_and_metric_names() 
 }
 
 #[test]
-fn the_version_and_the_manifest_name_the_build_and_the_data() {
-    let folder = with_data();
-    assert_eq!(folder.exits("--version", 0, &[BUILD]), Build::current().to_string());
+fn version_and_manifest_identify_build_and_data() {
+    let folder = folder_with_data_file();
+    assert_eq!(folder.assert_exit("--version", 0, &[BUILD]), Build::current().to_string());
     let data = json!({ "delays.csv": format!("{:032x}", xxh3_128(FAST.as_bytes())) });
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
-        folder.exits(&format!("{command} -o {out}"), 0, &[]);
+        folder.assert_exit(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
         assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(15), &json!(BUILD), &data]);
     }
@@ -162,16 +162,16 @@ fn results_of_every_release_are_plotted_and_reported() {
 }
 
 #[test]
-fn the_oldest_and_the_newest_results_are_plotted_and_reported() {
+fn oldest_and_newest_results_are_plotted_and_reported() {
     assert_plotted_and_reported(&OLDEST_AND_NEWEST);
 }
 
 fn assert_plotted_and_reported(releases: &[&str]) {
     for &release in releases {
-        let folder = Folder::of(release);
-        let output = folder.exits("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
+        let folder = Folder::from_release(release);
+        let output = folder.assert_exit("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
         assert_eq!(output.contains("Left out"), release == "be0eea6", "{output}");
-        folder.exits("report .", 0, &[]);
+        folder.assert_exit("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {
             let (page, manifest) = (folder.read(page), folder.json(&format!("{results}/manifest.json")));
             assert!(page.contains(&format!("(build {})", manifest["build"].as_str().unwrap_or(release))), "{release}");
@@ -181,9 +181,9 @@ fn assert_plotted_and_reported(releases: &[&str]) {
 }
 
 #[test]
-fn a_released_sweep_keeps_its_figures() {
-    let folder = Folder::of("46b460d");
-    folder.exits("plot sweep --format svg", 0, &["visibility.svg", "trade-off-get.svg", "trade-off-put.svg"]);
+fn released_sweep_keeps_its_figures() {
+    let folder = Folder::from_release("46b460d");
+    folder.assert_exit("plot sweep --format svg", 0, &["visibility.svg", "trade-off-get.svg", "trade-off-put.svg"]);
     let results = dynamo_sim::report::results::Results::read(&folder.join("sweep")).expect("it opens");
     let figures = dynamo_sim::report::figures::all(&results);
     let visibility = figures.iter().find(|figure| figure.name == "visibility").expect("a read was stale");
@@ -193,25 +193,25 @@ fn a_released_sweep_keeps_its_figures() {
 }
 
 #[test]
-fn a_released_suite_opens_and_equals_itself() {
+fn released_suite_compares_identical_to_itself() {
     for release in ["e9d9a48", "a74fb5d", "7936451"] {
-        Folder::of(release).exits("compare suite suite", 0, &["first", "second", "Identical"]);
+        Folder::from_release(release).assert_exit("compare suite suite", 0, &["first", "second", "Identical"]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn choose_and_drill_results_of_old_releases_can_still_be_reported() {
+fn old_choose_and_drill_results_are_reported() {
     for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451"] {
-        let folder = Folder::of(release);
-        folder.exits("report choose --text", 0, &["R=1"]);
-        folder.exits("report drill --text", 0, &["node-down", "node-pause"]);
+        let folder = Folder::from_release(release);
+        folder.assert_exit("report choose --text", 0, &["R=1"]);
+        folder.assert_exit("report drill --text", 0, &["node-down", "node-pause"]);
     }
 }
 
 #[test]
-fn opening_sweep_results_in_an_older_format_recomputes_the_pareto_front_from_their_runs() {
-    let folder = with_data();
+fn opening_old_sweep_recomputes_pareto_front() {
+    let folder = folder_with_data_file();
     let axis = r#""seeds": 8, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 3] } ]"#;
     let text = WITH_DATA.replace(r#""seeds": 8"#, axis);
     folder.write("data.json", &text);
@@ -220,7 +220,7 @@ fn opening_sweep_results_in_an_older_format_recomputes_the_pareto_front_from_the
         text.replace(r#"{ "samples": { "file": "delays.csv" } }"#, r#"{ "exponential": { "mean": "1ms" } }"#),
     );
     for name in ["data", "plain"] {
-        folder.ok(&format!("sweep {name}.json --require get.latency.p50<1s -o {name}"));
+        folder.run_ok(&format!("sweep {name}.json --require get.latency.p50<1s -o {name}"));
         let open = || dynamo_sim::Results::open(folder.join(name)).expect("it opens");
         let (current, mut summary) = (open(), folder.json(&format!("{name}/summary.json")));
         summary
@@ -242,9 +242,9 @@ fn opening_sweep_results_in_an_older_format_recomputes_the_pareto_front_from_the
 
 #[test]
 #[ignore = "slow"]
-fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_setting() {
+fn opening_released_sweeps_derives_consistency_guarantees() {
     for release in RELEASES {
-        let sweep = dynamo_sim::Results::open(crate::common::released(release).join("sweep")).expect("it opens");
+        let sweep = dynamo_sim::Results::open(crate::common::released_path(release).join("sweep")).expect("it opens");
         let regular = |setting: &dynamo_sim::Setting| {
             setting
                 .guarantees()
@@ -264,14 +264,14 @@ fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_se
 }
 
 #[test]
-fn results_of_another_version_open_unless_their_format_is_a_later_one() {
+fn other_versions_open_unless_format_is_newer() {
     for release in OLDEST_AND_NEWEST {
-        let folder = Folder::of(release);
+        let folder = Folder::from_release(release);
         folder.edit_manifest("sweep", |manifest| manifest["program"] = json!("dynamo-sim 7.1.1"));
-        folder.exits("report sweep", 0, &[]);
+        folder.assert_exit("report sweep", 0, &[]);
         assert!(folder.read("report.html").contains("dynamo-sim 7.1.1"));
         folder.edit_manifest("sweep", |manifest| manifest["format"] = json!(99));
-        folder.exits("report sweep", 2, &["dynamo-sim 7.1.1", "format 99"]);
+        folder.assert_exit("report sweep", 2, &["dynamo-sim 7.1.1", "format 99"]);
     }
 }
 
@@ -290,30 +290,30 @@ fn each_version_has_exactly_one_build_id() {
 #[test]
 fn corruption_is_detected_in_results_of_every_release() {
     for release in RELEASES {
-        let folder = Folder::of(release);
+        let folder = Folder::from_release(release);
         folder.write("run/latency.csv", folder.read("run/latency.csv").replacen("200", "201", 1));
-        folder.exits("plot run", 2, &["latency.csv: was damaged"]);
+        folder.assert_exit("plot run", 2, &["latency.csv: was damaged"]);
     }
-    let folder = Folder::of("1b82a3f");
+    let folder = Folder::from_release("1b82a3f");
     folder.write("run/manifest.json", folder.read("run/manifest.json").replace("xxh3", "xxh2"));
-    folder.exits("plot run", 2, &["manifest.json: was damaged"]);
+    folder.assert_exit("plot run", 2, &["manifest.json: was damaged"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn shards_of_every_release_merge_into_the_values_of_its_sweep() {
+fn shards_of_every_release_merge_to_match_sweep() {
     assert_shards_merge(&RELEASES);
 }
 
 #[test]
-fn the_oldest_and_the_newest_shards_merge_into_the_values_of_their_sweeps() {
+fn oldest_and_newest_shards_merge_to_match_sweep() {
     assert_shards_merge(&OLDEST_AND_NEWEST);
 }
 
 fn assert_shards_merge(releases: &[&str]) {
     for &release in releases {
-        let folder = Folder::of(release);
-        folder.exits(MERGE, 0, &[]);
+        let folder = Folder::from_release(release);
+        folder.assert_exit(MERGE, 0, &[]);
         assert_same_values(&folder.table("merged/runs.csv"), &folder.table("sweep/runs.csv"));
         let (merged, original) = (folder.json("merged/manifest.json"), folder.json("sweep/manifest.json"));
         assert_eq!([&merged["program"], &merged["digests"]], [&original["program"], &original["digests"]]);
@@ -328,17 +328,17 @@ fn assert_shards_merge(releases: &[&str]) {
             assert!(!expected.is_empty() && actual.len() == expected.len(), "{release} {file}");
             assert!(actual.iter().zip(&expected).all(is_close), "{release} {file}: {actual:?} {expected:?}");
         }
-        folder.exits("report merged", 0, &[]);
+        folder.assert_exit("report merged", 0, &[]);
     }
 }
 
 #[test]
-fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
-    let folder = Folder::of("1b82a3f/properties");
+fn released_shards_keep_verdicts_with_any_line_endings() {
+    let folder = Folder::from_release("1b82a3f/properties");
     folder.write("lf.json", folder.read("crlf.json").replace("\r\n", "\n"));
     for file in ["crlf.json", "lf.json"] {
         let messages = ["read_your_writes: violated", "data files"];
-        folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &messages);
+        folder.assert_exit(&format!("merge {file} shard-1-of-1 -o merged"), 1, &messages);
         // That release marked only the first run of a setting that violates the property.
         let mut runs = folder.table("runs.csv");
         for run in runs.iter_mut().filter(|run| run["session.read_your_writes.violations"] != "0") {
@@ -359,9 +359,9 @@ fn released_metrics_keep_their_order() {
 
 #[test]
 #[ignore = "slow"]
-fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
+fn suggested_command_salvages_old_interrupted_sweeps() {
     for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("format-3", 3), ("c970450", 7)] {
-        let folder = Folder::of(release);
+        let folder = Folder::from_release(release);
         let manifest = folder.json("sweep/manifest.json");
         let build = manifest["build"].as_str().unwrap_or(release);
         let (mut runs, mut expected) = (folder.salvage(build), folder.table("sweep/runs.csv"));
@@ -374,26 +374,26 @@ fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
         assert_same_values(&runs, &expected);
         let manifest = folder.json("interrupted-partial/manifest.json");
         assert_eq!(manifest["partial"], json!({ "runs": finished, "of": 10_000 }));
-        folder.exits("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
-        folder.exits("merge stored.json interrupted --partial -o interrupted --force", 2, &["one of the shards"]);
+        folder.assert_exit("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
+        folder.assert_exit("merge stored.json interrupted --partial -o interrupted --force", 2, &["one of the shards"]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn metrics_that_this_build_does_not_know_are_kept_and_named() {
+fn unknown_metrics_are_kept_and_reported() {
     // Pretend that another build measured `hints.mislaid` instead of `stale.fraction`.
     let rename = |_: usize, line: &mut Json| {
         let text = line.to_string().replace("\"stale.fraction\"", "\"hints.mislaid\"");
         *line = serde_json::from_str(&text.replace("dynamo-sim 0.", "dynamo-sim 7.")).expect("it is JSON");
     };
     for release in ["be0eea6", "format-3"] {
-        let folder = Folder::of(release);
+        let folder = Folder::from_release(release);
         for shard in SHARDS {
             folder.edit_journal(&format!("{shard}/runs.jsonl"), rename);
             folder.edit_manifest(shard, |manifest| rename(0, manifest));
         }
-        folder.exits(
+        folder.assert_exit(
             MERGE,
             0,
             &["in runs.csv only: hints.mislaid", "out of windows.csv: hints.mislaid", "dynamo-sim 7."],
@@ -404,8 +404,8 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
             row.insert("hints.mislaid".into(), cell);
         }
         assert_same_values(&folder.table("merged/runs.csv"), &expected);
-        folder.exits("plot merged --format svg", 0, &[]);
-        folder.exits("report merged", 0, &[]);
+        folder.assert_exit("plot merged --format svg", 0, &[]);
+        folder.assert_exit("report merged", 0, &[]);
         folder.edit_journal("interrupted/journal.partial", rename);
         assert_eq!(
             folder.salvage("dynamo-sim 7.")[0]["hints.mislaid"],
@@ -416,7 +416,7 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
 
 #[test]
 fn columns_are_found_by_name_in_any_order() {
-    let folder = Folder::of("format-3");
+    let folder = Folder::from_release("format-3");
     for shard in SHARDS {
         folder.edit_journal(&format!("{shard}/runs.jsonl"), |number, line| {
             if number == 0 {
@@ -425,73 +425,73 @@ fn columns_are_found_by_name_in_any_order() {
         });
         folder.edit_manifest(shard, |_| {});
     }
-    folder.exits(MERGE, 0, &[]);
+    folder.assert_exit(MERGE, 0, &[]);
     let (actual, expected) = (&folder.table("merged/runs.csv")[0], &folder.table("sweep/runs.csv")[0]);
     assert_eq!([&actual["get.count"], &actual["put.count"]], [&expected["put.count"], &expected["get.count"]]);
 }
 
 #[test]
-fn a_property_that_another_build_did_not_check_is_not_passed() {
-    let folder = with_data();
+fn property_unchecked_by_other_build_is_inconclusive() {
+    let folder = folder_with_data_file();
     let expect = r#""expect": [ { "property": "all" }, { "property": "no_invented_values" } ], "sweep""#;
     folder.write("data.json", WITH_DATA.replace("\"sweep\"", expect));
-    folder.exits("sweep data.json --seeds 2 --shard 1/1 -o shard", 0, &[]);
+    folder.assert_exit("sweep data.json --seeds 2 --shard 1/1 -o shard", 0, &[]);
     folder.edit_journal("shard/runs.jsonl", |_, line| {
         *line = serde_json::from_str(&line.to_string().replace("no_invented_values", "no_miracles")).expect("JSON");
     });
     folder.edit_manifest("shard", |_| {});
-    folder.exits("merge data.json shard -o merged", 3, &["did not check it", "out of the verdicts: no_miracles"]);
+    folder.assert_exit("merge data.json shard -o merged", 3, &["did not check it", "out of the verdicts: no_miracles"]);
     let verdicts = &folder.json("merged/summary.json")["expect"];
     assert_eq!([&verdicts[0]["held"], &verdicts[1]["held"]], [&json!(true), &Json::Null]);
 }
 
 #[test]
-fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
+fn unreleased_journal_formats_are_rejected_with_reason() {
     for (field, value, message) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "no release")] {
-        let folder = Folder::of("1b82a3f");
+        let folder = Folder::from_release("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());
-        folder.exits(MERGE, 2, &["runs.jsonl:1", message]);
+        folder.assert_exit(MERGE, 2, &["runs.jsonl:1", message]);
     }
 }
 
 #[test]
-fn shards_of_two_builds_are_refused_by_name() {
-    let folder = Folder::of("1b82a3f");
-    folder.add("be0eea6/shard-2-of-2", "older");
-    folder.exits("merge stored.json shard-1-of-2 older", 2, &["be0eea6", "1b82a3f"]);
-    folder.exits("sweep stored.json --shard 1/2 -o one", 0, &[]);
-    folder.exits("merge stored.json one shard-2-of-2", 2, &[BUILD, "1b82a3f"]);
-    folder.exits("sweep stored.json --shard 2/2 -o two", 0, &[]);
-    folder.relabel("two", "build", "0123456789ab");
-    folder.exits("merge stored.json one two", 2, &[BUILD, "0123456789ab"]);
+fn merge_rejects_shards_of_different_builds() {
+    let folder = Folder::from_release("1b82a3f");
+    folder.add_released("be0eea6/shard-2-of-2", "older");
+    folder.assert_exit("merge stored.json shard-1-of-2 older", 2, &["be0eea6", "1b82a3f"]);
+    folder.assert_exit("sweep stored.json --shard 1/2 -o one", 0, &[]);
+    folder.assert_exit("merge stored.json one shard-2-of-2", 2, &[BUILD, "1b82a3f"]);
+    folder.assert_exit("sweep stored.json --shard 2/2 -o two", 0, &[]);
+    folder.set_shard_field("two", "build", "0123456789ab");
+    folder.assert_exit("merge stored.json one two", 2, &[BUILD, "0123456789ab"]);
     assert!(!folder.join("results").exists(), "nothing is written");
 }
 
 #[test]
-fn merge_and_resume_refuse_runs_made_with_a_different_data_file_and_name_it() {
-    let folder = with_data();
-    folder.exits("sweep data.json --shard 1/2 -o one", 0, &[]);
-    folder.exits("run data.json --seed 1 -o single", 0, &[]);
+fn merge_and_resume_reject_changed_data_file() {
+    let folder = folder_with_data_file();
+    folder.assert_exit("sweep data.json --shard 1/2 -o one", 0, &[]);
+    folder.assert_exit("run data.json --seed 1 -o single", 0, &[]);
     folder.write("begun/journal.partial", folder.read("one/runs.jsonl"));
     folder.write("delays.csv", SLOW);
-    folder.exits("sweep data.json --shard 2/2 -o two", 0, &[]);
-    folder.exits("merge data.json one two", 2, &["one/runs.jsonl", "delays.csv"]);
-    folder.exits("sweep data.json --shard 1/2 --resume -o begun", 2, &["delays.csv"]);
-    folder.exits("sweep data.json --shard 1/2 --resume -o one", 4, &["delays.csv"]);
-    folder.exits("run data.json --seed 1 -o single", 4, &["delays.csv"]);
+    folder.assert_exit("sweep data.json --shard 2/2 -o two", 0, &[]);
+    folder.assert_exit("merge data.json one two", 2, &["one/runs.jsonl", "delays.csv"]);
+    folder.assert_exit("sweep data.json --shard 1/2 --resume -o begun", 2, &["delays.csv"]);
+    folder.assert_exit("sweep data.json --shard 1/2 --resume -o one", 4, &["delays.csv"]);
+    folder.assert_exit("run data.json --seed 1 -o single", 4, &["delays.csv"]);
     // Restore the original data, as in a checkout with different line endings.
     folder.write("delays.csv", FAST.replace('\n', "\r\n"));
     folder.write("data.json", WITH_DATA.replace('\n', "\r\n"));
-    folder.exits("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
-    folder.exits("sweep data.json --shard 1/2 --resume -o one", 0, &["is complete"]);
-    folder.exits("sweep data.json --shard 2/2 -o two --force", 0, &[]);
-    folder.exits("merge data.json one two", 0, &[]);
+    folder.assert_exit("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
+    folder.assert_exit("sweep data.json --shard 1/2 --resume -o one", 0, &["is complete"]);
+    folder.assert_exit("sweep data.json --shard 2/2 -o two --force", 0, &[]);
+    folder.assert_exit("merge data.json one two", 0, &[]);
 }
 
 #[test]
-fn a_resumed_shard_repeats_the_runs_after_a_zeroed_block_of_its_journal() {
-    let folder = with_data();
-    folder.exits("sweep data.json --shard 1/1 -o whole", 0, &[]);
+fn resume_repeats_runs_after_zeroed_journal_block() {
+    let folder = folder_with_data_file();
+    folder.assert_exit("sweep data.json --shard 1/1 -o whole", 0, &[]);
     let journal = folder.read("whole/runs.jsonl");
     let line_starts: Vec<usize> = journal.match_indices('\n').map(|(offset, _)| offset + 1).collect();
     let (fifth, end) = (line_starts[3] + 10, journal.len());
@@ -501,13 +501,13 @@ fn a_resumed_shard_repeats_the_runs_after_a_zeroed_block_of_its_journal() {
         folder.write("lost/journal.partial", &bytes);
         let location = format!("journal.partial:{line}: note");
         if line > 1 {
-            folder.exits(
+            folder.assert_exit(
                 "merge data.json lost --partial -o some",
                 0,
                 &["line 5 of the journal", "3 of the sweep's 8 runs"],
             );
         }
-        folder.exits("sweep data.json --shard 1/1 --resume -o lost", 0, &[&location]);
+        folder.assert_exit("sweep data.json --shard 1/1 --resume -o lost", 0, &[&location]);
         assert_eq!(folder.read("lost/runs.jsonl"), journal);
         assert_eq!(fs::read(folder.join("lost/journal.damaged.partial")).ok(), (line == 1).then_some(bytes));
         fs::remove_dir_all(folder.join("lost")).expect("it can be removed");
@@ -515,20 +515,20 @@ fn a_resumed_shard_repeats_the_runs_after_a_zeroed_block_of_its_journal() {
 }
 
 #[test]
-fn partial_results_compare_no_runs_of_different_seeds_and_replace_no_complete_ones() {
-    let folder = with_data();
+fn partial_merge_skips_unpaired_comparisons_and_keeps_complete_results() {
+    let folder = folder_with_data_file();
     let sweep = r#""expect": [ { "metric": "get.count", "where": { "r": 2 }, "versus": { "where": { "r": 1 } }, "equals": 1 } ],
       "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] }"#;
     folder.write("data.json", WITH_DATA.replace(r#""sweep": { "seeds": 8 }"#, sweep));
-    folder.exits("sweep data.json -o whole", 0, &[]);
-    folder.exits("sweep data.json --shard 1/2 -o half", 0, &[]);
-    folder.exits(
+    folder.assert_exit("sweep data.json -o whole", 0, &[]);
+    folder.assert_exit("sweep data.json --shard 1/2 -o half", 0, &[]);
+    folder.assert_exit(
         "merge data.json half --partial -o some",
         3,
         &["different seeds", "up to 2 seeds", "3 of the sweep's 6 runs"],
     );
-    folder.exits("merge data.json half --partial -o whole", 4, &["results of more runs"]);
-    folder.exits("sweep data.json --shard 1/6 -o sixth", 0, &[]);
-    folder.exits("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);
-    folder.exits("report one", 0, &[]);
+    folder.assert_exit("merge data.json half --partial -o whole", 4, &["results of more runs"]);
+    folder.assert_exit("sweep data.json --shard 1/6 -o sixth", 0, &[]);
+    folder.assert_exit("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);
+    folder.assert_exit("report one", 0, &[]);
 }

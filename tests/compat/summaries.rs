@@ -9,9 +9,9 @@ use crate::common::{copy, folder, load_file};
 const FOLDER: &str = "191f355/facts";
 
 #[test]
-fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
+fn summaries_rebuilt_field_by_field_keep_verdicts() {
     let campaign =
-        Campaign::new(load_file(crate::common::released(FOLDER).join("shard/scenario.json"), &[]), None).unwrap();
+        Campaign::new(load_file(crate::common::released_path(FOLDER).join("shard/scenario.json"), &[]), None).unwrap();
     let rebuilt = campaign.jobs().into_iter().map(|(setting, seed)| {
         let kept = campaign.simulate_one(setting, seed).unwrap().kept;
         let RunSummary { setting, seed, digest, broken_step, answers, findings, failed } = kept;
@@ -26,10 +26,10 @@ fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
 }
 
 #[test]
-fn released_shards_and_results_keep_what_was_not_tested_and_what_failed() {
+fn released_results_keep_untested_and_failure_details() {
     let folder = folder(&[]);
-    copy(&crate::common::released(FOLDER), folder.path());
+    copy(&crate::common::released_path(FOLDER), folder.path());
     let messages = ["? no_lost_acknowledged_writes", "not tested", "of gets failed"];
-    folder.exits("merge shard/scenario.json shard -o out", 1, &messages);
-    folder.exits("report run --text", 0, &messages);
+    folder.assert_exit("merge shard/scenario.json shard -o out", 1, &messages);
+    folder.assert_exit("report run --text", 0, &messages);
 }

@@ -6,17 +6,17 @@ use crate::common::{copy, entries, folder};
 
 #[test]
 #[ignore = "slow"]
-fn results_of_the_same_scenario_by_another_build_are_moved_aside_whole() {
+fn results_of_another_build_are_moved_aside_intact() {
     for (release, build_id) in [("be0eea6", "be0eea6"), ("1b82a3f", "1b82a3f"), ("c970450", "76d99bb3ae42")] {
         let workspace = folder(&[]);
-        copy(&crate::common::released(release), workspace.path());
+        copy(&crate::common::released_path(release), workspace.path());
         for (command, out) in [
             ("run stored.json --set sweep=null --history", "run"),
             ("run stored.json", "sweep"),
             ("sweep stored.json --shard 1/2 --resume", "shard-1-of-2"),
         ] {
             let (before, aside) = (workspace.files(out), format!("earlier/{out}-{build_id}"));
-            workspace.exits(
+            workspace.assert_exit(
                 &format!("{command} -o {out}"),
                 0,
                 &["held results of", &format!("they are now in {aside}")],
@@ -27,8 +27,8 @@ fn results_of_the_same_scenario_by_another_build_are_moved_aside_whole() {
             );
         }
         assert_eq!(Results::open_all(workspace.join("earlier")).expect("they open").len(), 2);
-        assert!(!workspace.exits("run stored.json -o sweep", 0, &[]).contains("held results"));
-        workspace.exits("run stored.json --set duration=1s -o shard-2-of-2", 4, &[build_id, "--force"]);
+        assert!(!workspace.assert_exit("run stored.json -o sweep", 0, &[]).contains("held results"));
+        workspace.assert_exit("run stored.json --set duration=1s -o shard-2-of-2", 4, &[build_id, "--force"]);
         assert_eq!(entries(workspace.join("earlier")).len(), 3, "another scenario moves nothing");
     }
 }

@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, run_of};
+use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, config_debug_string};
 
 /// A table cell, independent of the dialect.
 #[derive(Clone, Debug)]
@@ -66,7 +66,7 @@ fn dialect() -> impl Strategy<Value = Dialect> {
 }
 
 impl Dialect {
-    fn cell(&self, cell: &Cell) -> String {
+    fn format_cell(&self, cell: &Cell) -> String {
         match cell {
             Cell::Text(text) => text.clone(),
             Cell::Heading(name) => self.heading.unwrap_or("N").replace('N', name).replace('U', self.unit.0),
@@ -87,7 +87,9 @@ impl Dialect {
         for (number, row) in rows.iter().enumerate() {
             let index =
                 self.has_index.then(|| number.checked_sub(1).map_or("index".into(), |number| number.to_string()));
-            writer.write_record(index.into_iter().chain(row.iter().map(|cell| self.cell(cell)))).expect("memory");
+            writer
+                .write_record(index.into_iter().chain(row.iter().map(|cell| self.format_cell(cell))))
+                .expect("memory");
         }
         let table = String::from_utf8(writer.into_inner().expect("memory")).expect("it is text");
         let text = format!("{}{table}", self.preamble).replace('\n', self.line_end);
@@ -140,10 +142,10 @@ fn tables(us: &[u32], keys: &[String]) -> [(&'static str, Vec<Vec<Cell>>, String
 }
 
 proptest! {
-    #![proptest_config(crate::scenario::fuzz::cases())]
+    #![proptest_config(crate::scenario::fuzz::fuzz_config())]
 
     #[test]
-    fn a_table_gives_the_same_run_in_every_dialect(
+    fn table_gives_same_run_in_every_dialect(
         dialect in dialect(),
         mut us in vec(1..900_000u32, 6),
         keys in vec("[a-zä#][a-z0-9,;|\" ]{0,5}[a-z0-9]", 6),
@@ -153,6 +155,6 @@ proptest! {
         let (scenario, rows, clean) = &tables(&us, &keys)[kind];
         let written = dialect.write(rows);
         let text = String::from_utf8_lossy(&written).into_owned();
-        prop_assert!(run_of(scenario, written) == run_of(scenario, clean.as_str()), "{text}");
+        prop_assert!(config_debug_string(scenario, written) == config_debug_string(scenario, clean.as_str()), "{text}");
     }
 }

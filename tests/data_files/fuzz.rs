@@ -19,14 +19,14 @@ use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, fixture_
 use crate::common::{entries, read};
 
 /// The fragments that mutations insert, separated by `¦`.
-const PIECES: &str = ",¦;¦\t¦|¦ ¦\n¦\r¦\"¦'¦#¦//¦#_¦##Inf¦\\¦\\u¦{¦}¦[¦]¦(¦)¦:¦-¦+¦.¦_¦/¦%¦e¦e-999¦E99¦0¦1,500¦1.500¦\
+const INSERTIONS: &str = ",¦;¦\t¦|¦ ¦\n¦\r¦\"¦'¦#¦//¦#_¦##Inf¦\\¦\\u¦{¦}¦[¦]¦(¦)¦:¦-¦+¦.¦_¦/¦%¦e¦e-999¦E99¦0¦1,500¦1.500¦\
     99999999999999999999999999999999999999999¦18446744073709551615¦9223372036854775807¦µs¦ms¦m¦min¦d¦kB¦Mb¦bps¦ per ¦ in ¦\
     NaN¦nil¦Total¦sep=¦\u{feff}¦\u{a0}¦５¦−¦ß¦𝄞¦:fail¦:cas¦2026-05-01¦1/2/2026 ¦10:00:00¦Z¦Tag=a,¦london¦\0";
 
 struct Fuzzer {
     seed: u64,
     draws: u64,
-    pieces: Vec<&'static str>,
+    insertions: Vec<&'static str>,
 }
 
 impl Fuzzer {
@@ -35,7 +35,7 @@ impl Fuzzer {
         (xxh3_64_with_seed(&self.draws.to_le_bytes(), self.seed) % limit as u64) as usize
     }
 
-    fn damage(&mut self, input: &mut Vec<u8>, other: &[u8]) {
+    fn mutate(&mut self, input: &mut Vec<u8>, other: &[u8]) {
         let from = self.below(input.len() + 1);
         let longest = if self.below(8) == 0 { 60 } else { 3 };
         let to = (from + self.below(longest)).min(input.len());
@@ -46,8 +46,8 @@ impl Fuzzer {
             2 => other[start..].iter().take(self.below(40)).copied().collect(),
             3 => input[from..to].repeat(self.below(40)),
             _ => {
-                let piece = self.below(self.pieces.len());
-                self.pieces[piece].into()
+                let piece = self.below(self.insertions.len());
+                self.insertions[piece].into()
             }
         };
         input.splice(from..to, new);
@@ -59,13 +59,14 @@ impl Fuzzer {
 fn fuzz(name: &str, seeds: &[Vec<u8>], inputs: usize, accepts: impl Fn(&[u8]) -> bool) {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
     let (seconds, start) = (number("FUZZ_SECONDS"), std::time::Instant::now());
-    let mut fuzzer = Fuzzer { seed: number("FUZZ_SEED").unwrap_or(1), draws: 0, pieces: PIECES.split('¦').collect() };
+    let mut fuzzer =
+        Fuzzer { seed: number("FUZZ_SEED").unwrap_or(1), draws: 0, insertions: INSERTIONS.split('¦').collect() };
     let (mut corpus, mut count, mut accepted) = ([seeds, seeds].concat(), 0, 0);
     while seconds.map_or(count < inputs, |seconds| start.elapsed().as_secs() < seconds) {
         let mut input = corpus[fuzzer.below(corpus.len())].clone();
         for _ in 0..=fuzzer.below(3) {
             let other = fuzzer.below(corpus.len());
-            fuzzer.damage(&mut input, &corpus[other]);
+            fuzzer.mutate(&mut input, &corpus[other]);
         }
         let Ok(is_accepted) = catch_unwind(AssertUnwindSafe(|| accepts(&input))) else {
             panic!("{name} panicked on b\"{}\"", input.escape_ascii());
@@ -86,11 +87,11 @@ fn fixture_files(is_wanted: impl Fn(&str) -> bool) -> Vec<Vec<u8>> {
     names.filter(|name| is_wanted(name)).map(|name| fixture_file(&name)).collect()
 }
 
-fn spec(scenario: &str) -> Spec {
+fn parse_spec(scenario: &str) -> Spec {
     decoded(&serde_json::from_str(scenario).expect("it is JSON")).expect("it is a scenario")
 }
 
-fn is_read(spec: &Spec, data: &[u8]) -> bool {
+fn is_readable(spec: &Spec, data: &[u8]) -> bool {
     let source = Memory { files: [("data".to_string(), data.to_vec())].into(), ..Memory::default() };
     let mut errors = Errors::default();
     Files::default().read(&mut spec.clone(), &Node::empty_map(Origin::Nowhere), &source, &mut errors);
@@ -109,31 +110,36 @@ fn fuzzed_csv_tables_cause_no_panic() {
         .map(Vec::from),
     );
     let looped = TRACE.replace("\"data\"", "\"data\", \"loop\": \"1s\", \"speed\": 3");
-    let specs = [SAMPLES, QUANTILES, TRACE, &looped, ROUND_TRIPS].map(spec);
-    fuzz("tables", &seeds, 600, |data| specs.iter().filter(|spec| is_read(spec, data)).count() > 0);
+    let specs = [SAMPLES, QUANTILES, TRACE, &looped, ROUND_TRIPS].map(parse_spec);
+    fuzz("tables", &seeds, 600, |data| specs.iter().filter(|spec| is_readable(spec, data)).count() > 0);
 }
 
 #[test]
-fn fuzzed_quantities_cause_no_panic_and_round_trip_if_they_parse() {
+fn fuzzed_quantities_do_not_panic_and_round_trip() {
     let seeds =
         "-1.5ms|1h 30min|2 days 00:01:30,5|1 234,5e-3 µs|2k ops/s|100Mbps|1.5 GiB per hour|4KB|99.9%|1e3..0xff|95.5deg";
     fuzz("quantities", &seeds.split('|').map(Vec::from).collect::<Vec<_>>(), 10_000, |bytes| {
         let text = serde_json::Value::from(String::from_utf8_lossy(bytes));
         // A value that parses must survive encoding and parsing again.
-        fn is_read<T: dynamo_sim::scenario::decode::Decode + std::fmt::Debug>(text: &serde_json::Value) -> bool {
+        fn is_readable<T: dynamo_sim::scenario::decode::Decode + std::fmt::Debug>(text: &serde_json::Value) -> bool {
             decoded::<T>(text)
                 .inspect(|value| assert_eq!(decoded::<T>(&value.encode()).as_ref(), Some(value)))
                 .is_some()
         }
         let parsed = decoded::<Rate>(&text).is_some() | decoded::<Fraction>(&text).is_some();
-        let kinds =
-            [is_read::<SignedSpan>, is_read::<Size>, is_read::<Throughput>, is_read::<Seeds>, is_read::<Position>];
+        let kinds = [
+            is_readable::<SignedSpan>,
+            is_readable::<Size>,
+            is_readable::<Throughput>,
+            is_readable::<Seeds>,
+            is_readable::<Position>,
+        ];
         kinds.iter().fold(parsed, |any, is_read| any | is_read(&text))
     });
 }
 
 #[test]
-fn fuzzed_edn_and_other_history_files_cause_no_panic() {
+fn fuzzed_history_files_cause_no_panic() {
     let mut seeds = fixture_files(|name| [".edn", ".txt", ".log"].iter().any(|end| name.ends_with(end)));
     seeds.push(read("tests/data/samples/history-2.jsonl").into());
     seeds.push(
@@ -166,13 +172,15 @@ fn fuzzed_hdr_histogram_logs_cause_no_panic() {
         fixture_file("counts.hlog"),
         fixture_file("ycsb-shaped-2ms.hdr"),
     ];
-    let spec = spec(&SAMPLES.replace(
+    let spec = parse_spec(&SAMPLES.replace(
         r#"{ "samples": { "file": "data" } }"#,
         r#"{ "scaled": { "by": 1, "of": { "samples": { "file": "data" } } } }"#,
     ));
     // Mutations of the text mostly fail the checksum, so histograms are also mutated before they are encoded.
     fuzz("histogram logs", &seeds, 3_000, |bytes| match bytes.first() {
-        Some(b'#') => is_read(&spec, bytes),
-        _ => is_read(&spec, format!("0.0,1.0,1.0,{}\n0.0,1.0,1.0,{}\n", base64(bytes), base64(&seeds[0])).as_bytes()),
+        Some(b'#') => is_readable(&spec, bytes),
+        _ => {
+            is_readable(&spec, format!("0.0,1.0,1.0,{}\n0.0,1.0,1.0,{}\n", base64(bytes), base64(&seeds[0])).as_bytes())
+        }
     });
 }

@@ -4,16 +4,16 @@ use dynamo_sim::kernel::dist::Dist;
 use serde_json::{Value as Json, json};
 
 use crate::common::measurement_files;
-use crate::common::{Dice, config, run_text};
+use crate::common::{TestRng, config, run_text};
 
-fn file(read: Json) -> String {
+fn scenario_with_read_time(read: Json) -> String {
     let clients = json!([{ "rate": "100/s", "mix": { "get": 1, "put": 1 } }]);
     json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": read } }, "clients": clients })
         .to_string()
 }
 
 fn dist(percentiles: Json) -> Dist {
-    config(&file(json!({ "percentiles": percentiles })), &[], 1).node.storage.read
+    config(&scenario_with_read_time(json!({ "percentiles": percentiles })), &[], 1).node.storage.read
 }
 
 fn dashboard() -> Json {
@@ -21,10 +21,10 @@ fn dashboard() -> Json {
 }
 
 #[test]
-fn a_million_draws_exceed_each_percentile_as_often_as_it_says() {
+fn samples_match_given_percentiles() {
     let sampler = dist(dashboard()).compile();
-    let mut dice = Dice::new(1);
-    let mut half = || dice.between(0, u32::MAX.into());
+    let mut rng = TestRng::new(1);
+    let mut half = || rng.between(0, u32::MAX.into());
     let samples: Vec<_> = (0..1_000_000).map(|_| sampler.sample(half() << 32 | half())).collect();
     for (ns, fraction) in [(800_000, 0.5_f64), (9_000_000, 0.01), (35_000_000, 0.001)] {
         let above = samples.iter().filter(|sample| **sample > ns).count() as f64 / 1e6;
@@ -34,7 +34,7 @@ fn a_million_draws_exceed_each_percentile_as_often_as_it_says() {
 }
 
 #[test]
-fn two_points_give_the_lognormal_through_them_as_far_as_min_and_max() {
+fn two_points_give_lognormal_clamped_to_min_and_max() {
     for p99_ms in [1.01, 2.0, 11.0, 5_000.0] {
         let ours = dist(json!({ "p50": "1ms", "p99": format!("{p99_ms}ms"), "min": "0.5ms", "max": "9s" }));
         let lognormal = Dist::lognormal_by_p99(1e6, p99_ms * 1e6);
@@ -48,9 +48,9 @@ fn two_points_give_the_lognormal_through_them_as_far_as_min_and_max() {
 }
 
 #[test]
-fn each_spelling_of_a_percentile_means_the_same_in_a_file_and_in_a_path() {
+fn percentile_spellings_are_equivalent_in_files_and_paths() {
     assert_eq!(dist(json!({ "P999": "35ms", "median": "800us", "p99.0": "9ms", "p100": "70ms" })), dist(dashboard()));
-    let text = file(json!({ "percentiles": dashboard() }));
+    let text = scenario_with_read_time(json!({ "percentiles": dashboard() }));
     for name in ["p99.9", "p999", "P99_9"] {
         let path = format!("cluster.storage.read.percentiles.{name}");
         assert_eq!(config(&text, &[(&path, "50ms")], 1).node.storage.read.quantile(0.999), 50e6);
@@ -58,7 +58,7 @@ fn each_spelling_of_a_percentile_means_the_same_in_a_file_and_in_a_path() {
 }
 
 #[test]
-fn percentiles_that_give_no_distribution_are_refused() {
+fn invalid_percentiles_are_rejected() {
     let folder = measurement_files();
     for (percentiles, message) in [
         (json!({ "p50": "1ms", "max": "2ms" }), "at least two"),
@@ -72,30 +72,31 @@ fn percentiles_that_give_no_distribution_are_refused() {
         (json!({ "p0.5": "1ms", "p0.99": "2ms" }), "per cent"),
         (json!({ "mean": "1ms", "p99": "2ms" }), "not a percentile"),
     ] {
-        folder.write("x.json", file(json!({ "percentiles": percentiles })));
-        folder.refused("validate x.json", 2, message);
+        folder.write("x.json", scenario_with_read_time(json!({ "percentiles": percentiles })));
+        folder.assert_refused("validate x.json", 2, message);
     }
 }
 
 #[test]
-fn the_default_maximum_is_named_and_is_a_warning_where_it_cuts_p999() {
-    let run = |percentiles: Json| run_text(&file(json!({ "percentiles": percentiles })), &[]);
-    run(dashboard()).must_say("`max` is \"70ms\"").must_not_say("give `max`");
-    run(json!({ "p50": "1ms", "p90": "5ms" })).must_say("give `max`");
+fn default_maximum_is_reported_and_warns_if_it_cuts_p999() {
+    let run = |percentiles: Json| run_text(&scenario_with_read_time(json!({ "percentiles": percentiles })), &[]);
+    run(dashboard()).assert_prints("`max` is \"70ms\"").assert_does_not_print("give `max`");
+    run(json!({ "p50": "1ms", "p90": "5ms" })).assert_prints("give `max`");
 }
 
 #[test]
-fn a_straight_line_to_a_far_maximum_gets_a_warning_without_a_median_too() {
+fn linear_segment_to_distant_maximum_warns_without_median() {
     let points = json!([[0, "1ms"], [0.95, "2ms"], [0.99, "8ms"], [1, "1s"]]);
-    run_text(&file(json!({ "quantiles": { "points": points } })), &[]).must_say("from P99 to P100");
+    run_text(&scenario_with_read_time(json!({ "quantiles": { "points": points } })), &[])
+        .assert_prints("from P99 to P100");
 }
 
 /// `smooth.json` has the piecewise lognormal distribution, computed by another program.
 #[test]
 #[ignore = "slow"]
-fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
+fn advice_for_wide_linear_segment_gives_smooth_curve() {
     let folder = measurement_files();
-    let output = folder.exits("validate sla.json", 0, &["straight line from P50 to P99"]);
+    let output = folder.assert_exit("validate sla.json", 0, &["straight line from P50 to P99"]);
     let mut mine = folder.json("mine.json");
     for (access, rest) in ["read", "write"].into_iter().zip(output.split("Write ").skip(1)) {
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Json>();
@@ -103,7 +104,9 @@ fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
     }
     folder.write("mine.json", mine.to_string());
     let [ours, smooth] = ["sla", "smooth"].map(|name| {
-        assert!(!folder.exits(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight"));
+        assert!(
+            !folder.assert_exit(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight")
+        );
         folder.json(&format!("{name}/summary.json"))["metrics"]["get.latency.p99_ms"].as_f64().unwrap()
     });
     assert!((ours / smooth - 1.0).abs() < 0.03, "{ours} and {smooth}");
@@ -111,11 +114,11 @@ fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
 
 #[test]
 #[ignore = "slow"]
-fn predict_fit_and_axes_take_percentiles() {
+fn predict_fit_and_axes_accept_percentiles() {
     let folder = measurement_files();
-    folder.write("x.json", file(json!({ "percentiles": dashboard() })));
-    folder.ok("predict x.json");
-    folder.ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
-    assert!(!folder.exits("validate fitted.json", 0, &[]).contains("straight"));
-    folder.exits("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
+    folder.write("x.json", scenario_with_read_time(json!({ "percentiles": dashboard() })));
+    folder.run_ok("predict x.json");
+    folder.run_ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
+    assert!(!folder.assert_exit("validate fitted.json", 0, &[]).contains("straight"));
+    folder.assert_exit("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
 }

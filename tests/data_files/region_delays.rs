@@ -15,12 +15,12 @@ fn one_way_delays_are_not_halved() {
     ] {
         let folder = measurement_files();
         folder.write("one-way-delays.csv", table);
-        folder.exits("run one-way-delays.json", status, &[if status == 0 { "80 ms" } else { "40 ms" }]);
+        folder.assert_exit("run one-way-delays.json", status, &[if status == 0 { "80 ms" } else { "40 ms" }]);
     }
 }
 
 #[test]
-fn titles_that_mention_both_kinds_are_resolved_or_reported() {
+fn titles_mentioning_one_way_and_rtt_are_resolved_or_reported() {
     let folder = measurement_files();
     for (title, column, is_one_way, is_ambiguous) in [
         ("One-way delays in ms (half the round trip)", "latency_ms", true, false),
@@ -34,7 +34,7 @@ fn titles_that_mention_both_kinds_are_resolved_or_reported() {
     ] {
         folder.write("one-way-delays.csv", format!("# {title}\nfrom,to,{column}\neast,west,40\nwest,east,40\n"));
         let (status, latency) = if is_one_way { (0, "80 ms") } else { (1, "40 ms") };
-        let output = folder.exits("run one-way-delays.json", status, &[latency]);
+        let output = folder.assert_exit("run one-way-delays.json", status, &[latency]);
         assert_eq!(output.contains("`one_way`"), is_ambiguous, "{title}: {output}");
     }
 }

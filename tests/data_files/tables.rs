@@ -2,11 +2,11 @@
 
 use dynamo_sim::scenario::source::Source;
 
-use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, fixture_file, run_of, with_data};
-use crate::common::{assert_terms, config_of, folder};
+use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, config_debug_string, fixture_file, load_with_data};
+use crate::common::{assert_terms, build_run_config, folder};
 
 fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
-    let all_notices = with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
+    let all_notices = load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
     all_notices
         .into_iter()
         .filter(|notice| notice.contains(": data: ") || notice.contains(".trace: "))
@@ -16,7 +16,7 @@ fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
 
 /// Returns the time in milliseconds and the key of each trace operation. A looped trace gives two rounds.
 fn operations(scenario: &str, data: impl Into<Vec<u8>>) -> Vec<(f64, String)> {
-    let config = config_of(&with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
+    let config = build_run_config(&load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
     let dynamo_sim::workload::config::Arrival::Trace(trace) = &config.groups[0].arrival else { panic!("a trace") };
     let rounds = 0..if trace.period.is_some() { 2 } else { 1 };
     let rows = rounds.flat_map(|round| trace.rows.iter().map(move |row| (row, round)));
@@ -27,39 +27,41 @@ fn operations(scenario: &str, data: impl Into<Vec<u8>>) -> Vec<(f64, String)> {
 }
 
 #[test]
-fn messy_round_trip_tables_give_the_values_of_the_clean_one() {
-    let clean = run_of(ROUND_TRIPS, fixture_file("rtt-clean.csv"));
+fn messy_round_trip_tables_match_clean_table() {
+    let clean = config_debug_string(ROUND_TRIPS, fixture_file("rtt-clean.csv"));
     assert!(clean.contains("106250000"), "half of 212.5 ms is in the run");
     for name in ["rtt-seconds.csv", "rtt-comment.csv", "rtt-dash.csv", "rtt-excel-de.csv"] {
-        assert!(run_of(ROUND_TRIPS, fixture_file(name)) == clean, "{name}");
+        assert!(config_debug_string(ROUND_TRIPS, fixture_file(name)) == clean, "{name}");
         assert_eq!(notices(ROUND_TRIPS, fixture_file(name)), "", "{name}");
     }
 }
 
 #[test]
-fn a_triangular_latency_matrix_is_mirrored_and_a_duplicate_column_refused() {
+fn triangular_matrix_is_mirrored_and_duplicate_column_rejected() {
     let whole = "ms,london,tokyo,sydney\nlondon,,212.5,262.25\ntokyo,212.5,,105.4\nsydney,262.25,105.4,\n";
-    assert!(run_of(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")) == run_of(ROUND_TRIPS, whole));
+    assert!(
+        config_debug_string(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")) == config_debug_string(ROUND_TRIPS, whole)
+    );
     assert_terms(&notices(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")), &["opposite", "3"]);
-    let error = with_data(ROUND_TRIPS, fixture_file("rtt-column-twice.csv")).expect_err("which one counts?");
+    let error = load_with_data(ROUND_TRIPS, fixture_file("rtt-column-twice.csv")).expect_err("which one counts?");
     assert_terms(&error, &["data:1:", "column", "\"tokyo\""]);
 }
 
 #[test]
-fn messy_sample_files_give_the_values_of_the_clean_one() {
-    let clean = run_of(SAMPLES, "0.5ms\n1.25ms\n");
+fn messy_sample_files_match_clean_file() {
+    let clean = config_debug_string(SAMPLES, "0.5ms\n1.25ms\n");
     assert!(clean.contains("[500000, 1250000]"));
     for name in ["samples-micro.csv", "samples-numpy.csv", "samples-four-columns.csv", "samples-unit-in-brackets.csv"] {
-        assert!(run_of(SAMPLES, fixture_file(name)) == clean, "{name}");
+        assert!(config_debug_string(SAMPLES, fixture_file(name)) == clean, "{name}");
     }
     let tagged = SAMPLES.replace("\"data\"", "\"data\", \"tag\": \"put_ms\"");
-    assert!(run_of(&tagged, "get_ms,put_ms\n7,0.5\n8,1.25\n") == clean);
-    assert!(run_of(SAMPLES, b"500\xb5s\r1250\xb5s".as_slice()) == clean);
+    assert!(config_debug_string(&tagged, "get_ms,put_ms\n7,0.5\n8,1.25\n") == clean);
+    assert!(config_debug_string(SAMPLES, b"500\xb5s\r1250\xb5s".as_slice()) == clean);
     assert!(notices(SAMPLES, b"500\xb5s".as_slice()).contains("Windows-1252"));
 }
 
 #[test]
-fn a_log_in_microseconds_gets_a_notice_until_it_is_scaled() {
+fn microsecond_log_gets_notice_until_scaled() {
     let notice = notices(SAMPLES, fixture_file("ycsb-shaped-2ms.hdr"));
     assert_terms(&notice, &["microseconds", "YCSB", r#"{"scaled": {"by": 1000"#]);
     let scaled = r#"{ "scaled": { "by": 1000, "of": { "samples": { "file": "data" } } } }"#;
@@ -68,7 +70,7 @@ fn a_log_in_microseconds_gets_a_notice_until_it_is_scaled() {
 }
 
 #[test]
-fn a_trace_with_dates_begins_at_its_first_row() {
+fn trace_with_dates_starts_at_first_row() {
     let at = |times: &[f64]| times.iter().map(|ms| (*ms, "a".to_string())).collect::<Vec<_>>();
     for name in ["trace-epoch.csv", "trace-iso.csv"] {
         assert_eq!(operations(TRACE, fixture_file(name)), at(&[0.0, 250.0]), "{name}");
@@ -85,36 +87,36 @@ fn a_trace_with_dates_begins_at_its_first_row() {
 }
 
 #[test]
-fn a_client_group_without_operations_gets_an_error_or_a_notice() {
-    let result = with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
+fn group_without_operations_gets_error_or_notice() {
+    let result = load_with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
     assert_terms(&result.expect_err("nothing runs"), &["clients.users.arrival.trace:", "its 1", "`offset`"]);
     let rare = TRACE.replace(r#"{ "trace": { "file": "data" } }"#, r#"{ "open": { "rate": "1/d" } }"#);
-    folder(&[("x.json", &rare)]).exits("run x.json", 0, &["clients users began no operation"]);
+    folder(&[("x.json", &rare)]).assert_exit("run x.json", 0, &["clients users began no operation"]);
 }
 
 #[test]
 fn trace_sizes_in_kb_and_quoted_keys_after_a_space_are_parsed() {
     assert!(
-        run_of(TRACE, fixture_file("trace-size-KB.csv"))
-            == run_of(TRACE, "at,op,key,size\n0s,put,a,500kB\n5ms,get,a,\n")
+        config_debug_string(TRACE, fixture_file("trace-size-KB.csv"))
+            == config_debug_string(TRACE, "at,op,key,size\n0s,put,a,500kB\n5ms,get,a,\n")
     );
     assert_eq!(operations(TRACE, fixture_file("trace-space-before-quote.csv")), [(0.0, "a".into()), (5.0, "a".into())]);
 }
 
 #[test]
-fn an_exported_trace_is_replayed_with_its_keys() {
+fn exported_trace_replays_with_same_keys() {
     let folder = folder(&[("x.json", TRACE)]);
     folder.write("data", fixture_file("trace-key-with-space.csv"));
     let keys = |data: Vec<u8>| operations(TRACE, data).into_iter().map(|(_, key)| key).collect::<Vec<_>>();
-    let exported = folder.ok("trace x.json --format csv");
+    let exported = folder.run_ok("trace x.json --format csv");
     assert!(exported.contains(",'=x,"), "{exported}");
     assert_eq!(keys(exported.into_bytes()), ["basket one", "basket one", "=x", "größe", "user:1/a@b.c"]);
 }
 
 #[test]
-fn the_hash_of_a_file_is_that_of_its_text_as_it_was_saved() {
+fn file_hash_is_that_of_text_as_saved() {
     for text in ["1ms\n2ms\n", "\u{feff}1ms\n2ms\n", "1ms\r2ms\r"] {
-        let hash = with_data(SAMPLES, text).expect("samples").files.hashes["data"];
+        let hash = load_with_data(SAMPLES, text).expect("samples").files.hashes["data"];
         assert_eq!(hash, xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
     }
     let marked = format!("\u{feff}{SAMPLES}");

@@ -3,17 +3,17 @@
 use dynamo_sim::Fit;
 use serde_json::json;
 
-use super::{chosen_within, overridden};
+use super::{choose_with_budget, scenario_with_overrides};
 use crate::common::{assert_has_all, assert_line, folder, one_line, read};
 
 #[test]
-fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
+fn drill_checks_required_bounds_per_region() {
     let place = folder(&[("x.json", &read("tests/data/bounds/two-regions.json"))]);
     // Half of the clients are in the region that is down. All of their operations fail, which is 50% of the total.
     let bounds = ["get.latency.p99 in during<20ms", "ops.success in during>=40%", "get.latency_ok.p90 in during<20ms"];
     let mut drill = place.command("drill x.json region-down -o out");
     let output = drill.args(bounds.iter().flat_map(|bound| ["--require", bound])).output().expect("it runs");
-    let screen = crate::common::printed(&output);
+    let screen = crate::common::combined_output(&output);
     assert_eq!(crate::common::status(&output), 1, "{screen}");
     assert_line(&screen, &["100% of gets", "failed", "1%"]);
     assert_has_all(&one_line(&screen), &["✗ ops.success", "✓ get.latency_ok.p90", "in region "]);
@@ -24,7 +24,7 @@ fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
 }
 
 #[test]
-fn choose_judges_each_region_of_a_fault_case_separately() {
+fn choose_checks_fault_cases_per_region() {
     let mut scenario = crate::common::read_json("tests/data/bounds/two-regions.json");
     // Region b has a fiftieth of the load, and its nodes take 50 ms per read instead of 1 ms.
     let group = |name: &str, rate: &str| json!({ "name": name, "location": format!("region:{name}"), "arrival": { "open": { "rate": rate } }, "mix": { "get": 1 } });
@@ -35,14 +35,18 @@ fn choose_judges_each_region_of_a_fault_case_separately() {
     let place = folder(&[("x.json", &scenario.to_string())]);
     let choose =
         "choose x.json --budget 5 --set cluster.replication.r=local_quorum --set cluster.replication.w=local_quorum";
-    place.exits(&format!("{choose} --require get.latency.p90<20ms -o slow"), 1, &["get.latency.p90 in region b 5"]);
-    place.ok(&format!("{choose} --require get.latency.p50<60ms -o fast"));
+    place.assert_exit(
+        &format!("{choose} --require get.latency.p90<20ms -o slow"),
+        1,
+        &["get.latency.p90 in region b 5"],
+    );
+    place.run_ok(&format!("{choose} --require get.latency.p50<60ms -o fast"));
 }
 
 #[test]
-fn a_small_group_for_which_a_bound_fails_is_named() {
+fn choose_warns_when_small_group_violates_bound() {
     let fixed = [("cluster.replication.n", "3"), ("cluster.replication.r", "1"), ("cluster.replication.w", "1")];
-    let answer = chosen_within(overridden("own-levels", &fixed), "ops.success>=98%", 5);
+    let answer = choose_with_budget(scenario_with_overrides("own-levels", &fixed), "ops.success>=98%", 5);
     assert_eq!(answer.settings[0].fit, Fit::Meets, "0.75 % of all operations fail");
     let warning = answer
         .warnings
@@ -54,9 +58,10 @@ fn a_small_group_for_which_a_bound_fails_is_named() {
 }
 
 #[test]
-fn choose_recommends_no_read_level_if_all_client_groups_override_it() {
+fn choose_omits_read_level_if_all_groups_override_it() {
     let overrides = [("clients.app.r", "quorum"), ("clients.app.arrival.open.rate", "50/s"), ("script", "[]")];
-    let scenario = overridden("own-levels", &overrides).require("ops.success>=90%").expect("it is a bound");
+    let scenario =
+        scenario_with_overrides("own-levels", &overrides).require("ops.success>=90%").expect("it is a bound");
     let sweep = scenario.budget(5).choose().expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
     assert!(answer.statement.starts_with("N=2 R=own W=1 is the cheapest"), "{}", answer.statement);

@@ -3,14 +3,14 @@
 use dynamo_sim::{Fit, Scenario, Status};
 use serde_json::json;
 
-use super::{bound_scenario, chosen};
+use super::{bound_scenario, choose_from_seed};
 use crate::common::{Folder, assert_has_all, assert_line, folder};
 
 /// Creates a scenario with 1,000 gets per run, of which the last 20% are refused immediately.
 ///
 /// The others have a uniform latency of 1 to 11 ms, so the median with failures ranked last is
 /// 1 + 10 · 0.5/0.8 = 7.25 ms. The stored metric ranks them as fast, which gives 1 + 10 · 0.3/0.8 = 4.75 ms.
-fn refusing(expectation: &str) -> Folder {
+fn fast_failure_fixture(expectation: &str) -> Folder {
     let scenario = r#"{ "version": 1, "duration": "1s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
         "storage": { "read": { "uniform": { "min": "1ms", "max": "11ms" } }, "workers": "unlimited" } },
@@ -30,31 +30,35 @@ const COMMANDS: [&str; 4] = [
 ];
 
 #[test]
-fn fast_failures_violate_a_bound_on_a_percentile_in_every_command() {
-    let place = refusing(r#"{ "metric": "get.latency.p90", "below": "1s" }"#);
+fn fast_failures_violate_percentile_bound_in_every_command() {
+    let place = fast_failure_fixture(r#"{ "metric": "get.latency.p90", "below": "1s" }"#);
     for command in COMMANDS {
-        assert_line(&place.screen(command, 1), &["gets failed", "10%"]);
+        assert_line(&place.run_expecting(command, 1), &["gets failed", "10%"]);
     }
-    let over_seeds = refusing(r#"{ "metric": "get.latency.p90", "below": "1s", "over": "median" }"#);
-    assert_line(&over_seeds.screen(COMMANDS[3], 1), &["✗ get.latency.p90", "median", "failed operations"]);
+    let over_seeds = fast_failure_fixture(r#"{ "metric": "get.latency.p90", "below": "1s", "over": "median" }"#);
+    assert_line(&over_seeds.run_expecting(COMMANDS[3], 1), &["✗ get.latency.p90", "median", "failed operations"]);
 }
 
 #[test]
-fn failures_raise_the_judged_percentile_but_not_the_stored_metric() {
-    let place = refusing(r#"{ "metric": "get.latency.p50", "at_most": "6ms" }"#);
-    assert_line(&place.screen(COMMANDS[0], 1), &["failed", "slowest"]);
+fn failures_raise_checked_percentile_but_not_stored_metric() {
+    let place = fast_failure_fixture(r#"{ "metric": "get.latency.p50", "at_most": "6ms" }"#);
+    assert_line(&place.run_expecting(COMMANDS[0], 1), &["failed", "slowest"]);
     let summary = place.json("run/summary.json");
     let [checked, stored] = [&summary["expect"][0]["value"], &summary["metrics"]["get.latency.p50_ms"]];
     let is_near = |value: &serde_json::Value, ms: f64| value.as_f64().is_some_and(|value| (value - ms).abs() < 0.5);
     assert!(is_near(checked, 7.25) && is_near(stored, 4.75), "{checked} {stored}");
-    refusing(r#"{ "metric": "get.latency.p50", "at_most": "8ms" }"#).ok(COMMANDS[0]);
+    fast_failure_fixture(r#"{ "metric": "get.latency.p50", "at_most": "8ms" }"#).run_ok(COMMANDS[0]);
 }
 
 #[test]
-fn failures_violate_a_percentile_bound_even_with_too_few_samples() {
+fn failures_violate_percentile_bound_despite_too_few_samples() {
     // P99.9 needs 10,000 gets, and allows 10 of them to fail.
-    refusing(r#"{ "metric": "get.latency.p999", "below": "1s" }"#).exits(COMMANDS[0], 1, &["it allows 0.1%"]);
-    refusing(r#"{ "metric": "get.latency.p999", "window": "before", "below": "1s" }"#).exits(
+    fast_failure_fixture(r#"{ "metric": "get.latency.p999", "below": "1s" }"#).assert_exit(
+        COMMANDS[0],
+        1,
+        &["it allows 0.1%"],
+    );
+    fast_failure_fixture(r#"{ "metric": "get.latency.p999", "window": "before", "below": "1s" }"#).assert_exit(
         COMMANDS[0],
         3,
         &["too few samples"],
@@ -62,37 +66,38 @@ fn failures_violate_a_percentile_bound_even_with_too_few_samples() {
 }
 
 #[test]
-fn ranges_ratios_and_bounds_on_successes_do_not_count_failures_as_slow() {
+fn range_ratio_and_success_bounds_skip_failure_penalty() {
     let expectations = [
         json!({ "metric": "get.latency_ok.p90", "below": "11ms" }),
         json!({ "metric": "get.latency.p50", "above": "4ms", "below": "6ms" }),
         json!({ "metric": "get.latency.p50", "close_to": "4.75ms", "within": "10%" }),
         json!({ "metric": "get.latency.p90", "versus": { "metric": "get.latency_ok.p90" }, "at_most": 1 }),
     ];
-    refusing(&expectations.map(|expectation| expectation.to_string()).join(",")).ok(COMMANDS[0]);
+    fast_failure_fixture(&expectations.map(|expectation| expectation.to_string()).join(",")).run_ok(COMMANDS[0]);
 }
 
 /// Returns a scenario in which every get in the second half of the run is refused immediately.
-fn half_fail() -> Scenario {
+fn half_failing_scenario() -> Scenario {
     let crash = r#"[{ "at": "500ms", "crash": { "nodes": "n1", "announced": true } }]"#;
     bound_scenario("no-queue").overrides([("script".into(), crash.into())])
 }
 
 #[test]
-fn a_failure_counts_as_slow_however_fast_it_is_unless_the_bound_is_on_successes() {
-    let answer = chosen(half_fail(), "get.latency.p90<1s", 1);
+fn choose_counts_failures_as_slow_except_for_latency_ok() {
+    let answer = choose_from_seed(half_failing_scenario(), "get.latency.p90<1s", 1);
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
     assert_eq!((setting.fit, setting.seeds, bound.value), (Fit::Fails, 5, None), "it fails at the first look");
     assert!(bound.failed.is_some_and(|failed| (failed - 0.5).abs() < 0.04), "{bound:?}");
     assert_has_all(&setting.text, &["gets failed", "10%"]);
-    let successes_only = half_fail().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
+    let successes_only =
+        half_failing_scenario().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
     assert_eq!(successes_only.expect("it is valid").status(), Status::Passed);
 }
 
 #[test]
-fn a_pooled_percentile_that_failures_reach_is_infinite_and_has_no_precision() {
+fn pooled_percentile_reached_by_failures_is_infinite() {
     let place = folder(&[]);
-    let plan = half_fail()
+    let plan = half_failing_scenario()
         .require("get.latency.p99<1s")
         .and_then(|scenario| scenario.precision(0.05).validate())
         .expect("it is valid");

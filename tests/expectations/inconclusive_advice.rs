@@ -1,7 +1,9 @@
 //! Tests the advice printed for inconclusive results: following it leads to a verdict.
 
 use crate::common::advice::{CRASH, REGIONS, invoke, project, run};
-use crate::common::{Invocation, assert_has_all, assert_line, copy, one_line, printed, released, scenario_text};
+use crate::common::{
+    Invocation, assert_has_all, assert_line, combined_output, copy, one_line, released_path, scenario_text,
+};
 
 const CHOOSE: &str = "choose x.json --axis r=1,2 --budget 5";
 
@@ -9,7 +11,7 @@ const CHOOSE: &str = "choose x.json --axis r=1,2 --budget 5";
 const RAISE: &str = "raise `";
 
 #[test]
-fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
+fn longer_settle_decides_property_blocked_by_backlog() {
     let long_timeouts = "cluster.coordination.peer_timeout=4s cluster.coordination.timeout=10s";
     let crash = r#"script=[{"at":"0s","for":"2s","crash":"n1"}]"#;
     let no_repair = "cluster.hints=off cluster.read_repair=off";
@@ -29,73 +31,73 @@ fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
         let short = settled("5s");
         let summary = short.summary();
         let verdict = &summary["expect"][0];
-        assert_eq!(verdict["decision"], "inconclusive", "{}", short.screen);
+        assert_eq!(verdict["decision"], "inconclusive", "{}", short.output);
         let explanation = verdict["because"].as_str().unwrap();
         assert_has_all(explanation, &[reason]);
-        short.must_say(explanation);
-        settled("10min").must_pass();
+        short.assert_prints(explanation);
+        settled("10min").assert_success();
     }
 }
 
 #[test]
-fn a_longer_settle_lets_stories_wait_for_rare_repairs() {
+fn longer_settle_lets_exhaustive_check_await_rare_repairs() {
     let search = "check x.json --exhaustive --faults 0";
     let rare = r#"expect=["convergence"] cluster.anti_entropy.every=10h"#;
-    invoke(search, rare).must_say(RAISE).must_say("`settle`");
-    invoke(search, &format!("{rare} settle=1000h")).must_pass();
+    invoke(search, rare).assert_prints(RAISE).assert_prints("`settle`");
+    invoke(search, &format!("{rare} settle=1000h")).assert_success();
 }
 
 #[test]
-fn no_longer_settle_is_advised_for_a_time_that_may_have_no_end() {
+fn longer_settle_is_not_advised_for_possibly_endless_time() {
     let down = r#"duration=300ms settle=1min script=[{"at":"0s","crash":"n2"}] expect=["hints.age_max<1d"]"#;
-    assert_eq!(invoke(CHOOSE, down).must_say("not over").must_not_say(RAISE).status, 3);
+    assert_eq!(invoke(CHOOSE, down).assert_prints("not over").assert_does_not_print(RAISE).status, 3);
 }
 
 #[test]
-fn a_longer_duration_decides_about_a_growing_queue() {
+fn longer_duration_decides_bound_with_growing_queue() {
     const GROWING: &str = "still grow";
     let choose = |duration| {
         let command = "choose x.json --require get.latency.p90<1500ms --budget 20";
-        Invocation::of(command, &scenario_text("bounds/late-loss"), &["sweep.axes.workers.values=[1]", duration])
+        Invocation::new(command, &scenario_text("bounds/late-loss"), &["sweep.axes.workers.values=[1]", duration])
     };
-    choose("duration=7s").must_say(GROWING).must_say("`duration`");
-    assert_eq!(choose("duration=20s").must_not_say(GROWING).status, 1);
+    choose("duration=7s").assert_prints(GROWING).assert_prints("`duration`");
+    assert_eq!(choose("duration=20s").assert_does_not_print(GROWING).status, 1);
 }
 
 #[test]
-fn late_reads_come_with_a_longer_duration_and_not_with_reading_back() {
+fn late_reads_need_longer_duration_not_write_then_read() {
     let fresh = r#"r=1 w=1 expect=["fresh_at(100ms)>0.99"]"#;
-    run(fresh).must_say("raise `duration`").must_not_say("write_then_read");
-    run(&format!("{fresh} duration=30s")).must_pass();
+    run(fresh).assert_prints("raise `duration`").assert_does_not_print("write_then_read");
+    run(&format!("{fresh} duration=30s")).assert_success();
     assert_eq!(run(&format!(r#"{fresh} clients.app.mix={{"write_then_read":1}}"#)).status, 3);
 }
 
 #[test]
-fn a_larger_budget_goes_on_to_an_answer() {
+fn larger_budget_reaches_verdict() {
     for (command, small, advice, large) in [
         ("choose x.json --axis r=1,2 --require get.latency.p50<0.82ms", 5, "(--budget) may decide", 40),
         ("sweep x.json --precision 2%", 40, "a larger --budget continues", 80),
     ] {
         let folder = project();
         let with_budget = |budget| format!("{command} --set duration=200ms --budget {budget}");
-        let before = printed(&folder.run(&with_budget(small)));
+        let before = combined_output(&folder.run(&with_budget(small)));
         assert!(one_line(&before).contains(advice), "{before}");
-        assert!(!folder.exits(&with_budget(large), 0, &[]).contains(advice));
+        assert!(!folder.assert_exit(&with_budget(large), 0, &[]).contains(advice));
     }
 }
 
 #[test]
-fn a_bound_with_a_client_judges_that_group_alone() {
+fn bound_with_client_checks_only_that_group() {
     let groups = format!(
         r#"{REGIONS} duration=1s clients=[{{"name":"a","rate":"200/s"}},{{"name":"b","rate":"40/s","r":3}}]
         expect=[{{"metric":"get.latency.p50","below":"5ms"}}]"#
     );
-    invoke(CHOOSE, &groups).must_pass().must_say("an expectation with `client`");
-    assert_eq!(invoke(CHOOSE, &format!("{groups} expect.0.client=b")).must_not_say("with `client`").status, 1);
+    invoke(CHOOSE, &groups).assert_success().assert_prints("an expectation with `client`");
+    assert_eq!(invoke(CHOOSE, &format!("{groups} expect.0.client=b")).assert_does_not_print("with `client`").status, 1);
 }
 
 #[test]
-fn the_named_command_judges_what_another_leaves_out() {
+fn suggested_command_checks_skipped_expectation() {
     let exhaustive = "check x.json --exhaustive --faults 0";
     let single_setting = r#"expect=["get.latency.p50<9ms",{"metric":"ops.success","above":0.5,"where":{"r":1}}]"#;
     let risk = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}} expect=["loss.chance<0.01"]"#;
@@ -106,41 +108,41 @@ fn the_named_command_judges_what_another_leaves_out() {
         (exhaustive, step, "`run` judges it", "run x.json"),
     ] {
         let cause = format!("clients.app.rate=50/s {cause}");
-        invoke(first, &cause).must_say(advice);
-        invoke(second, &cause).must_pass().must_not_say("not judged");
+        invoke(first, &cause).assert_prints(advice);
+        invoke(second, &cause).assert_success().assert_does_not_print("not judged");
     }
 }
 
 #[test]
-fn a_comparison_judges_replicas_after_the_settle_that_it_names() {
+fn compare_checks_replicas_with_suggested_settle() {
     let compare = |settle| {
         let folder = project();
-        folder.ok(&format!(
+        folder.run_ok(&format!(
             "sweep x.json --seeds 5 -o a --set clients.app.rate=20/s --set {CRASH} --set settle={settle}"
         ));
-        folder.screen("compare a a --details", 0)
+        folder.run_expecting("compare a a --details", 0)
     };
     assert_line(&compare("0s"), &["`settle`", "1s"]);
     assert!(!compare("1s").contains("`settle`"));
 }
 
 #[test]
-fn old_results_get_their_verdicts_when_they_are_run_again() {
+fn rerunning_old_results_restores_verdicts() {
     let folder = project();
-    copy(&released("c970450/choose"), &folder.join("old"));
+    copy(&released_path("c970450/choose"), &folder.join("old"));
     std::fs::remove_file(folder.join("old/journal.jsonl")).unwrap();
-    folder.exits("report old --text", 0, &["run the sweep again"]);
-    folder.ok("choose old/scenario.json --require get.latency.p50<1s --budget 5 -o new");
-    assert!(!folder.exits("report new --text", 0, &[]).contains("run the sweep again"));
+    folder.assert_exit("report old --text", 0, &["run the sweep again"]);
+    folder.run_ok("choose old/scenario.json --require get.latency.p50<1s --budget 5 -o new");
+    assert!(!folder.assert_exit("report new --text", 0, &[]).contains("run the sweep again"));
 }
 
 #[test]
-fn the_same_seeds_show_whether_a_rare_harm_is_new() {
+fn comparing_same_seeds_shows_whether_rare_harm_is_new() {
     let folder = project();
     let sweep = "sweep x.json --set r=1 --set w=1 --set cluster.replication.quorum=strict";
-    folder.ok(&format!("{sweep} --seeds 1..5 -o other"));
-    folder.ok(&format!("{sweep} --seeds 6..10 -o same"));
-    folder.ok(&format!("{sweep} --seeds 6..10 -o new --set network.loss=0.0007"));
-    folder.exits("compare other new", 0, &["use the same seeds"]);
-    assert!(!folder.exits("compare same new", 3, &["failed operations"]).contains("use the same seeds"));
+    folder.run_ok(&format!("{sweep} --seeds 1..5 -o other"));
+    folder.run_ok(&format!("{sweep} --seeds 6..10 -o same"));
+    folder.run_ok(&format!("{sweep} --seeds 6..10 -o new --set network.loss=0.0007"));
+    folder.assert_exit("compare other new", 0, &["use the same seeds"]);
+    assert!(!folder.assert_exit("compare same new", 3, &["failed operations"]).contains("use the same seeds"));
 }

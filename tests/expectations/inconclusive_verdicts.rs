@@ -3,7 +3,7 @@
 use crate::common::gate_scenarios;
 
 /// Each case is a command, the advice that it prints, and the options that apply the advice.
-const DOUBTS: [(&str, &str, &str); 10] = [
+const INCONCLUSIVE_CASES: [(&str, &str, &str); 10] = [
     (r#"run plain.json --set expect=["get.latency.p99<1s"]"#, "raise `duration`", "--set duration=20s"),
     ("sweep plain.json --set sweep.seeds=2 --require get.latency.p99<1s", "more --seeds", "--seeds 20"),
     (r#"run plain.json --seeds 20 --set expect=["convergence"]"#, "raise `settle`", "--set settle=10min"),
@@ -34,18 +34,18 @@ const DOUBTS: [(&str, &str, &str); 10] = [
 
 #[test]
 #[ignore = "slow"]
-fn following_the_advice_of_an_inconclusive_verdict_decides_it() {
-    for (command, advice, options) in DOUBTS {
-        gate_scenarios().exits(command, 3, &[advice]);
+fn following_advice_resolves_inconclusive_verdict() {
+    for (command, advice, options) in INCONCLUSIVE_CASES {
+        gate_scenarios().assert_exit(command, 3, &[advice]);
         let output = gate_scenarios().run(&format!("{command} {options}"));
         assert!(matches!(output.status.code(), Some(0 | 1)), "{command} {options}: {output:?}");
     }
 }
 
 #[test]
-fn stories_that_had_no_fault_do_not_claim_to_survive_one() {
+fn exhaustive_check_reports_when_no_fault_was_injected() {
     for expect in [r#"["read_your_writes"]"#, r#"["read_your_writes","no_stale_reads"]"#] {
         let command = format!("check plain.json --exhaustive --faults 1 --set chaos=off --set expect={expect}");
-        gate_scenarios().exits(&command, 0, &["without a fault"]);
+        gate_scenarios().assert_exit(&command, 0, &["without a fault"]);
     }
 }

@@ -2,12 +2,12 @@
 
 use dynamo_sim::{Fit, Results, Status};
 
-use super::{bound_scenario, chosen, sizes};
+use super::{bound_scenario, choose_from_seed, cluster_sizes_fixture};
 use crate::common::{assert_has_all, assert_line, copy, folder, folder_with_scenario};
 
 #[test]
 #[ignore = "slow"]
-fn a_few_very_bad_runs_are_not_averaged_away() {
+fn rare_bad_runs_are_not_averaged_away() {
     for (name, bound) in [
         // The P99 of M/M/1 is ln 100 / (2000 − 1600) s = 11.51 ms.
         ("busy-queue", "get.latency.p99<10.5ms"),
@@ -16,25 +16,25 @@ fn a_few_very_bad_runs_are_not_averaged_away() {
         ("rare-storm", "get.latency.p99 in late<100ms"),
         ("crash-in-noise", "ops.success>=99%"),
     ] {
-        let answer = chosen(bound_scenario(name), bound, 1);
+        let answer = choose_from_seed(bound_scenario(name), bound, 1);
         assert_ne!(answer.settings[0].fit, Fit::Meets, "{name}: {}", answer.statement);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_tail_percentile_stays_undecided_if_the_runs_may_have_missed_rare_bursts() {
+fn tail_percentile_is_undecided_if_bursts_may_be_missed() {
     // The P99.9 of M/M/1 is ln 1000 / (2000 − 1600) s = 17.27 ms. These 80 runs have too few long bursts to show it.
-    let answer = chosen(bound_scenario("busy-queue"), "get.latency.p999<17.2ms", 61);
+    let answer = choose_from_seed(bound_scenario("busy-queue"), "get.latency.p999<17.2ms", 61);
     assert_eq!(answer.settings[0].fit, Fit::Undecided, "{}", answer.statement);
     assert!(answer.settings[0].bounds[0].value < Some(17.2), "{answer:?}");
-    let distant = &chosen(bound_scenario("busy-queue"), "get.latency.p999<26ms", 1).settings[0];
+    let distant = &choose_from_seed(bound_scenario("busy-queue"), "get.latency.p999<26ms", 1).settings[0];
     assert!(distant.fit == Fit::Undecided && distant.text.contains("rare"), "{distant:?}");
 }
 
 #[test]
-fn a_percentile_bound_pools_latencies_of_all_runs_and_states_how_rare_a_problem_it_may_miss() {
-    let answer = chosen(bound_scenario("no-queue"), "get.latency.p999<17ms", 1);
+fn percentile_bound_pools_runs_and_reports_detection_limit() {
+    let answer = choose_from_seed(bound_scenario("no-queue"), "get.latency.p999<17ms", 1);
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
     assert_eq!((setting.fit, setting.seeds), (Fit::Meets, 80));
     // 2 ms · ln 1000
@@ -44,9 +44,9 @@ fn a_percentile_bound_pools_latencies_of_all_runs_and_states_how_rare_a_problem_
 }
 
 #[test]
-fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
+fn old_verdicts_are_recomputed_from_journal_or_withdrawn() {
     let place = folder(&[]);
-    copy(&crate::common::released("c970450/choose"), &place.join("choose"));
+    copy(&crate::common::released_path("c970450/choose"), &place.join("choose"));
     let stored = place.json("choose/summary.json")["answer"].clone();
     let answer =
         Results::open(place.join("choose")).expect("it opens").answer().expect("its journal has the latencies");
@@ -73,33 +73,33 @@ fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
         "{:?}",
         without_journal.notices()
     );
-    place.ok("report choose");
+    place.run_ok("report choose");
     assert!(!place.read("choose.html").contains("is the cheapest"));
 }
 
 #[test]
-fn a_window_with_too_few_samples_gets_advice_that_makes_it_longer() {
+fn window_with_too_few_samples_gets_advice_to_extend_it() {
     for (bound, advice) in [
         ("put.latency.p99 in before < 1s", "begin later"),
         ("put.latency.p99 in down < 1s", "`down` longer"),
         ("siblings.p99 in during < 9", "`during` longer"),
     ] {
-        crate::common::run_text(crate::common::SHOP, &[&format!(r#"expect=["{bound}"]"#)]).must_say(advice);
+        crate::common::run_text(crate::common::SHOP, &[&format!(r#"expect=["{bound}"]"#)]).assert_prints(advice);
     }
 }
 
 #[test]
-fn too_few_operations_for_a_percentile_are_reported_with_the_number_each_run_needs() {
+fn too_few_samples_reports_required_count_per_run() {
     let even = r#"--set clients.app.mix={"put":1} --set clients.app.operations=7"#;
     let command = format!("sweep s.json --seeds 2 {even} --require put.latency.p99<20ms");
-    let screen = folder_with_scenario("compare/regressions/gate").screen(&command, 3);
+    let screen = folder_with_scenario("compare/regressions/gate").run_expecting(&command, 3);
     assert_line(&screen, &["each run", "1,000 puts", "35", "`duration`"]);
 }
 
 /// The disks are 88% busy, so a few very slow reads determine the P99 of each run.
 #[test]
-fn choose_names_variance_between_runs_as_the_reason_for_an_undecided_bound() {
+fn choose_attributes_undecided_bound_to_run_variance() {
     let command = "choose sizes.json --set sweep.axes.nodes.values=[2] --set cluster.storage.read={\"lognormal\":{\"median\":\"325us\",\"sigma\":1.5}} \
         --require get.latency.p99<90ms --budget 5";
-    sizes().exits(command, 3, &["the runs scatter from", "and the disk is"]);
+    cluster_sizes_fixture().assert_exit(command, 3, &["the runs scatter from", "and the disk is"]);
 }

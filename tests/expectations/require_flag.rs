@@ -6,27 +6,27 @@ use crate::common::gate_scenarios;
 const SWEEP: &str = "sweep plain.json --axis r=2,3 --seeds 20";
 
 #[test]
-fn a_required_percentile_passes_if_the_runs_together_meet_it() {
+fn required_percentile_passes_if_pooled_runs_meet_it() {
     let place = gate_scenarios();
-    assert!(place.ok(&format!("{SWEEP} --require get.latency.p99<100ms -o out")).contains("✓ plain"));
-    place.ok("replay out");
-    place.ok("sweep plain.json --seeds 20 --require get.latency.p99<100ms -o one");
-    place.exits(&format!("{SWEEP} --require get.latency.p999<100ms -o rare"), 3, &["too few samples"]);
-    place.exits(&format!("{SWEEP} --require get.latency.p99<1ms -o tight"), 3, &["✗"]);
+    assert!(place.run_ok(&format!("{SWEEP} --require get.latency.p99<100ms -o out")).contains("✓ plain"));
+    place.run_ok("replay out");
+    place.run_ok("sweep plain.json --seeds 20 --require get.latency.p99<100ms -o one");
+    place.assert_exit(&format!("{SWEEP} --require get.latency.p999<100ms -o rare"), 3, &["too few samples"]);
+    place.assert_exit(&format!("{SWEEP} --require get.latency.p99<1ms -o tight"), 3, &["✗"]);
 }
 
 #[test]
-fn a_row_names_the_runs_that_violate_a_bound_which_all_meet_together() {
+fn row_counts_runs_violating_bound_met_when_pooled() {
     let place = gate_scenarios();
-    let screen = place.exits(&format!("{SWEEP} --require get.latency.p50<6.4ms -o out"), 1, &["met when pooled"]);
+    let screen = place.assert_exit(&format!("{SWEEP} --require get.latency.p50<6.4ms -o out"), 1, &["met when pooled"]);
     let runs = place.table("out/runs.csv");
     let slow = runs.iter().filter(|run| run["r"] == "2" && run["get.latency.p50_ms"].parse::<f64>().unwrap() >= 6.4);
     assert!(screen.contains(&format!("✓ but ✗ in {}/20", slow.count())), "{screen}");
 }
 
 #[test]
-fn an_expectation_of_a_file_is_still_judged_in_each_run() {
+fn scenario_expectation_is_checked_per_run() {
     let place = gate_scenarios();
     place.write("own.json", r#"{ "extends": "plain.json", "expect": ["get.latency.p99 < 100ms"] }"#);
-    place.exits(&SWEEP.replace("plain", "own"), 3, &["each run needs 1,000 gets"]);
+    place.assert_exit(&SWEEP.replace("plain", "own"), 3, &["each run needs 1,000 gets"]);
 }

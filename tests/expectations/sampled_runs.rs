@@ -10,27 +10,27 @@ const FILE: &str = "tests/data/bounds/rough-step.json";
 
 #[test]
 #[ignore = "slow"]
-fn another_fault_does_not_make_the_few_failures_of_a_step_exact() {
+fn step_failure_count_stays_rough_despite_another_fault() {
     let folder = folder(&[("s.json", &read(FILE))]);
-    folder.exits("run s.json --seed 3 --set script.long=null -o alone", 3, &["inconclusive", "rough"]);
-    folder.exits("run s.json --seed 3 -o both", 3, &["inconclusive", "rough"]);
-    folder.exits("check s.json --seeds 3..3 --as-is", 3, &["rough"]);
+    folder.assert_exit("run s.json --seed 3 --set script.long=null -o alone", 3, &["inconclusive", "rough"]);
+    folder.assert_exit("run s.json --seed 3 -o both", 3, &["inconclusive", "rough"]);
+    folder.assert_exit("check s.json --seeds 3..3 --as-is", 3, &["rough"]);
 }
 
 #[test]
-fn a_journal_keeps_the_facts_of_a_step_under_their_own_names() {
+fn journal_stores_step_facts_under_their_own_names() {
     let folder = folder(&[("s.json", &read(FILE))]);
-    folder.ok("sweep s.json --seeds 3..3 --shard 1/1 -o shard");
+    folder.run_ok("sweep s.json --seeds 3..3 --shard 1/1 -o shard");
     let journal = folder.read("shard/runs.jsonl");
     assert!(
         journal.contains(r#""facts":["backlog","is_rough faults.failures step=blip""#)
             && !journal.contains("for:bound")
     );
-    folder.exits("merge s.json shard -o merged", 3, &["inconclusive"]);
+    folder.assert_exit("merge s.json shard -o merged", 3, &["inconclusive"]);
 }
 
 #[test]
-fn the_released_shapes_keep_the_step_of_a_fact() {
+fn released_run_types_preserve_step_of_fact() {
     let campaign = Campaign::new(load_file(FILE, &[]), Some((3, 3))).unwrap();
     let run = play(&campaign.config(0, 3).unwrap().0, 0, &campaign.wanted, false);
     assert_eq!(campaign.evaluate(&KeptRuns::new(&campaign.wanted, [run.kept()]))[0].verdict, Verdict::NotJudged);
@@ -39,7 +39,7 @@ fn the_released_shapes_keep_the_step_of_a_fact() {
 /// The one-second crash leaves about 1,000 hints, of which 20 are simulated. The long crash leaves 2,400 simulated
 /// hints.
 #[test]
-fn the_few_hints_of_a_window_a_step_or_a_node_are_rough_beside_a_long_fault() {
+fn small_sliced_hint_counts_stay_rough_despite_long_fault() {
     let text = r#"{ "version": 2, "duration": "400s", "sample": 50,
       "cluster": { "nodes": 6, "data": "1GB", "hints": { "throttle": "200kB/s" } },
       "clients": [ { "rate": "2000/s", "keys": 100000, "mix": { "put": 1 } } ],
@@ -47,6 +47,6 @@ fn the_few_hints_of_a_window_a_step_or_a_node_are_rough_beside_a_long_fault() {
       "expect": [ "hints.created in big < 1000000", "hints.created in tiny < 1000000", "hints.created at n2 < 1000000",
         "recovery.time of tiny < 1h", "recovered.after of tiny < 1h" ] }"#;
     let folder = folder(&[("s.json", text)]);
-    folder.exits("run s.json -o out", 3, &["4 of 5 expectations inconclusive"]);
+    folder.assert_exit("run s.json -o out", 3, &["4 of 5 expectations inconclusive"]);
     assert_eq!(folder.json("out/summary.json")["expect"][0]["held"], true);
 }

@@ -7,8 +7,8 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use serde_json::json;
 
-use super::browser::{all_seen, seen};
-use crate::common::{copy_of, folder, one_line, root, text};
+use super::browser::{eval_in_page, eval_in_pages};
+use crate::common::{copy_fixtures, folder, one_line, root, text};
 
 /// Timeouts are far above all delays, so a percentile with failures is far from one without.
 fn scenarios() -> impl Strategy<Value = String> {
@@ -29,7 +29,7 @@ fn scenarios() -> impl Strategy<Value = String> {
 }
 
 /// Returns each number of a page with its labels, for every position of the latency switches.
-const NUMBERS: &str = r##"
+const NUMBERS_SCRIPT: &str = r##"
   const all = (selector, root = document) => [...root.querySelectorAll(selector)];
   const found = [];
   const add = (words, place) => found.push([words, place.querySelector("data")?.value ?? (/% fail$/.test(place.textContent) ? place.textContent : "")]);
@@ -47,7 +47,7 @@ const NUMBERS: &str = r##"
 "##;
 
 /// Returns each table cell of a text with its row and column labels. Numbers are right-aligned with their headings.
-fn numbers(text: &str) -> Vec<(String, String)> {
+fn labeled_cells(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for table in text.split("\n\n") {
         let mut headings: BTreeMap<usize, String> = BTreeMap::new();
@@ -86,7 +86,7 @@ fn numbers(text: &str) -> Vec<(String, String)> {
 }
 
 /// Normalizes the labels of a percentile, or returns `None` if they name none.
-fn label(words: &str) -> Option<String> {
+fn canonical_label(words: &str) -> Option<String> {
     let words = words.to_lowercase().replace(',', "");
     let any = |wanted: &[&str]| words.split(' ').find(|word| wanted.contains(word));
     let rest = [any(&["#0", "#1"]), any(&["before", "during", "after", "from"]), any(&["failures"]), any(&["median"])];
@@ -96,7 +96,7 @@ fn label(words: &str) -> Option<String> {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
+fn percentiles_agree_in_terminal_markdown_and_html() {
     let (mut runner, mut texts, mut pages) = (TestRunner::deterministic(), Vec::new(), Vec::new());
     for options in ["", "--require get.latency.p50<1s", "--show get.latency.p50", ""] {
         let scenario = scenarios().new_tree(&mut runner).expect("it can be drawn").current();
@@ -105,19 +105,21 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
             let markdown = format!("{} -o out --format markdown", command.trim_end());
             let views = [&markdown, "report out --text", "report out --text --details"];
             texts.push(views.map(|view| text(&dir.run(view).stdout)));
-            dir.ok("report out -o out.html");
+            dir.run_ok("report out -o out.html");
             pages.push(dir.read("out.html"));
         }
     }
     let mut has_failures = false;
-    for (texts, page) in texts.iter().zip(all_seen(&pages, NUMBERS)) {
+    for (texts, page) in texts.iter().zip(eval_in_pages(&pages, NUMBERS_SCRIPT)) {
         has_failures |= page.as_array().unwrap().iter().any(|pair| {
             pair[0].as_str().unwrap().contains("failures") && pair[1].as_str().unwrap().ends_with("% fail")
         });
-        let views = texts.iter().map(|text| numbers(text)).chain([serde_json::from_value(page).expect("pairs")]);
+        let views = texts.iter().map(|text| labeled_cells(text)).chain([serde_json::from_value(page).expect("pairs")]);
         let mut labels: BTreeMap<String, Vec<(usize, f64)>> = BTreeMap::new();
         for (view, numbers) in views.enumerate() {
-            for (label, value) in numbers.iter().filter_map(|(words, value)| label(words).zip(value.parse().ok())) {
+            for (label, value) in
+                numbers.iter().filter_map(|(words, value)| canonical_label(words).zip(value.parse().ok()))
+            {
                 labels.entry(label).or_default().push((view, value));
             }
         }
@@ -135,17 +137,17 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() {
+fn page_opens_on_differing_window_and_counts_divergent_keys() {
     let dir = folder(&[]);
     crate::common::copy(&root().join("tests/data/headlines"), dir.path());
-    dir.ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
-    dir.ok("sweep grey.json --seeds 1 -o sweep");
+    dir.run_ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
+    dir.run_ok("sweep grey.json --seeds 1 -o sweep");
     let pages = ["run", "sweep"].map(|name| {
-        dir.ok(&format!("report {name} -o out.html"));
+        dir.run_ok(&format!("report {name} -o out.html"));
         dir.read("out.html")
     });
     let script = r#"return document.querySelector('#replicas, .latency-kind').textContent.replaceAll(",", "");"#;
-    let (seen, run) = (all_seen(&pages, script), dir.json("run/summary.json"));
+    let (seen, run) = (eval_in_pages(&pages, script), dir.json("run/summary.json"));
     let left = format!("{} keys", run["metrics"]["sync.keys_behind"]);
     assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
     assert_eq!(seen[1], "during the faults");
@@ -153,12 +155,12 @@ fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() 
 
 #[test]
 #[ignore = "needs Chromium"]
-fn each_kind_of_cell_has_the_text_of_the_screen() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("sweep cells.json --axis cluster.hints=on,off -o new");
-    folder.ok("report new -o page.html");
+fn every_cell_kind_matches_terminal_text() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("sweep cells.json --axis cluster.hints=on,off -o new");
+    folder.run_ok("report new -o page.html");
     let script = "return Object.fromEntries([...document.querySelectorAll('[data-asked]')].map((cell) => [cell.dataset.asked, cell.textContent]));";
-    let cells = seen(&folder.read("page.html"), script, &[]);
+    let cells = eval_in_page(&folder.read("page.html"), script, &[]);
     for row in folder.table("cells.csv") {
         assert!(cells[&row["number"]].as_str().is_some_and(|text| text.starts_with(&row["text"])), "{row:?}: {cells}");
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::browser::{all_seen, data};
+use super::browser::{embedded_data, eval_in_pages};
 use crate::common::{Folder, copy, folder, one_line, read, root, status, text};
 
 /// R = 1 gives stale reads, and W = 3 failures while the node is down.
@@ -25,18 +25,18 @@ const COMMANDS: [(&str, &str); 4] = [
 /// Returns the page's note about assumed delays, and asserts that it lists only `network.within_region`.
 #[track_caller]
 fn assumed_delays_note(html: &str) -> String {
-    let note = data(html)["assumed_delays"].as_str().expect("the page has the note").to_string();
+    let note = embedded_data(html)["assumed_delays"].as_str().expect("the page has the note").to_string();
     assert!(note.ends_with(": network.within_region"), "{note}");
     note
 }
 
 /// Runs all `COMMANDS`, and returns the folder with their results and pages, and the output of each.
-fn results() -> (Folder, [String; 4]) {
+fn run_all_commands() -> (Folder, [String; 4]) {
     let folder = folder(&[("x.json", SMALL)]);
     let outputs = COMMANDS.map(|(name, command)| {
         let output = folder.run(&format!("{command} -j 1 -o {name}"));
         assert!([0, 3].contains(&status(&output)), "{command}: {}", text(&output.stderr));
-        folder.ok(&format!("report {name} -o {name}.html"));
+        folder.run_ok(&format!("report {name} -o {name}.html"));
         text(&output.stdout)
     });
     (folder, outputs)
@@ -47,21 +47,21 @@ fn fixture(name: &str) -> Folder {
 }
 
 #[test]
-fn reopened_results_give_the_same_screen_and_the_page_agrees_with_it() {
-    let (folder, outputs) = results();
+fn reopened_results_and_page_match_terminal_output() {
+    let (folder, outputs) = run_all_commands();
     for ((name, _), output) in COMMANDS.iter().zip(&outputs) {
-        assert_eq!(*output, folder.ok(&format!("report {name} --text")));
+        assert_eq!(*output, folder.run_ok(&format!("report {name} --text")));
         assert_eq!(crate::common::one_line(output).matches("assumed network delays").count(), 1, "{output}");
         assumed_delays_note(&folder.read(&format!("{name}.html")));
     }
-    let page = data(&folder.read("drills.html"));
-    assert_rows_are_on_screen(page["cases"]["rows"].as_array().expect("a list").iter().map(|row| &row[1]), &outputs[3]);
+    let page = embedded_data(&folder.read("drills.html"));
+    assert_rows_are_printed(page["cases"]["rows"].as_array().expect("a list").iter().map(|row| &row[1]), &outputs[3]);
     assert_eq!(folder.json("run/summary.json")["origins"]["network.within_region"], "assumed");
-    assert!(!folder.ok(&format!("{} --set network.within_region=1ms -o given", COMMANDS[0].1)).contains("assumed"));
+    assert!(!folder.run_ok(&format!("{} --set network.within_region=1ms -o given", COMMANDS[0].1)).contains("assumed"));
 }
 
 #[track_caller]
-fn assert_rows_are_on_screen<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, output: &str) {
+fn assert_rows_are_printed<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, output: &str) {
     assert_eq!(rows.len(), 2);
     for row in rows {
         let cells: Vec<&str> = row.as_array().expect("a list").iter().filter_map(Json::as_str).collect();
@@ -71,18 +71,18 @@ fn assert_rows_are_on_screen<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, 
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_key_numbers_of_a_page_are_those_of_the_screen() {
-    let (folder, outputs) = results();
+fn page_key_numbers_match_terminal_output() {
+    let (folder, outputs) = run_all_commands();
     let script = "const all = (selector) => [...document.querySelectorAll(selector)];
         return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, (one.querySelector('data') ?? one.lastChild).textContent])),
           rows: all('#summary .cases tbody tr').map((row) => [...row.children].map((cell) => cell.textContent)),
           headline: document.querySelector('#headline, #findings')?.textContent,
           sections: all('main h2').map((one) => one.textContent), figures: all('#summary figure').length,
           text: all('header, main').map((one) => one.textContent).join(' ') };";
-    let pages = all_seen(&COMMANDS.map(|(name, _)| folder.read(&format!("{name}.html"))), script);
+    let pages = eval_in_pages(&COMMANDS.map(|(name, _)| folder.read(&format!("{name}.html"))), script);
     let run = one_line(&outputs[0]);
     let [details, sweep, choice] =
-        [0, 1, 2].map(|index| one_line(&folder.ok(&format!("report {} --text --details", COMMANDS[index].0))));
+        [0, 1, 2].map(|index| one_line(&folder.run_ok(&format!("report {} --text --details", COMMANDS[index].0))));
     for (page, output) in [(0, run), (3, one_line(&outputs[3]))] {
         assert!(
             output.replace('`', "").contains(pages[page]["headline"].as_str().expect("the page begins with it")),
@@ -100,7 +100,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     ] {
         assert!(output.contains(&expected), "{expected} in {output}");
     }
-    assert_rows_are_on_screen(pages[3]["rows"].as_array().expect("a list").iter(), &outputs[3]);
+    assert_rows_are_printed(pages[3]["rows"].as_array().expect("a list").iter(), &outputs[3]);
     assert_eq!(
         [&pages[3]["sections"], &pages[3]["figures"]],
         [&json!(["Results", "Assumptions", "Provenance"]), &json!(1)]
@@ -111,9 +111,10 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
 
 /// The nodes lose their unflushed writes, which nothing repairs. Their hints are still delivered.
 #[test]
-fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately() {
+fn recovery_time_and_sync_time_are_reported_separately() {
     let folder = fixture("outage");
-    let output = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
+    let output =
+        folder.assert_exit("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
@@ -121,11 +122,11 @@ fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately(
     assert!(output.contains(&format!("Recovered after {took}")), "{output}");
     // If nothing waits for recovery, the sync time is not labeled as recovery.
     folder.write("x.json", SMALL);
-    assert!(!folder.exits(COMMANDS[0].1, 0, &["were in sync"]).to_lowercase().contains("recovered"));
+    assert!(!folder.assert_exit(COMMANDS[0].1, 0, &["were in sync"]).to_lowercase().contains("recovered"));
 }
 
 #[test]
-fn a_notice_in_a_sweep_names_the_settings_that_it_applies_to() {
+fn sweep_notice_names_affected_settings() {
     const REPAIR: &str = "here it costs only what differs";
     const TIMEOUT: &str = "here they do not";
     let folder = fixture("outage");
@@ -134,7 +135,7 @@ fn a_notice_in_a_sweep_names_the_settings_that_it_applies_to() {
         --set clients.app.timeout=6s";
     let expected = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
     let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
-    let output = folder.exits(&command, 0, &expected.each_ref().map(String::as_str));
+    let output = folder.assert_exit(&command, 0, &expected.each_ref().map(String::as_str));
     assert_eq!([REPAIR, TIMEOUT].map(|notice| output.matches(notice).count()), [1, 1]);
     let results = dynamo_sim::Results::open(folder.join("out")).expect("they open");
     let has = |drill: &str, notice: &str| {
@@ -146,33 +147,33 @@ fn a_notice_in_a_sweep_names_the_settings_that_it_applies_to() {
 }
 
 #[test]
-fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
+fn sweep_table_shows_differing_and_requested_metrics() {
     let folder = fixture("merkle");
     let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
-    folder.exits(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
+    folder.assert_exit(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
     let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
     for metric in ["anti_entropy.total.bytes", "get.count"] {
         let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
         let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
         assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");
     }
-    folder.refused(&format!("{sweep} --show get.cuont"), 2, "`get.count`");
-    folder.refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
+    folder.assert_refused(&format!("{sweep} --show get.cuont"), 2, "`get.count`");
+    folder.assert_refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
 }
 
 /// The expected lines are those that this release printed.
 #[test]
-fn results_that_predate_the_stored_tables_show_what_they_have() {
+fn results_without_stored_tables_are_still_shown() {
     let folder = folder(&[]);
-    copy(&crate::common::released("46b460d"), folder.path());
+    copy(&crate::common::released_path("46b460d"), folder.path());
     for (name, expected) in [
         ("run", "n2 is down from 500 ms to 800 ms"),
         ("sweep", "stale reads"),
         ("choose", "get.latency.p50 < 5 ms 2.16 ms [1.9 ms, 2.4 ms]"),
         ("drill", "node-pause n3 2 s 0 0 – 1,700 1,900 <1 s"),
     ] {
-        folder.exits(&format!("report {name} --text"), 0, &[expected]);
+        folder.assert_exit(&format!("report {name} --text"), 0, &[expected]);
     }
-    folder.ok("report drill -o drill.html");
-    assert_eq!(data(&folder.read("drill.html"))["cases"]["rows"][2][1][5], "1,700");
+    folder.run_ok("report drill -o drill.html");
+    assert_eq!(embedded_data(&folder.read("drill.html"))["cases"]["rows"][2][1][5], "1,700");
 }

@@ -2,11 +2,11 @@
 
 use serde_json::{Value as Json, json};
 
-use super::browser::{all_seen, data, seen};
-use crate::common::{Invocation, assert_usage_error, folder, json_files, run, text, three_owners};
+use super::browser::{embedded_data, eval_in_page, eval_in_pages};
+use crate::common::{Invocation, assert_usage_error, folder, json_files, run, text, three_owner_scenario};
 
 /// Generates a playback page in a temporary folder, and returns its HTML.
-fn page(arguments: &[&str]) -> String {
+fn playback_page(arguments: &[&str]) -> String {
     let folder = folder(&[]);
     let command = [&["trace"], arguments, &["--format", "html", "--out", "run.html"]].concat();
     let output = run(&command, folder.path());
@@ -20,7 +20,7 @@ fn page(arguments: &[&str]) -> String {
 }
 
 /// Returns the initial content of the views, the anomaly that each button finds, and where playback ends.
-const LOOK: &str = r##"
+const EXERCISE_SCRIPT: &str = r##"
   const player = await playback;
   const { run, space } = player;
   // The side views skip a drawing that is not later than their last one.
@@ -48,18 +48,18 @@ const LOOK: &str = r##"
 "##;
 
 /// Generates a page and runs `exercise_page` on it.
-fn look(arguments: &[&str]) -> Json {
-    look_at(&page(arguments))
+fn exercise_playback(arguments: &[&str]) -> Json {
+    exercise_page(&playback_page(arguments))
 }
 
-fn look_at(html: &str) -> Json {
-    let seen = seen(html, LOOK, &[]);
-    check(&seen);
+fn exercise_page(html: &str) -> Json {
+    let seen = eval_in_page(html, EXERCISE_SCRIPT, &[]);
+    assert_playback_works(&seen);
     seen
 }
 
 /// Asserts the conditions that every playback page must meet.
-fn check(seen: &Json) {
+fn assert_playback_works(seen: &Json) {
     let opened = &seen["opened"];
     for view in ["nodes", "cards", "log"] {
         assert!(opened[view].as_u64() > Some(0), "{view} is empty: {seen}");
@@ -70,7 +70,7 @@ fn check(seen: &Json) {
 }
 
 /// Returns the number of anomalies of a kind, and the page's description of the first.
-fn found<'a>(seen: &'a Json, kind: &str) -> (u64, &'a str) {
+fn anomalies<'a>(seen: &'a Json, kind: &str) -> (u64, &'a str) {
     let finds = seen["finds"].as_array().expect("a list");
     let entry = finds.iter().find(|find| find[0] == kind).expect("each kind has a button");
     (entry[1].as_u64().expect("a number"), entry[2].as_str().expect("a text"))
@@ -78,29 +78,29 @@ fn found<'a>(seen: &'a Json, kind: &str) -> (u64, &'a str) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
-    let seen = look(&["cart-split-brain", "--where", "variant=missed"]);
-    let (stale, description) = found(&seen, "stale read");
+fn playback_shows_stale_read_and_conflict_in_split_brain() {
+    let seen = exercise_playback(&["cart-split-brain", "--where", "variant=missed"]);
+    let (stale, description) = anomalies(&seen, "stale read");
     assert_eq!(stale, 1);
     assert!(
         description.contains("ben") && description.contains("STALE: misses an acknowledged write"),
         "{description}"
     );
-    let (conflicts, description) = found(&seen, "conflict");
+    let (conflicts, description) = anomalies(&seen, "conflict");
     assert_eq!(conflicts, 1);
     assert!(description.contains("concurrent with"), "{description}");
     assert_eq!(seen["lanes"], json!(["ann", "A", "C", "B", "ben"]), "both sides of the cut, and clients beside them");
 }
 
 #[test]
-fn a_page_of_several_settings_opens_on_one_with_an_anomaly() {
-    let data = data(&page(&["cart-split-brain"]));
+fn multi_setting_page_opens_on_setting_with_anomaly() {
+    let data = embedded_data(&playback_page(&["cart-split-brain"]));
     assert_eq!(data["settings"][0], json!([["variant", "with_context"]]), "the first has no conflict");
     assert_eq!(data["settings"][data["opens"].as_u64().expect("a number") as usize], json!([["variant", "missed"]]));
 }
 
 /// Returns a page's initial time and description, and the distance in lanes from each lost message to the nearest lane.
-const OPENING: &str = r##"
+const OPENING_SCRIPT: &str = r##"
   const player = await playback;
   player.draw(1000);
   const { run, space, words } = player;
@@ -111,15 +111,15 @@ const OPENING: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn playback_opens_on_the_effect_of_the_fault_and_draws_lost_messages_between_lanes() {
-    let cart = seen(&page(&["cart-split-brain"]), OPENING, &[]);
+fn playback_opens_on_fault_effect_and_ends_lost_messages_between_lanes() {
+    let cart = eval_in_page(&playback_page(&["cart-split-brain"]), OPENING_SCRIPT, &[]);
     assert!(cart["moment"].as_str().is_some_and(|description| description.contains("concurrent with")), "{cart}");
     let crosses = cart["crosses"].as_array().expect("a list");
     assert!(crosses.len() >= 3 && crosses.iter().all(|off| off.as_f64() > Some(0.49)), "{cart}");
     // Updates of hot keys conflict from the start; the cut begins at 20 s.
-    let shop = seen(
-        &page(&["quickstart", "--set", "duration=31s", "--set", "settle=1s", "--set", "expect=null"]),
-        OPENING,
+    let shop = eval_in_page(
+        &playback_page(&["quickstart", "--set", "duration=31s", "--set", "settle=1s", "--set", "expect=null"]),
+        OPENING_SCRIPT,
         &[],
     );
     assert!(shop["at_ms"].as_f64().is_some_and(|at| (20_000.0..21_000.0).contains(&at)), "{}", shop["at_ms"]);
@@ -128,22 +128,22 @@ fn playback_opens_on_the_effect_of_the_fault_and_draws_lost_messages_between_lan
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_playback_page_of_each_counterexample_scenario_renders_in_a_browser() {
+fn playback_renders_every_counterexample_scenario() {
     let files = json_files("scenarios");
     let names: Vec<&str> =
         files.iter().filter_map(|file| file.file_stem()?.to_str()).filter(|name| name.starts_with("ce-")).collect();
     assert!(names.len() >= 8, "{names:?}");
-    let pages: Vec<String> = names.iter().map(|name| page(&[name])).collect();
-    all_seen(&pages, LOOK).iter().for_each(check);
+    let pages: Vec<String> = names.iter().map(|name| playback_page(&[name])).collect();
+    eval_in_pages(&pages, EXERCISE_SCRIPT).iter().for_each(assert_playback_works);
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_run_of_half_a_million_messages_fits_on_a_page() {
-    let html = page(&["quickstart"]);
+fn half_a_million_messages_fit_on_a_page() {
+    let html = playback_page(&["quickstart"]);
     assert!(html.len() < 8_000_000, "{} bytes", html.len());
-    let seen = look_at(&html);
-    let (stale, description) = found(&seen, "stale read");
+    let seen = exercise_page(&html);
+    let (stale, description) = anomalies(&seen, "stale read");
     assert!(stale > 1_000 && description.contains("STALE: misses"), "{stale}: {description}");
     let caption = seen["caption"].as_str().expect("a text");
     assert!(caption.contains("too dense for arrows"), "{caption}");
@@ -151,7 +151,7 @@ fn a_run_of_half_a_million_messages_fits_on_a_page() {
 
 /// For each versioning of a cart written on both sides of a partition, returns the version comparisons at each step,
 /// what a client reads after the partition, and the final cart.
-const CLOCKS: &str = r##"
+const CLOCKS_SCRIPT: &str = r##"
   await playback;
   const all = {};
   let now = 0;
@@ -177,8 +177,8 @@ const CLOCKS: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn playback_of_a_partition_shows_siblings_with_vector_clocks_and_a_lost_write_with_lww() {
-    let seen = seen(&page(&["clock-divergence"]), CLOCKS, &[]);
+fn playback_shows_siblings_with_vector_clocks_and_loss_with_lww() {
+    let seen = eval_in_page(&playback_page(&["clock-divergence"]), CLOCKS_SCRIPT, &[]);
     let compared = |clocks: &str| seen[clocks]["compared"].as_str().expect("a text");
     for clocks in ["vector_clock", "dotted"] {
         let result = &seen[clocks];
@@ -196,7 +196,7 @@ fn playback_of_a_partition_shows_siblings_with_vector_clocks_and_a_lost_write_wi
 }
 
 /// For two settings, returns the verdicts on the recorded seeds and reads, and the stale fraction that the page shows.
-const CHOICES: &str = r##"
+const VISIBILITY_SCRIPT: &str = r##"
   await playback;
   const all = {};
   for (const quorum of ["1", "2"]) {
@@ -221,11 +221,11 @@ const CHOICES: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_read_after_a_write_is_stale_as_often_as_the_model_says() {
+fn stale_read_rate_matches_model() {
     let axes = r#"sweep.axes=[{ "name": "quorum", "points": [{ "label": "1", "set": {} },
         { "label": "2", "set": { "cluster.replication.r": 2, "cluster.replication.w": 2 } }] }]"#;
-    let html = page(&["quorum-choice", "--set", axes, "--set", "script.crash=null", "--set", "expect=[]"]);
-    let seen = seen(&html, &CHOICES.replace("DATA_SEEDS", "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"), &[]);
+    let html = playback_page(&["quorum-choice", "--set", axes, "--set", "script.crash=null", "--set", "expect=[]"]);
+    let seen = eval_in_page(&html, &VISIBILITY_SCRIPT.replace("DATA_SEEDS", "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"), &[]);
     let share = |read: &Json| read["stale"].as_f64().expect("a count") / read["ok"].as_f64().expect("a count");
     let partial_quorum = &seen["1"];
     let (reads, predicted) = (&partial_quorum["asked"]["reads"], &partial_quorum["asked"]["predicted"]);
@@ -249,7 +249,7 @@ fn a_read_after_a_write_is_stale_as_often_as_the_model_says() {
 }
 
 /// A write and two reads, after a step that replaces `STEP`.
-const AFTER_A_STEP: &str = r#"{ "version": 2, "settle": "5ms",
+const STEP_THEN_WRITE_AND_READS: &str = r#"{ "version": 2, "settle": "5ms",
   "cluster": { "nodes": [{ "name": "X", "capacity": 0 }, "A", "B", "C"], "ring": { "owners": ["A", "B", "C"] }, "detector": "perfect",
     "replication": { "r": 1, "w": 1, "quorum": "strict" }, "coordination": { "write_coordinator": "contacted" }, "read_repair": "off" },
   "network": { "within_region": { "exponential": { "mean": "5ms" } }, "client": "0s" },
@@ -262,11 +262,11 @@ const AFTER_A_STEP: &str = r#"{ "version": 2, "settle": "5ms",
 
 #[test]
 #[ignore = "slow"]
-fn the_model_predicts_nothing_beside_a_step_that_moves_copies() {
+fn model_predicts_nothing_if_a_step_moves_replicas() {
     let visibility = |step: &str| {
-        let folder = folder(&[("a.json", &AFTER_A_STEP.replace("STEP", step))]);
-        folder.ok("trace a.json --format html --out run.html");
-        data(&folder.read("run.html"))["visibility"][0].take()
+        let folder = folder(&[("a.json", &STEP_THEN_WRITE_AND_READS.replace("STEP", step))]);
+        folder.run_ok("trace a.json --format html --out run.html");
+        embedded_data(&folder.read("run.html"))["visibility"][0].take()
     };
     assert!(visibility(r#""inspect": { "key": "K" }"#)["predicted"].is_array());
 
@@ -290,7 +290,7 @@ const BUSY: &str = r#"{
 }"#;
 
 /// Returns up to five cases in which the page shows other versions at a node than the trace recorded.
-const COPIES: &str = r##"
+const VERSION_MISMATCHES_SCRIPT: &str = r##"
   const { run, words } = await playback;
   const wrong = [];
   for (const [at_ms, node, key, versions] of EXPECTED) {
@@ -305,7 +305,7 @@ const COPIES: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_versions_that_playback_shows_at_a_node_match_the_trace() {
+fn playback_versions_match_trace() {
     let folder = folder(&[]);
     std::fs::write(folder.path().join("busy.json"), BUSY).expect("it can be written");
     let output = run(&["trace", "busy.json", "--format", "html"], folder.path());
@@ -327,12 +327,12 @@ fn the_versions_that_playback_shows_at_a_node_match_the_trace() {
         stored.iter().any(|entry| entry[3].as_array().is_some_and(|versions| versions.len() > 1)),
         "some have siblings"
     );
-    let script = COPIES.replace("EXPECTED", &json!(stored).to_string());
-    assert_eq!(seen(&folder.read("busy-1.html"), &script, &[]), json!([]));
+    let script = VERSION_MISMATCHES_SCRIPT.replace("EXPECTED", &json!(stored).to_string());
+    assert_eq!(eval_in_page(&folder.read("busy-1.html"), &script, &[]), json!([]));
 }
 
 #[test]
-fn options_that_do_not_apply_to_html_are_refused() {
+fn options_inapplicable_to_html_are_rejected() {
     let folder = folder(&[]);
     let refused = |arguments: &[&str], parts: &[&str]| {
         assert_usage_error(&run(&[&["trace", "cart-split-brain"], arguments].concat(), folder.path()), parts);
@@ -346,22 +346,23 @@ fn options_that_do_not_apply_to_html_are_refused() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_ring_shows_the_walk_from_the_key_to_its_owners() {
+fn ring_shows_walk_from_key_to_owners() {
     let script = r#"(await playback).draw(performance.now() + 1000);
       return [document.querySelectorAll(".token").length, [...document.querySelectorAll(".walk li")].map((step) => step.textContent).join(", ")];"#;
-    let pages = [("0", "30deg"), ("0", "340deg"), ("1", "340deg")]
-        .map(|(setting, at)| page(&["ring-example", "--setting", setting, "--set", &format!("keys.k95.at={at}")]));
+    let pages = [("0", "30deg"), ("0", "340deg"), ("1", "340deg")].map(|(setting, at)| {
+        playback_page(&["ring-example", "--setting", setting, "--set", &format!("keys.k95.at={at}")])
+    });
     let walks = [
         "◆ key 30°, A 40° owner 1, B 80° owner 2, A 120° skipped, C 160° owner 3",
         "◆ key 340°, B 340° owner 1, C 20° owner 2, A 40° owner 3",
         "◆ key 340°, C 20° owner 1, A 40° owner 2, B 80° owner 3",
     ];
-    assert_eq!(all_seen(&pages, script), walks.map(|walk| json!([9, walk])));
+    assert_eq!(eval_in_pages(&pages, script), walks.map(|walk| json!([9, walk])));
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_walk_meets_the_owners_in_order_after_a_join_and_a_leave() {
+fn ring_walk_matches_owners_after_join_and_leave() {
     let scenario = r#"{ "version": 1, "duration": "12s", "settle": "1s", "cluster": { "nodes": 6, "spares": 2 },
       "clients": [{ "name": "u", "count": 1, "arrival": { "open": { "rate": "5/s" } }, "keys": { "uniform": { "count": 60 } }, "mix": { "put": 1 } }],
       "script": [{ "at": "1s", "join": { "node": "n7" } }, { "at": "7s", "leave": { "node": "n2" } }] }"#;
@@ -376,27 +377,28 @@ fn the_walk_meets_the_owners_in_order_after_a_join_and_a_leave() {
         return run.keys.every(agrees) && points.length;
       });"#;
     let folder = folder(&[("ring.json", scenario)]);
-    let pages = ["random_tokens", "random_tokens_over_partitions", "equal_partitions"]
-        .map(|kind| page(&[&folder.join("ring.json").to_string_lossy(), "--set", &format!("cluster.ring={kind}")]));
+    let pages = ["random_tokens", "random_tokens_over_partitions", "equal_partitions"].map(|kind| {
+        playback_page(&[&folder.join("ring.json").to_string_lossy(), "--set", &format!("cluster.ring={kind}")])
+    });
     let counts = [[6 * 128, 7 * 128, 6 * 128], [6 * 64, 7 * 64, 6 * 64], [6 * 32; 3]];
-    assert_eq!(json!(all_seen(&pages, script)), json!(counts));
+    assert_eq!(json!(eval_in_pages(&pages, script)), json!(counts));
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_versions_of_the_teaching_examples_fit_their_panel() {
+fn versions_of_teaching_examples_fit_their_panel() {
     let script = r#"const player = await playback;
       player.draw(performance.now() + 1000);
       const { scrollWidth, clientWidth, textContent } = player.versions.scroller;
       return [scrollWidth - clientWidth, textContent.includes("…")];"#;
-    let pages = ["figure-3", "cart-split-brain", "clock-divergence"].map(|name| page(&[name]));
-    assert_eq!(all_seen(&pages, script), vec![json!([0, false]); 3]);
+    let pages = ["figure-3", "cart-split-brain", "clock-divergence"].map(|name| playback_page(&[name]));
+    assert_eq!(eval_in_pages(&pages, script), vec![json!([0, false]); 3]);
 }
 
 /// Returns the key on which the playback page opens.
 fn opening_key(scenario: &str, expect: &str) -> String {
-    let invocation = Invocation::of("trace x.json --format html --out run.html", scenario, &[expect]);
-    let html = invocation.must_pass().folder.read("run.html");
+    let invocation = Invocation::new("trace x.json --format html --out run.html", scenario, &[expect]);
+    let html = invocation.assert_success().folder.read("run.html");
     let data = html.split(r#"id="data">"#).nth(1).and_then(|rest| rest.split("</script>").next()).expect("it has data");
     let data: Json = serde_json::from_str(data).expect("they are JSON");
     let run = &data["runs"][0][0];
@@ -406,11 +408,11 @@ fn opening_key(scenario: &str, expect: &str) -> String {
 
 /// One of two updates of J is lost, and then a read of L is stale.
 #[test]
-fn playback_opens_on_the_key_of_the_violation() {
+fn playback_opens_on_key_of_violation() {
     let steps = r#"{ "at": "0s", "client": "ann", "update": { "key": "J", "add": "a", "via": "A" } },
       { "at": "1ms", "client": "bob", "update": { "key": "J", "add": "b", "via": "B" } },
       { "at": "1s", "client": "ann", "put": { "key": "L", "value": "v1", "via": "A", "w": 1, "reaches": [] } },
       { "at": "1100ms", "client": "ann", "get": { "key": "L", "via": "B", "r": 1 } }"#;
-    assert_eq!(opening_key(&three_owners(steps), r#"expect=[{ "property": "read_your_writes" }]"#), "L");
-    assert_eq!(opening_key(&three_owners(steps), "expect=[]"), "J");
+    assert_eq!(opening_key(&three_owner_scenario(steps), r#"expect=[{ "property": "read_your_writes" }]"#), "L");
+    assert_eq!(opening_key(&three_owner_scenario(steps), "expect=[]"), "J");
 }

@@ -8,11 +8,11 @@ use std::sync::OnceLock;
 use dynamo_sim::check::assumptions::Threat;
 use serde_json::{Value as Json, json};
 
-use super::browser::{data, seen};
+use super::browser::{embedded_data, eval_in_page};
 use crate::common::{self, Folder, copy, entries, folder, read, read_json, read_table, text};
 
 /// Text that would run a script if it were not escaped.
-const EVIL: &str = "</script><script>alert(1)</script><!--<b>";
+const MARKUP_INJECTION: &str = "</script><script>alert(1)</script><!--<b>";
 
 /// Six valid settings of N, R and W, and some invalid ones, with a node down for a while.
 const SWEEP: &str = r#"{
@@ -32,9 +32,9 @@ const SWEEP: &str = r#"{
 }"#;
 
 /// Returns `SWEEP` as a single run without expectations.
-fn single() -> String {
+fn single_run_scenario() -> String {
     let mut scenario: Json =
-        serde_json::from_str(&SWEEP.replace("ABOUT", &json!(EVIL).to_string())).expect("it is JSON");
+        serde_json::from_str(&SWEEP.replace("ABOUT", &json!(MARKUP_INJECTION).to_string())).expect("it is JSON");
     let scenario = scenario.as_object_mut().expect("an object");
     scenario.remove("sweep");
     scenario.remove("expect");
@@ -42,7 +42,7 @@ fn single() -> String {
 }
 
 /// Runs a scenario in a temporary folder, and returns the folder.
-fn results(scenario: &str) -> Folder {
+fn run_scenario(scenario: &str) -> Folder {
     let folder = folder(&[("choice.json", scenario)]);
     let run = common::run(&["run", "choice.json", "--quiet"], folder.path());
     assert_ne!(run.status.code(), Some(2), "{}", text(&run.stderr));
@@ -50,20 +50,20 @@ fn results(scenario: &str) -> Folder {
 }
 
 /// Returns a copy of the results of `SWEEP`, which runs only once because most tests need it.
-fn sweep() -> Folder {
-    static PLAYED: OnceLock<Folder> = OnceLock::new();
-    let cached = PLAYED.get_or_init(played_sweep).path();
+fn sweep_results() -> Folder {
+    static CACHED: OnceLock<Folder> = OnceLock::new();
+    let cached = CACHED.get_or_init(run_sweep).path();
     let folder = folder(&[]);
     copy(cached, folder.path());
     folder
 }
 
-fn played_sweep() -> Folder {
-    results(&SWEEP.replace("ABOUT", &json!(EVIL).to_string()))
+fn run_sweep() -> Folder {
+    run_scenario(&SWEEP.replace("ABOUT", &json!(MARKUP_INJECTION).to_string()))
 }
 
 /// Runs `report` on the results in `folder`, and returns the path and HTML of the page.
-fn page(folder: &Path) -> (PathBuf, String) {
+fn report_page(folder: &Path) -> (PathBuf, String) {
     let report = common::run(&["report", "results/choice"], folder);
     assert_eq!(report.status.code(), Some(0), "{}", text(&report.stderr));
     let path = folder.join(text(&report.stdout).trim());
@@ -76,14 +76,17 @@ fn cell<'a>(row: &'a BTreeMap<String, String>, column: &str) -> &'a str {
 }
 
 #[test]
-fn the_page_of_a_sweep_embeds_its_result_files_exactly() {
-    let folder = sweep();
-    let (path, html) = page(folder.path());
+fn sweep_page_embeds_result_files_exactly() {
+    let folder = sweep_results();
+    let (path, html) = report_page(folder.path());
     assert_eq!(path, folder.path().join("results/choice/report.html"));
-    let data = data(&html);
+    let data = embedded_data(&html);
     let sweep_dir = folder.path().join("results/choice/sweep");
     let json = |name: &str| read_json(sweep_dir.join(name));
-    assert_eq!((&data["kind"], &data["name"], &data["about"]), (&json!("sweep"), &json!("choice"), &json!(EVIL)));
+    assert_eq!(
+        (&data["kind"], &data["name"], &data["about"]),
+        (&json!("sweep"), &json!("choice"), &json!(MARKUP_INJECTION))
+    );
     let mut summary = json("summary.json");
     summary.as_object_mut().unwrap().shift_remove("outcomes").expect("the page has them in words");
     assert_eq!(data["summary"], summary);
@@ -102,10 +105,10 @@ fn the_page_of_a_sweep_embeds_its_result_files_exactly() {
 }
 
 #[test]
-fn a_page_is_self_contained_and_escapes_user_text() {
-    for folder in [sweep(), results(&single())] {
-        let (_, html) = page(folder.path());
-        assert_eq!(data(&html)["about"], EVIL);
+fn page_is_self_contained_and_escapes_user_text() {
+    for folder in [sweep_results(), run_scenario(&single_run_scenario())] {
+        let (_, html) = report_page(folder.path());
+        assert_eq!(embedded_data(&html)["about"], MARKUP_INJECTION);
         assert_eq!(html.matches("<script").count(), 2, "its data and its own");
         assert_eq!(html.matches("</script").count(), 2);
         assert_eq!(html.matches("<!--").count(), 0);
@@ -118,11 +121,11 @@ fn a_page_is_self_contained_and_escapes_user_text() {
 }
 
 #[test]
-fn a_page_is_the_same_bytes_each_time_and_anywhere() {
-    let (first, second) = (sweep(), played_sweep());
-    let (path, html) = page(first.path());
-    assert_eq!(html, page(first.path()).1);
-    assert_eq!(html, page(second.path()).1);
+fn page_is_byte_identical_across_runs_and_folders() {
+    let (first, second) = (sweep_results(), run_sweep());
+    let (path, html) = report_page(first.path());
+    assert_eq!(html, report_page(first.path()).1);
+    assert_eq!(html, report_page(second.path()).1);
     let other = common::run(&["report", "results/choice/sweep", "-o", "other.html"], first.path());
     assert_eq!((other.status.code(), text(&other.stdout).as_str()), (Some(0), "other.html\n"));
     assert_eq!(read(first.path().join("other.html")), html);
@@ -130,8 +133,8 @@ fn a_page_is_the_same_bytes_each_time_and_anywhere() {
 }
 
 #[test]
-fn each_result_of_a_folder_has_its_page() {
-    let folder = sweep();
+fn each_result_in_folder_gets_a_page() {
+    let folder = sweep_results();
     let run = common::run(
         &["run", "choice.json", "--seed", "7", "-q", "--set", "sweep.axes=[]", "--set", "expect=[]"],
         folder.path(),
@@ -144,9 +147,9 @@ fn each_result_of_a_folder_has_its_page() {
         "{}",
         text(&report.stderr)
     );
-    let run = data(&read(folder.path().join("results/choice/run-7.html")));
+    let run = embedded_data(&read(folder.path().join("results/choice/run-7.html")));
     assert_eq!(run["playback"], "run-7-playback.html", "the page leads to it");
-    let playback = data(&read(folder.path().join("results/choice/run-7-playback.html")));
+    let playback = embedded_data(&read(folder.path().join("results/choice/run-7-playback.html")));
     assert_eq!((&playback["name"], &playback["seeds"]), (&json!("choice"), &json!(["7"])));
     let summary = read(folder.path().join("results/choice/run-7/summary.json"));
     assert_eq!((&run["kind"], &run["summary"]), (&json!("run"), &serde_json::from_str(&summary).expect("it is JSON")));
@@ -157,8 +160,8 @@ fn each_result_of_a_folder_has_its_page() {
 }
 
 #[test]
-fn an_io_error_is_reported_and_leaves_no_partial_file() {
-    let folder = sweep();
+fn io_error_is_reported_and_leaves_no_partial_file() {
+    let folder = sweep_results();
     let refused = |status: i32, expected: &[&str], arguments: &[&str]| {
         let report = common::run(&[&["report"], arguments].concat(), folder.path());
         assert_eq!(report.status.code(), Some(status), "{}", text(&report.stderr));
@@ -180,7 +183,7 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
         // A table is parsed only if the manifest has its hash.
         let store = |text: &str| {
             if file.ends_with(".csv") {
-                common::forge(path.parent().unwrap(), file, text)
+                common::replace_result_file(path.parent().unwrap(), file, text)
             } else {
                 fs::write(&path, text).expect("it can be written")
             }
@@ -194,11 +197,11 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
     damage("summary.json", "\"settings\"", "\"wettings\"", &["summary.json: ", "damaged"]);
     damage("summary.json", "{", "", &["summary.json:"]);
     damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", &["manifest.json: ", "damaged"]);
-    page(folder.path());
+    report_page(folder.path());
 }
 
 /// Selects each setting with the picker's buttons, and returns the numbers shown.
-const CHOOSE: &str = r##"
+const PICKER_SCRIPT: &str = r##"
   const pick = (axis, value) => {
     const input = document.querySelector(`input[data-axis="${axis}"][value="${value}"]`);
     if (!input.checked) input.click();
@@ -239,8 +242,8 @@ const CHOOSE: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_html_setting_picker_states_whether_the_selected_consistency_levels_overlap() {
-    let folder = results(
+fn setting_picker_states_whether_consistency_levels_overlap() {
+    let folder = run_scenario(
         r#"{ "version": 1, "name": "choice", "store": "cassandra-4.1", "duration": "200ms",
   "cluster": { "nodes": 6, "regions": ["east", "west"] }, "network": { "between_regions": "5ms" },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "200/s" } }, "keys": { "uniform": { "count": 20 } } } ],
@@ -252,7 +255,7 @@ fn the_html_setting_picker_states_whether_the_selected_consistency_levels_overla
       const pick = (axis, value) => document.querySelector(`input[data-axis="${axis}"][value="${value}"]`).click();
       return [["local_quorum", "local_quorum"], ["local_quorum", "quorum"], ["local_quorum", "each_quorum"], ["all", "any"]]
         .map(([r, w]) => { pick("r", r); pick("w", w); return document.getElementById("guarantee").textContent; });"#;
-    let seen = seen(&page(folder.path()).1, script, &[]);
+    let seen = eval_in_page(&report_page(folder.path()).1, script, &[]);
     for (index, expected) in
         ["overlap within a region", "need not overlap", "always overlap", "need not overlap"].iter().enumerate()
     {
@@ -262,12 +265,15 @@ fn the_html_setting_picker_states_whether_the_selected_consistency_levels_overla
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_html_report_claims_no_freshness_for_overlapping_quorums_under_last_write_wins() {
+fn report_claims_no_freshness_for_overlapping_quorums_under_lww() {
     let skewed = include_str!("../data/pages/skewed-clock.json").replacen('{', r#"{ "name": "choice","#, 1);
     // Without the skew no read is stale, but that is not guaranteed either.
     for scenario in [skewed.clone(), skewed.replace("500ms", "0ms")] {
-        let seen =
-            seen(&page(results(&scenario).path()).1, r#"return document.getElementById("chooser").textContent;"#, &[]);
+        let seen = eval_in_page(
+            &report_page(run_scenario(&scenario).path()).1,
+            r#"return document.getElementById("chooser").textContent;"#,
+            &[],
+        );
         let text = seen.as_str().expect("a text");
         assert!(text.contains(Threat::TimestampsDecide.reason()), "{text}");
         assert!(!text.contains("regular") && !text.contains("guaranteed by"), "{text}");
@@ -276,10 +282,10 @@ fn the_html_report_claims_no_freshness_for_overlapping_quorums_under_last_write_
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
-    let folder = sweep();
-    let (_, html) = page(folder.path());
-    let seen = seen(&html, CHOOSE, &[]);
+fn setting_picker_matches_csv_results() {
+    let folder = sweep_results();
+    let (_, html) = report_page(folder.path());
+    let seen = eval_in_page(&html, PICKER_SCRIPT, &[]);
     let sweep_dir = folder.path().join("results/choice/sweep");
     let number = |text: &str| text.parse::<f64>().map_or(Json::Null, |value| json!(value));
     let value = |json: &Json| json.as_f64().map_or(Json::Null, |value| json!(value));
@@ -346,7 +352,7 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
 }
 
 /// Returns one setting's latency from the picker and the table for each latency option, and the harm tiles.
-const SAID: &str = r##"
+const LATENCIES_AND_TILES_SCRIPT: &str = r##"
   const number = (place) => Number(document.querySelector(`${place} data`).value);
   document.querySelector("#with-failures:checked")?.click();
   const latency = [...document.querySelectorAll("#latency :is([value=before], [value=all], #with-failures)")].map((input) => {
@@ -360,10 +366,10 @@ const SAID: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn each_number_of_a_page_agrees_with_the_result_files() {
-    let folder = sweep();
-    let (_, html) = page(folder.path());
-    let seen = seen(&html, SAID, &[]);
+fn page_numbers_match_result_files() {
+    let folder = sweep_results();
+    let (_, html) = report_page(folder.path());
+    let seen = eval_in_page(&html, LATENCIES_AND_TILES_SCRIPT, &[]);
     let sweep_dir = folder.path().join("results/choice/sweep");
     let chosen = seen["chosen"].as_str().expect("a text");
     let find = |file: &str, column: &str, wanted: &[(&str, &str)]| {
@@ -400,19 +406,22 @@ fn each_number_of_a_page_agrees_with_the_result_files() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_run_without_expectations_has_not_passed_and_shows_its_phases() {
-    let folder = results(
+fn run_without_expectations_shows_phases_but_no_status() {
+    let folder = run_scenario(
         r#"{ "version": 1, "name": "choice", "duration": "3s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "1200/s" } }, "mix": { "get": 1 } } ],
   "script": [ { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ] }"#,
     );
     let script = r#"return [".status", '.tile[data-metric="get.latency_ok.p99_ms"] dt', '#key-numbers thead']
       .map((place) => document.querySelector(place)?.textContent ?? null);"#;
-    assert_eq!(seen(&page(folder.path()).1, script, &[]), json!([null, "get P99", "faultsbeforeduringafter"]));
+    assert_eq!(
+        eval_in_page(&report_page(folder.path()).1, script, &[]),
+        json!([null, "get P99", "faultsbeforeduringafter"])
+    );
 }
 
 /// Returns the per-setting figures, verdicts and badge of a page, and the table that they must agree with.
-const SENTENCES: &str = r##"
+const CONSISTENCY_SCRIPT: &str = r##"
   const number = (cell) => { const data = cell.querySelector("data"); return data && Number(data.value); };
   const all = (place, of) => [...document.querySelectorAll(place)].map(of);
   const text = (one) => one.textContent;
@@ -429,10 +438,10 @@ const SENTENCES: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn no_two_sentences_of_a_page_contradict_each_other() {
-    let folder = sweep();
-    let (_, html) = page(folder.path());
-    let seen = seen(&html, SENTENCES, &[]);
+fn figures_tables_and_badge_agree() {
+    let folder = sweep_results();
+    let (_, html) = report_page(folder.path());
+    let seen = eval_in_page(&html, CONSISTENCY_SCRIPT, &[]);
     let sweep_dir = folder.path().join("results/choice/sweep");
     let list = |name: &str| seen[name].as_array().expect("a list").clone();
     let settings = list("settings");
@@ -478,19 +487,19 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_click_on_a_cell_of_the_grid_chooses_its_setting_in_the_curves() {
+fn clicking_grid_cell_selects_setting_in_curves() {
     let script = r##"
       document.querySelector('#figure-quorums [data-setting="0"]').dispatchEvent(new MouseEvent("click"));
       const places = (what) => [...document.querySelectorAll(`#figure-trade-off ${what}`)].map((one) => one.getAttribute("x"));
       return [document.getElementById("chosen").value, places(".chosen-ring"), places('[data-setting="0"] .row-back'),
         document.querySelector('#figure-trade-off [data-setting="0"] title').textContent];"##;
-    let seen = seen(&page(sweep().path()).1, script, &[]);
+    let seen = eval_in_page(&report_page(sweep_results().path()).1, script, &[]);
     assert!(seen[0] == "0" && seen[1] == seen[2] && seen[1][1].is_string(), "a ring in each half: {seen}");
     assert!(seen[3].as_str().is_some_and(|tip| tip.starts_with("W=1 R=1\nStale reads, whole run")), "{seen}");
 }
 
 /// Returns the first figure, the position of the client results, and the headings above the expectations' cells.
-const LAYOUT: &str = r##"
+const LAYOUT_SCRIPT: &str = r##"
   const figure = document.querySelector("figure");
   for (const toggle of document.querySelectorAll('#verdicts [aria-expanded="false"]')) toggle.click();
   const table = document.querySelector("#verdicts table");
@@ -508,18 +517,18 @@ const LAYOUT: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_page_opens_on_what_the_clients_saw_and_cells_stand_under_their_headings() {
-    let sweep_layout = seen(&page(sweep().path()).1, LAYOUT, &[]);
+fn page_leads_with_client_results_and_aligns_cells_with_headings() {
+    let sweep_layout = eval_in_page(&report_page(sweep_results().path()).1, LAYOUT_SCRIPT, &[]);
     assert_eq!((&sweep_layout["figure"], &sweep_layout["chosen"]), (&json!("scorecard"), &json!("0")));
     assert_eq!((&sweep_layout["values"], &sweep_layout["settings"]), (&json!(["value"]), &json!(["setting"])));
-    let run = single().replacen('{', r#"{ "expect": [{ "metric": "get.count", "above": 0 }],"#, 1);
-    let run_layout = seen(&page(results(&run).path()).1, LAYOUT, &[]);
+    let run = single_run_scenario().replacen('{', r#"{ "expect": [{ "metric": "get.count", "above": 0 }],"#, 1);
+    let run_layout = eval_in_page(&report_page(run_scenario(&run).path()).1, LAYOUT_SCRIPT, &[]);
     assert_eq!(run_layout["figure"], "timeline");
     assert!([sweep_layout, run_layout].iter().all(|seen| seen["top"].as_f64().is_some_and(|top| top < 500.0)));
 }
 
 /// Clicks every value of each axis and every point of a chart, and returns the settings selected.
-const REACH: &str = r##"
+const SELECTION_SCRIPT: &str = r##"
   const chosen = () => Number(document.getElementById("chosen").value);
   const click = (axis) => [...document.querySelectorAll(`input[data-axis="${axis}"]`)].map(({ id }) => { document.getElementById(id).click(); return chosen(); });
   const points = document.querySelector("#figure-messages-foreground .series");
@@ -534,7 +543,7 @@ const REACH: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn every_setting_is_reached_by_buttons_and_in_charts() {
+fn every_setting_is_selectable_by_button_and_chart() {
     let mut scenario = read_json("scenarios/presets.json");
     for (field, value) in [("warmup", "100ms"), ("duration", "1s"), ("settle", "1s")] {
         scenario[field] = json!(value);
@@ -543,8 +552,8 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
     scenario["expect"] = json!([{ "metric": "messages.foreground", "above": 0 }]);
     scenario["sweep"]["seeds"] = json!(1);
     scenario["clients"][0]["rate"] = json!("100/s");
-    let folder = results(&scenario.to_string());
-    let seen = seen(&page(folder.path()).1, REACH, &[]);
+    let folder = run_scenario(&scenario.to_string());
+    let seen = eval_in_page(&report_page(folder.path()).1, SELECTION_SCRIPT, &[]);
     let settings: Vec<u64> = (0..9).collect();
     assert_eq!(seen["presets"], json!(settings));
     assert_eq!(seen["clicked"], json!(settings.iter().map(|setting| (setting, true)).collect::<Vec<_>>()));
@@ -552,7 +561,7 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
 }
 
 /// Hovers, toggles a series and zooms, by pointer and keyboard.
-const CHARTS: &str = r##"
+const CHARTS_SCRIPT: &str = r##"
   const charts = [...document.querySelectorAll("figure.chart:not(.scorecard)")];
   const drawn = charts.map((chart) => [chart.dataset.figure, chart.querySelectorAll(".plot .series > *").length]);
   const chart = charts.find((one) => one.dataset.figure === FIGURE);
@@ -594,8 +603,8 @@ const CHARTS: &str = r##"
   return { drawn, hover, left, keyed, names, label, series, pressed, axis, sizes, dark, ink };
 "##;
 
-fn look_at_charts(html: &str, figure: &str, options: &[&str]) -> Json {
-    let seen = seen(html, &CHARTS.replace("FIGURE", &json!(figure).to_string()), options);
+fn exercise_charts(html: &str, figure: &str, options: &[&str]) -> Json {
+    let seen = eval_in_page(html, &CHARTS_SCRIPT.replace("FIGURE", &json!(figure).to_string()), options);
     let drawn = seen["drawn"].as_array().expect("a list");
     assert_eq!(drawn.len(), html.matches("<figure class=\"chart\"").count());
     assert!(drawn.iter().all(|chart| chart[1].as_u64().is_some_and(|marks| marks > 0)), "{drawn:?}");
@@ -621,10 +630,10 @@ fn look_at_charts(html: &str, figure: &str, options: &[&str]) -> Json {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn hovering_over_a_chart_shows_a_tooltip_with_the_series_and_its_label() {
-    let folder = sweep();
-    let (_, html) = page(folder.path());
-    let seen = look_at_charts(&html, "latency-get", &[]);
+fn chart_tooltip_shows_series_and_label() {
+    let folder = sweep_results();
+    let (_, html) = report_page(folder.path());
+    let seen = exercise_charts(&html, "latency-get", &[]);
     let tip = seen["hover"]["text"].as_str().expect("a text");
     let names = seen["names"].as_array().expect("a list");
     assert!(names.iter().any(|name| tip.contains(name.as_str().expect("a name"))), "{tip}");
@@ -634,18 +643,18 @@ fn hovering_over_a_chart_shows_a_tooltip_with_the_series_and_its_label() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_page_renders_in_dark_mode_and_at_phone_width() {
-    let folder = results(&single());
-    let (path, html) = page(folder.path());
+fn page_renders_in_dark_mode_at_phone_width() {
+    let folder = run_scenario(&single_run_scenario());
+    let (path, html) = report_page(folder.path());
     assert_eq!(path, folder.path().join("results/choice/run-1.html"));
     // 500 is this browser's minimum window width.
     let options = ["--blink-settings=preferredColorScheme=0", "--window-size=500,800"];
-    let seen = look_at_charts(&html, "latency", &options);
+    let seen = exercise_charts(&html, "latency", &options);
     assert_eq!((&seen["dark"], &seen["ink"]), (&json!("rgb(20, 23, 26)"), &json!("rgb(232, 234, 237)")));
 }
 
 /// Returns the page's texts and original scenario, and the run's tables after sorting and filtering.
-const TEXTS: &str = r##"
+const TEXTS_SCRIPT: &str = r##"
   const number = (metric, place) => Number(document.querySelectorAll(`#numbers details tr[data-metric="${metric}"] td`)[place].querySelector("data").value);
   const header = [...document.querySelectorAll("#numbers thead")][0];
   const first = () => document.querySelector("#numbers tbody tr").dataset.metric;
@@ -664,11 +673,11 @@ const TEXTS: &str = r##"
 
 #[test]
 #[ignore = "needs Chromium"]
-fn user_text_is_not_rendered_as_html_and_tables_can_be_sorted_and_searched() {
-    let folder = results(&single());
-    let (_, html) = page(folder.path());
-    let seen = seen(&html, TEXTS, &[]);
-    assert_eq!((&seen["lead"], &seen["bold"]), (&json!(EVIL), &json!(0)));
+fn user_text_is_escaped_and_tables_sort_and_filter() {
+    let folder = run_scenario(&single_run_scenario());
+    let (_, html) = report_page(folder.path());
+    let seen = eval_in_page(&html, TEXTS_SCRIPT, &[]);
+    assert_eq!((&seen["lead"], &seen["bold"]), (&json!(MARKUP_INJECTION), &json!(0)));
     assert_eq!(seen["scenario"], read(folder.path().join("choice.json")));
     let summary: Json =
         serde_json::from_str(&read(folder.path().join("results/choice/run-1/summary.json"))).expect("JSON");

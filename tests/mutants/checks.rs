@@ -26,39 +26,39 @@ use dynamo_sim::version::{
 };
 
 /// The result of a check. An error describes the violation.
-pub type Checked = Result<(), String>;
+pub type CheckResult = Result<(), String>;
 
 /// A check function and the name of the property it checks.
-type Check = (&'static str, fn() -> Checked);
+type Check = (&'static str, fn() -> CheckResult);
 
 /// Returns the checks that must catch `mutant`.
-pub fn checks_of(mutant: Mutant) -> &'static [Check] {
+pub fn checks_for(mutant: Mutant) -> &'static [Check] {
     match mutant {
-        Mutant::MISSING_ACTOR_IS_EQUAL => &[("comparison_is_an_order", comparison_is_an_order)],
-        Mutant::MERGE_TAKES_LAST_COUNTER => &[("merge_is_least_upper_bound", merge_is_a_least_upper_bound)],
-        Mutant::DROPS_UNSEEN_SIBLINGS => &[("puts_keep_the_unseen", a_put_keeps_what_its_author_had_not_seen)],
+        Mutant::MISSING_ACTOR_IS_EQUAL => &[("comparison_is_partial_order", comparison_is_partial_order)],
+        Mutant::MERGE_TAKES_LAST_COUNTER => &[("merge_is_least_upper_bound", merge_is_least_upper_bound)],
+        Mutant::DROPS_UNSEEN_SIBLINGS => &[("puts_keep_the_unseen", put_keeps_unseen_siblings)],
         Mutant::KEEPS_SEEN_SIBLINGS => &[("siblings_bounded", siblings_are_bounded)],
-        Mutant::TIE_KEEPS_FIRST_ARRIVAL => &[("convergence", the_last_write_does_not_depend_on_arrival)],
-        Mutant::LIST_REPEATS_NODE => &[("lists_are_distinct", lists_are_distinct)],
+        Mutant::TIE_KEEPS_FIRST_ARRIVAL => &[("convergence", last_write_wins_ignores_arrival_order)],
+        Mutant::LIST_REPEATS_NODE => &[("lists_are_distinct", replica_lists_have_distinct_nodes)],
         Mutant::RING_DOES_NOT_WRAP => &[("ranges_cover_ring", every_position_lies_in_its_range)],
         Mutant::TOKENS_FOLLOW_JOIN_ORDER => &[("placement_depends_on_members", placement_depends_on_members_only)],
-        Mutant::LEAF_IGNORES_VERSIONS => &[("trees_agree", hashes_see_versions)],
+        Mutant::LEAF_IGNORES_VERSIONS => &[("trees_agree", key_hash_depends_on_version)],
         Mutant::TIMED_OUT_WRITE_IS_FAILED => {
-            &[("a history with a write that timed out", what_timed_out_may_have_happened)]
+            &[("a history with a write that timed out", timed_out_write_may_take_effect)]
         }
-        Mutant::REUSES_REQUEST_IDS => &[("answers_count_once", requests_of_two_lives_have_two_names)],
+        Mutant::REUSES_REQUEST_IDS => &[("answers_count_once", request_ids_differ_across_incarnations)],
         Mutant::REPLACEMENT_IGNORES_RACKS | Mutant::PARTITIONS_IGNORE_CAPACITY => {
             &[("placement_is_fair", placement_stays_fair)]
         }
         Mutant::TRUNCATES_SMALLEST_COUNTER => &[("truncation_drops_oldest", truncation_drops_the_oldest)],
-        Mutant::ENGINE_PANICS => &[("panic", a_run_ends)],
-        Mutant::OVERLOOKS_LOST_DISKS => &[("guarantee", wipes_void_durability)],
-        Mutant::CUTS_BOTH_DIRECTIONS => &[("cuts_hold", a_one_way_cut_leaves_the_way_back)],
+        Mutant::ENGINE_PANICS => &[("panic", run_does_not_panic)],
+        Mutant::OVERLOOKS_LOST_DISKS => &[("guarantee", wipe_voids_durability_guarantee)],
+        Mutant::CUTS_BOTH_DIRECTIONS => &[("cuts_hold", one_way_cut_keeps_reverse_direction)],
         _ => &[],
     }
 }
 
-fn wipes_void_durability() -> Result<(), String> {
+fn wipe_voids_durability_guarantee() -> Result<(), String> {
     let text =
         r#"{ "version": 2, "cluster": { "nodes": 3 }, "duration": "2s", "script": [{ "at": "1s", "wipe": "all" }] }"#;
     match crate::common::load_text(text, &[]).base.guarantee(dynamo_sim::Property::NoLostAcknowledgedWrites) {
@@ -70,7 +70,7 @@ fn wipes_void_durability() -> Result<(), String> {
 }
 
 /// Checks that a run finishes without panicking.
-fn a_run_ends() -> Checked {
+fn run_does_not_panic() -> CheckResult {
     let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3, "replication": { "n": 1, "r": 1, "w": 1 } },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "200/s" } } } ] }"#;
     let loaded = load(&Memory::new("one.json", text), &[]).map_err(|errors| errors.to_string())?;
@@ -80,13 +80,13 @@ fn a_run_ends() -> Checked {
 }
 
 /// Checks that reading the value of a timed-out write is linearizable.
-fn what_timed_out_may_have_happened() -> Checked {
+fn timed_out_write_may_take_effect() -> CheckResult {
     let history = [Operation::open(1, RegisterCall::Write(Some(7))), Operation::new(2, 3, RegisterCall::Read(Some(7)))];
     let verdict = check(&Register { initial: None }, &history, 1_000);
     ensure(verdict == HistoryVerdict::Legal, || format!("a read of a write that timed out is {verdict:?}"))
 }
 
-fn ensure(holds: bool, message: impl FnOnce() -> String) -> Checked {
+fn ensure(holds: bool, message: impl FnOnce() -> String) -> CheckResult {
     if holds { Ok(()) } else { Err(message()) }
 }
 
@@ -98,7 +98,7 @@ fn clocks() -> Vec<Clock> {
         .collect()
 }
 
-fn comparison_is_an_order() -> Checked {
+fn comparison_is_partial_order() -> CheckResult {
     for a in &clocks() {
         for b in &clocks() {
             let (forward, backward) = (a.compare(b), b.compare(a));
@@ -114,7 +114,7 @@ fn comparison_is_an_order() -> Checked {
     Ok(())
 }
 
-fn merge_is_a_least_upper_bound() -> Checked {
+fn merge_is_least_upper_bound() -> CheckResult {
     for a in &clocks() {
         for b in &clocks() {
             let merged = a.merged(b);
@@ -128,19 +128,19 @@ fn merge_is_a_least_upper_bound() -> Checked {
 /// A coordinator that holds the versions of one key.
 struct Replica {
     scheme: Scheme,
-    held: Siblings,
+    siblings: Siblings,
     writes: u64,
 }
 
 impl Replica {
     fn new(scheme: Scheme) -> Replica {
-        Replica { scheme, held: Siblings::new(), writes: 0 }
+        Replica { scheme, siblings: Siblings::new(), writes: 0 }
     }
 
     fn put(&mut self, context: &[Version]) -> Version {
         self.writes += 1;
-        let version = coordinate(self.scheme, &self.held, context, write(1, self.writes, self.writes));
-        self.held.apply(&version, self.scheme, ClockScope::Write);
+        let version = coordinate(self.scheme, &self.siblings, context, write(1, self.writes, self.writes));
+        self.siblings.apply(&version, self.scheme, ClockScope::Write);
         version
     }
 }
@@ -150,23 +150,23 @@ fn write(actor: u32, stamp: u64, number: u64) -> Write {
     Write { actor: ActorId(actor), now_ms: number as u32, stamp, value, size: 1, write, issued: 0 }
 }
 
-fn a_put_keeps_what_its_author_had_not_seen() -> Checked {
+fn put_keeps_unseen_siblings() -> CheckResult {
     let mut replica = Replica::new(Scheme::Dotted);
     let first = replica.put(&[]);
     let second = replica.put(&[]);
     let third = replica.put(from_ref(&first));
-    ensure(replica.held[..] == [second, third], || format!("held: {:?}", replica.held))
+    ensure(replica.siblings[..] == [second, third], || format!("held: {:?}", replica.siblings))
 }
 
 // Sibling explosion: two clients alternate, each using its own last put as the context.
-fn siblings_are_bounded() -> Checked {
+fn siblings_are_bounded() -> CheckResult {
     let siblings = |scheme| {
         let mut replica = Replica::new(scheme);
         let mut last = [Siblings::new(), Siblings::new()];
         for round in 0..99 {
             last[round % 2] = Siblings::one(replica.put(&last[round % 2]));
         }
-        replica.held.len()
+        replica.siblings.len()
     };
     let dotted = siblings(Scheme::Dotted);
     ensure(dotted == 2, || format!("two writers leave {dotted} siblings"))?;
@@ -174,7 +174,7 @@ fn siblings_are_bounded() -> Checked {
     ensure(merged > 10, || format!("plain clocks must explode, or the schemes are one: {merged} siblings"))
 }
 
-fn the_last_write_does_not_depend_on_arrival() -> Checked {
+fn last_write_wins_ignores_arrival_order() -> CheckResult {
     let scheme = Scheme::LastWriteWins;
     let [a, b] = [1, 2].map(|actor| coordinate(scheme, &[], &[], write(actor, 7, u64::from(actor))));
     let winner = |first: &Version, second: &Version| {
@@ -200,7 +200,7 @@ fn ring_config(nodes: u32, kind: RingKind) -> Config {
     }
 }
 
-fn lists_are_distinct() -> Checked {
+fn replica_lists_have_distinct_nodes() -> CheckResult {
     for kind in [
         RingKind::RandomTokens { per_node: 8 },
         RingKind::EqualPartitions { by: PartitionCount::PerNode(8), assignment: Assignment::Random },
@@ -217,7 +217,7 @@ fn lists_are_distinct() -> Checked {
     Ok(())
 }
 
-fn every_position_lies_in_its_range() -> Checked {
+fn every_position_lies_in_its_range() -> CheckResult {
     for boundary in [Boundary::AtOrAfter, Boundary::After] {
         let tokens =
             BTreeMap::from([(NodeId(0), vec![100, 300]), (NodeId(1), vec![200]), (NodeId(2), vec![u128::MAX - 5])]);
@@ -240,7 +240,7 @@ fn every_position_lies_in_its_range() -> Checked {
     Ok(())
 }
 
-fn placement_depends_on_members_only() -> Checked {
+fn placement_depends_on_members_only() -> CheckResult {
     let members = [0, 1, 2, 3, 4].map(NodeId);
     let mut config = ring_config(5, RingKind::RandomTokens { per_node: 4 });
     let original = Layout::new(config.clone()).initial_ring(&members);
@@ -252,13 +252,13 @@ fn placement_depends_on_members_only() -> Checked {
     ensure(lists(&original) == lists(&reversed), || "the order of joins moves the tokens".into())
 }
 
-fn requests_of_two_lives_have_two_names() -> Checked {
+fn request_ids_differ_across_incarnations() -> CheckResult {
     let first = |incarnation| Slots::new(incarnation).insert(());
     ensure(first(0) != first(1), || "the first requests before and after a crash have one name".into())
 }
 
 /// Checks that placement respects racks and capacities after joins, leaves and replacements.
-fn placement_stays_fair() -> Checked {
+fn placement_stays_fair() -> CheckResult {
     let cluster = |ring: &str, nodes: &str| {
         format!(
             r#"{{ "version": 1, "duration": "1s", "settle": "1s",
@@ -295,14 +295,14 @@ fn placement_stays_fair() -> Checked {
 }
 
 // Dynamo §4.4: "the oldest pair is removed from the clock".
-fn truncation_drops_the_oldest() -> Checked {
+fn truncation_drops_the_oldest() -> CheckResult {
     let entry = |actor, counter, at_ms| Entry { actor: ActorId(actor), counter, at_ms };
     let mut clock = Clock::from_entries([entry(1, 1, 30), entry(2, 9, 10), entry(3, 5, 20)]);
     let evicted = clock.truncate(2, ActorId(1));
     ensure(evicted[..] == [entry(2, 9, 10)], || format!("of entries at 30, 10 and 20 ms {evicted:?} was dropped"))
 }
 
-fn hashes_see_versions() -> Checked {
+fn key_hash_depends_on_version() -> CheckResult {
     let table = |version: &Version| {
         let mut table = Table::new();
         table.apply(KeyId(5), version, Scheme::Dotted, ClockScope::Write);
@@ -314,7 +314,7 @@ fn hashes_see_versions() -> Checked {
     ensure(table(&first) != table(&second), || "two versions of a key have one hash".into())
 }
 
-fn a_one_way_cut_leaves_the_way_back() -> Checked {
+fn one_way_cut_keeps_reverse_direction() -> CheckResult {
     let mut network = Network::new(&NetworkConfig::simple(3, Dist::Constant(1_000_000)), 1);
     let (from, to) = (EndpointSet::of_nodes([0]), EndpointSet::of_nodes([1, 2]));
     network.add_cut(FaultId(0), &CutSpec::OneWay { from, to });

@@ -21,8 +21,10 @@ use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
 use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 
-use crate::common::{Folder, assert_one_with_terms, assert_terms, config_of, folder, load_text, search_size, text};
-use checks::checks_of;
+use crate::common::{
+    Folder, assert_one_with_terms, assert_terms, build_run_config, folder, load_text, search_size, text,
+};
+use checks::checks_for;
 
 /// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations per client in about 60 s.
 const PROFILE: &str = r#"{
@@ -36,14 +38,14 @@ const PROFILE: &str = r#"{
 }"#;
 
 /// Overrides of `PROFILE`, as paths and values.
-type Changes = &'static [(&'static str, &'static str)];
+type Overrides = &'static [(&'static str, &'static str)];
 
 const STRICT: (&str, &str) = ("cluster.replication.quorum", "strict");
 const NO_READ_REPAIR: (&str, &str) = ("cluster.read_repair", "off");
 const NO_ANTI_ENTROPY: (&str, &str) = ("cluster.anti_entropy", "off");
 
 /// Returns the overrides that are needed to expose `mutant`.
-fn changes(mutant: Mutant) -> Changes {
+fn overrides_for(mutant: Mutant) -> Overrides {
     match mutant {
         Mutant::STRICT_QUORUM_COUNTS_STAND_INS | Mutant::READ_RETURNS_FIRST_VALUE => &[STRICT],
         Mutant::MISSING_ACTOR_IS_EQUAL => &[
@@ -82,22 +84,22 @@ fn changes(mutant: Mutant) -> Changes {
     }
 }
 
-fn configs(overrides: Changes, seeds: u32) -> Vec<RunConfig> {
+fn configs(overrides: Overrides, seeds: u32) -> Vec<RunConfig> {
     let loaded = load_text(PROFILE, overrides);
-    (1..=u64::from(seeds)).map(|seed| config_of(&loaded, 0, seed)).collect()
+    (1..=u64::from(seeds)).map(|seed| build_run_config(&loaded, 0, seed)).collect()
 }
 
 /// Holds exclusive access to the process-wide mutant, and clears the mutant on drop.
-struct Planted {
-    _turn: MutexGuard<'static, ()>,
+struct MutantGuard {
+    _lock: MutexGuard<'static, ()>,
 }
 
-impl Planted {
-    fn nothing() -> Planted {
+impl MutantGuard {
+    fn acquire() -> MutantGuard {
         static TURN: Mutex<()> = Mutex::new(());
         let lock = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         mutant::plant(None);
-        Planted { _turn: lock }
+        MutantGuard { _lock: lock }
     }
 
     fn plant(&self, mutant: Mutant) {
@@ -105,23 +107,23 @@ impl Planted {
     }
 }
 
-impl Drop for Planted {
+impl Drop for MutantGuard {
     fn drop(&mut self) {
         mutant::plant(None);
     }
 }
 
-fn judge(config: &RunConfig, property: Property) -> Finding {
+fn check_property(config: &RunConfig, property: Property) -> Finding {
     let checks = Checks { properties: [property].into(), ..Checks::default() };
     simulate(config, 0, &checks, false).findings.remove(&property).expect("it was asked for")
 }
 
 /// Asserts that the property holds without the mutant, and that one of the first `seeds` seeds violates it with it.
-fn search(guard: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
+fn search_for_violation(guard: &MutantGuard, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
-    let configs = configs(changes(mutant), seeds);
+    let configs = configs(overrides_for(mutant), seeds);
     let is_violated = |finding: &Finding| matches!(finding, Finding::Violated { .. });
-    let evaluate = |config: &RunConfig| (config.seed, judge(config, property));
+    let evaluate = |config: &RunConfig| (config.seed, check_property(config, property));
     let clean_runs = configs.par_iter().take(search_size(16, configs.len()));
     let false_alarm = clean_runs.map(evaluate).find_any(|(_, finding)| is_violated(finding));
     assert_eq!(false_alarm, None, "{mutant:?} is not planted");
@@ -132,18 +134,18 @@ fn search(guard: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
         panic!("{mutant:?} is not caught by {name} in {seeds} seeds");
     };
     mutant::plant(None);
-    assert!(!is_violated(&judge(&configs[seed as usize - 1], property)), "{mutant:?} is not planted");
+    assert!(!is_violated(&check_property(&configs[seed as usize - 1], property)), "{mutant:?} is not planted");
     eprintln!("{} {name} first broken in seed {seed} of {seeds}: {example}", mutant.id());
 }
 
 /// Asserts that some seed of the built-in `check` profile violates the property. CI uses the release build to verify
 /// that none does without a mutant.
-fn search_in_built_in_profile(guard: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
+fn search_in_built_in_profile(guard: &MutantGuard, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let violation = |seed| {
         let source = built_in();
         let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
-        match judge(&config_of(&swarm.loaded(seed).expect("each seed is valid"), 0, seed), property) {
+        match check_property(&build_run_config(&swarm.loaded(seed).expect("each seed is valid"), 0, seed), property) {
             Finding::Violated { example, .. } => Some((seed, example)),
             _ => None,
         }
@@ -159,8 +161,8 @@ fn search_in_built_in_profile(guard: &Planted, mutant: Mutant, name: &'static st
 }
 
 /// Asserts that two runs of a configuration in one process have the same digest, unless the mutant is active.
-fn search_for_disorder(guard: &Planted, mutant: Mutant, seeds: u32) {
-    let configs = configs(changes(mutant), seeds);
+fn search_for_nondeterminism(guard: &MutantGuard, mutant: Mutant, seeds: u32) {
+    let configs = configs(overrides_for(mutant), seeds);
     let digest = |config: &RunConfig| dynamo_sim::cluster::run(config, &mut []).digest;
     let differ = |config: &RunConfig| digest(config) != digest(config);
     let clean = configs.iter().find(|config| differ(config)).map(|config| config.seed);
@@ -171,9 +173,9 @@ fn search_for_disorder(guard: &Planted, mutant: Mutant, seeds: u32) {
     assert!(first.is_some(), "{mutant:?}: two runs are equal with each of {seeds} seeds");
 }
 
-fn is_caught(mutant: Mutant) {
-    let guard = Planted::nothing();
-    for (name, check) in checks_of(mutant) {
+fn assert_mutant_is_caught(mutant: Mutant) {
+    let guard = MutantGuard::acquire();
+    for (name, check) in checks_for(mutant) {
         assert_eq!(check(), Ok(()), "{mutant:?} is not planted, and {name} does not hold");
         guard.plant(mutant);
         let error = check().expect_err(&format!("{mutant:?} is not caught by the check of {name}"));
@@ -182,13 +184,13 @@ fn is_caught(mutant: Mutant) {
     }
     match mutant.caught_by() {
         CaughtBy::Check(name) => {
-            assert!(checks_of(mutant).iter().any(|(checked, _)| *checked == name), "{mutant:?}: who checks {name}?")
+            assert!(checks_for(mutant).iter().any(|(checked, _)| *checked == name), "{mutant:?}: who checks {name}?")
         }
-        CaughtBy::Seeds("determinism", seeds) => search_for_disorder(&guard, mutant, seeds),
+        CaughtBy::Seeds("determinism", seeds) => search_for_nondeterminism(&guard, mutant, seeds),
         CaughtBy::Seeds(name, seeds) if mutant >= Mutant::TOMBSTONE_TAKES_SIBLINGS => {
             search_in_built_in_profile(&guard, mutant, name, seeds)
         }
-        CaughtBy::Seeds(name, seeds) => search(&guard, mutant, name, seeds),
+        CaughtBy::Seeds(name, seeds) => search_for_violation(&guard, mutant, name, seeds),
     }
 }
 
@@ -198,7 +200,7 @@ macro_rules! each {
             #[test]
             #[ignore = "all of them take minutes; CI runs them with --include-ignored"]
             fn $test() {
-                is_caught(Mutant::$mutant);
+                assert_mutant_is_caught(Mutant::$mutant);
             }
         )+
 
@@ -288,24 +290,24 @@ each! {
 
 /// Tests a bug that any checker must detect, end to end: scenario, run and finding.
 #[test]
-fn a_seeded_bug_that_repeats_a_node_in_a_preference_list_is_reported_as_a_violation() {
-    let guard = Planted::nothing();
+fn duplicate_node_in_preference_list_is_reported_as_violation() {
+    let guard = MutantGuard::acquire();
     // With racks, the first N nodes would be distinct despite the bug.
     let config = || configs(&[("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#)], 1).remove(0);
-    assert_eq!(judge(&config(), Property::ListsAreDistinct), Finding::Held);
+    assert_eq!(check_property(&config(), Property::ListsAreDistinct), Finding::Held);
     guard.plant(Mutant::LIST_REPEATS_NODE);
-    let found = judge(&config(), Property::ListsAreDistinct);
+    let found = check_property(&config(), Property::ListsAreDistinct);
     assert!(matches!(found, Finding::Violated { violations: 1.., .. }), "{found:?}");
 }
 
 /// Neither bug needs a fault: a delayed write is enough to expose it.
 #[test]
-fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
+fn exhaustive_check_catches_false_ack_and_unmerged_read() {
     let file = r#"{ "version": 2, "duration": "10s", "expect": ["acks_are_honest", "regular"],
       "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
       "clients": [ { "arrival": "closed", "mix": { "get": 1, "put": 1 } } ] }"#;
     let folder = folder(&[("s.json", file)]);
-    assert_eq!(program(&folder, "check s.json --exhaustive --faults 0").0, Some(0));
+    assert_eq!(run_command(&folder, "check s.json --exhaustive --faults 0").0, Some(0));
     for (mutant, property) in [("M01", "acks_are_honest"), ("M04", "regular")] {
         let output = folder.run(&format!("check s.json --exhaustive --faults 0 --mutant {mutant} --format json"));
         assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
@@ -317,7 +319,7 @@ fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
 }
 
 /// Three settings with twelve seeds each. The bug triggers in two runs of the first setting.
-const POINTS: &str = r#"{
+const SWEEP_SCENARIO: &str = r#"{
   "version": 1, "duration": "500ms", "settle": "1s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "count": 4, "arrival": { "open": { "rate": "400/s" } },
     "keys": { "uniform": { "count": 20 } }, "mix": { "get": 0.5, "put": 0.5 } } ],
@@ -329,25 +331,25 @@ const POINTS: &str = r#"{
 }"#;
 
 /// The phrase by which an error blames the simulator rather than the scenario or a policy.
-const OWN_BUG: &str = "bug of the program";
+const INTERNAL_ERROR_PHRASE: &str = "bug of the program";
 
 /// Runs a command and returns its exit status and standard error.
-fn program(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
+fn run_command(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
     let output = folder.run(arguments);
     (output.status.code(), text(&output.stderr))
 }
 
 #[test]
-fn a_run_that_panics_does_not_take_the_others_with_it() {
-    let folder = folder(&[("points.json", POINTS)]);
-    let (status, stderr) = program(&folder, "sweep points.json -q -o whole");
+fn panicking_run_does_not_affect_other_runs() {
+    let folder = folder(&[("points.json", SWEEP_SCENARIO)]);
+    let (status, stderr) = run_command(&folder, "sweep points.json -q -o whole");
     assert_eq!(status, Some(1), "without the bug the expectation is broken: {stderr}");
 
-    let (status, stderr) = program(&folder, "sweep points.json -q -o out --mutant P01");
+    let (status, stderr) = run_command(&folder, "sweep points.json -q -o out --mutant P01");
     assert_eq!(status, Some(70), "it ranks before what is broken: {stderr}");
     for seed in [5, 10] {
         let run = format!("points.json, setting 0 (n=1, w=1, r=1), seed {seed}:");
-        assert_one_with_terms(stderr.lines(), &[&run, OWN_BUG, "the planted bug"]);
+        assert_one_with_terms(stderr.lines(), &[&run, INTERNAL_ERROR_PHRASE, "the planted bug"]);
         assert!(stderr.contains(&format!("; dynamo-sim replay points.json --setting 0 --seed {seed}\n")), "{stderr}");
     }
     // The other runs are unaffected by the bug, and the two that panic still have a row.
@@ -366,11 +368,11 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
     assert_eq!(summary["failed"][1]["replay"], "dynamo-sim replay points.json --setting 0 --seed 10");
 
     // A single run that panics leaves no results. Sharded and resumed sweeps give the same outcome.
-    let (status, stderr) = program(&folder, "replay points.json --setting 0 --seed 5 --mutant P01");
+    let (status, stderr) = run_command(&folder, "replay points.json --setting 0 --seed 5 --mutant P01");
     assert!(status == Some(70) && stderr.contains("the planted bug is not met (cluster/simulation.rs:"), "{stderr}");
     let single_run =
         "run points.json --set sweep=null --set cluster.replication={\"n\":1,\"r\":1,\"w\":1} --seed 5 --history";
-    let (status, stderr) = program(&folder, &format!("{single_run} -o one --mutant P01"));
+    let (status, stderr) = run_command(&folder, &format!("{single_run} -o one --mutant P01"));
     assert!(
         status == Some(70) && stderr.contains("dynamo-sim replay points.json --seed 5 --set sweep=null"),
         "{stderr}"
@@ -378,23 +380,23 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
     assert_eq!(folder.files("one").len(), 0, "nothing half-written is left");
     for number in 1..=2 {
         let (status, stderr) =
-            program(&folder, &format!("sweep points.json --shard {number}/2 -q -o {number} --mutant P01"));
+            run_command(&folder, &format!("sweep points.json --shard {number}/2 -q -o {number} --mutant P01"));
         assert_eq!(status, Some(70), "{stderr}");
     }
-    let (status, stderr) = program(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
+    let (status, stderr) = run_command(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
     assert_eq!(status, Some(70), "{stderr}");
     assert_terms(&stderr, &["1 is complete", "failed"]);
-    let (status, stderr) = program(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
+    let (status, stderr) = run_command(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
     assert_eq!(status, Some(70), "{stderr}");
     assert_eq!(folder.read("merged/runs.csv"), actual);
     // If the journal has all runs, including failed ones, nothing is rerun and the failure is reported again.
     std::fs::create_dir(folder.join("resumed")).expect("it can be made");
     std::fs::copy(folder.join("1/runs.jsonl"), folder.join("resumed/journal.partial")).expect("it can be copied");
     let (status, resumed_stderr) =
-        program(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
-    assert!(status == Some(70) && resumed_stderr.contains(OWN_BUG), "{resumed_stderr}");
+        run_command(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
+    assert!(status == Some(70) && resumed_stderr.contains(INTERNAL_ERROR_PHRASE), "{resumed_stderr}");
     assert_eq!(folder.read("resumed/runs.jsonl"), folder.read("1/runs.jsonl"));
 
-    let (status, stderr) = program(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");
+    let (status, stderr) = run_command(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");
     assert_eq!(status, Some(70), "{stderr}");
 }

@@ -4,15 +4,15 @@ use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::check::audit::Auditor;
 use dynamo_sim::check::{Finding, Property};
 
-use crate::common::{config_of, load_text};
+use crate::common::{build_run_config, load_text};
 
 /// Asserts, for each seed, that all audited properties and all step expectations hold.
-fn keeps_contracts(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
+fn assert_contracts_hold(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     let loaded = load_text(scenario, &[]);
     let properties = Property::ALL.iter().copied().filter(|property| Auditor::is_required_for(*property)).collect();
     let checks = Checks { properties, ..Checks::default() };
     for seed in seeds {
-        let run = simulate(&config_of(&loaded, 0, seed), 0, &checks, false);
+        let run = simulate(&build_run_config(&loaded, 0, seed), 0, &checks, false);
         for (property, finding) in &run.findings {
             assert_eq!(*finding, Finding::Held, "seed {seed}: {}", property.name());
         }
@@ -28,7 +28,7 @@ fn keeps_contracts(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
 }
 
 /// Builds a scenario in which A, B and C own the key, D and E are its stand-ins, and a message takes 1 ms.
-fn script(cluster: &str, steps: &str) -> String {
+fn scripted_scenario(cluster: &str, steps: &str) -> String {
     format!(
         r#"{{ "version": 1, "settle": "5s",
           "cluster": {{ "nodes": ["A", "B", "C", "D", "E"], "ring": {{ "owners": ["A", "B", "C", "D", "E"] }}, {cluster} }},
@@ -37,7 +37,7 @@ fn script(cluster: &str, steps: &str) -> String {
 }
 
 #[test]
-fn a_concurrent_join_and_leave_both_take_effect() {
+fn concurrent_join_and_leave_both_take_effect() {
     let scenario = r#"{ "version": 1, "settle": "60s",
       "cluster": { "nodes": [
           { "name": "n1", "rack": "r1", "capacity": 0.5 }, { "name": "n2", "rack": "r2", "capacity": 0.5 },
@@ -50,49 +50,55 @@ fn a_concurrent_join_and_leave_both_take_effect() {
         { "at": "1s", "leave": { "node": "n6", "via": "n2" } },
         { "at": "2s", "join": { "node": "n9", "via": "n1" } },
         { "at": "2s", "client": "c", "get": { "key": "k1", "via": "n3" } } ] }"#;
-    keeps_contracts(scenario, 260..300);
+    assert_contracts_hold(scenario, 260..300);
 }
 
 #[test]
-fn a_stand_in_for_a_failed_replica_has_a_whole_peer_timeout() {
+fn stand_in_gets_full_peer_timeout() {
     // After B fails, D is queried at 3 ms. D does not respond, so E is queried at 103 ms. The client gets its response
     // at 106 ms.
     let steps = r#"{ "at": "0s", "disk_error": { "nodes": "B", "on": "write" } }, { "at": "0s", "pause": { "nodes": "D" } },
       { "at": "0s", "client": "c", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 },
         "expect": { "outcome": "ok", "latency": { "at_least": "106ms", "at_most": "106ms" } } }"#;
-    keeps_contracts(&script(r#""coordination": { "peer_timeout": "100ms", "timeout": "1s" }"#, steps), [1]);
+    assert_contracts_hold(
+        &scripted_scenario(r#""coordination": { "peer_timeout": "100ms", "timeout": "1s" }"#, steps),
+        [1],
+    );
 }
 
 #[test]
-fn the_timeout_of_a_request_counts_from_its_start_although_the_coordinator_was_paused() {
+fn coordinator_pause_does_not_extend_request_timeout() {
     let steps = r#"{ "at": "0s", "pause": { "nodes": ["B", "C"] } }, { "at": "50ms", "for": "450ms", "pause": { "nodes": "A" } },
       { "at": "0s", "client": "c", "get": { "key": "K", "via": "A", "quorum": "strict", "timeout": "5s" },
         "expect": { "outcome": "timeout", "latency": { "at_least": "802ms", "at_most": "802ms" } } }"#;
-    keeps_contracts(&script(r#""coordination": { "peer_timeout": "100ms", "timeout": "800ms" }"#, steps), [1]);
+    assert_contracts_hold(
+        &scripted_scenario(r#""coordination": { "peer_timeout": "100ms", "timeout": "800ms" }"#, steps),
+        [1],
+    );
 }
 
 #[test]
-fn synchronized_gossip_rounds_stay_synchronized_after_a_pause() {
+fn gossip_rounds_stay_synchronized_after_pause() {
     let steps = r#"{ "at": "500ms", "for": "800ms", "pause": { "nodes": "A" } },
       { "at": "2s", "client": "c", "get": { "key": "K" } }"#;
-    keeps_contracts(&script(r#""membership": { "rounds": "together" }"#, steps), [1]);
+    assert_contracts_hold(&scripted_scenario(r#""membership": { "rounds": "together" }"#, steps), [1]);
 }
 
 #[test]
-fn a_node_that_missed_its_own_join_learns_of_it_through_pull_gossip() {
+fn node_learns_of_own_join_through_pull_gossip() {
     let scenario = r#"{ "version": 1, "settle": "90s",
       "cluster": { "nodes": 4, "spares": 1, "membership": { "mode": "pull" } }, "keys": { "K": { "value": "v0" } },
       "script": [
         { "at": "0s", "for": "2s", "cut": { "from": "n1", "to": "n5" } },
         { "at": "1s", "join": { "node": "n5", "via": "n1" } },
         { "at": "2s", "client": "c", "get": { "key": "K" } } ] }"#;
-    keeps_contracts(scenario, 1..=3);
+    assert_contracts_hold(scenario, 1..=3);
 }
 
 #[test]
-fn the_latency_of_an_update_from_its_sending_includes_its_get() {
-    keeps_contracts(
-        &script(
+fn update_latency_from_send_includes_its_get() {
+    assert_contracts_hold(
+        &scripted_scenario(
             r#""versioning": "dotted""#,
             r#"{ "at": "0s", "client": "c", "update": { "key": "K", "add": "x", "via": "A" } }"#,
         ),

@@ -18,14 +18,15 @@ use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
 
 use crate::common::{
-    self, Folder, PROGRAM, Set, assert_golden, assert_same_files, config_of, folder, load_file, other_build, root,
+    self, Folder, OverrideList, PROGRAM, assert_golden, assert_same_files, build_run_config, folder, load_file,
+    program_from_env, root,
 };
 
 /// Scenario file, setting index, seed, and overrides that keep the run short.
-type Chosen = (&'static str, usize, u64, &'static [(&'static str, &'static str)]);
+type RunCase = (&'static str, usize, u64, &'static [(&'static str, &'static str)]);
 
 /// One run of each kind.
-const RUNS: &[Chosen] = &[
+const RUNS: &[RunCase] = &[
     ("scenarios/smallest.json", 0, 1, &[("duration", "2s")]),
     ("scenarios/ce-3-sloppy-stale-after-ack.json", 0, 1, &[]),
     ("scenarios/hint-exercise.json", 1, 1, &[]),
@@ -74,33 +75,33 @@ const RUNS: &[Chosen] = &[
     ),
 ];
 
-fn config(file: &str, setting: usize, seed: u64, changes: Set<'_>) -> RunConfig {
-    config_of(&load_file(file, changes), setting, seed)
+fn config(file: &str, setting: usize, seed: u64, changes: OverrideList<'_>) -> RunConfig {
+    build_run_config(&load_file(file, changes), setting, seed)
 }
 
-fn written(text: &str) -> RunConfig {
+fn config_from_text(text: &str) -> RunConfig {
     common::config(text, &[], 1)
 }
 
-fn unwatched(config: &RunConfig) -> RunEnd {
+fn run_unobserved(config: &RunConfig) -> RunEnd {
     cluster::run(config, &mut [])
 }
 
 #[test]
-fn a_run_repeats_to_the_last_bit() {
+fn same_seed_gives_identical_run() {
     for (file, setting, seed, changes) in RUNS {
         let config = config(file, *setting, *seed, changes);
-        assert_eq!(unwatched(&config), unwatched(&config), "{file}: one process, one seed, one run");
+        assert_eq!(run_unobserved(&config), run_unobserved(&config), "{file}: one process, one seed, one run");
     }
 }
 
 /// Subscribes to all observations and counts them, to show that some were delivered.
 #[derive(Default)]
-struct Listener {
-    heard: u64,
+struct CountingObserver {
+    observations: u64,
 }
 
-impl Observer for Listener {
+impl Observer for CountingObserver {
     fn interest(&self) -> Interest {
         Interest {
             merges: true,
@@ -119,7 +120,7 @@ impl Observer for Listener {
         }
     }
     fn observe(&mut self, _: SimTime, _: &Observation<'_>) {
-        self.heard += 1;
+        self.observations += 1;
     }
 }
 
@@ -127,10 +128,10 @@ impl Observer for Listener {
 fn observers_do_not_change_a_run() {
     for (file, setting, seed, changes) in RUNS {
         let config = config(file, *setting, *seed, changes);
-        let (mut recorder, mut counter) = (Recorder::new(&config), Listener::default());
+        let (mut recorder, mut counter) = (Recorder::new(&config), CountingObserver::default());
         let observed = cluster::run(&config, &mut [&mut recorder, &mut counter]);
-        assert!(counter.heard > 0, "{file}: there is something to hear");
-        let unobserved = unwatched(&config);
+        assert!(counter.observations > 0, "{file}: there is something to hear");
+        let unobserved = run_unobserved(&config);
         assert_eq!(
             (observed.digest, observed.events),
             (unobserved.digest, unobserved.events),
@@ -146,15 +147,16 @@ fn different_seeds_give_different_runs() {
     // A script without randomness gives the same run for every seed. All other scenarios must differ.
     let seed_independent = ["scenarios/ce-3-sloppy-stale-after-ack.json"];
     for (file, setting, seed, changes) in RUNS.iter().filter(|(file, ..)| !seed_independent.contains(file)) {
-        let [first, second] = [*seed, seed + 1].map(|seed| unwatched(&config(file, *setting, seed, changes)).digest);
+        let [first, second] =
+            [*seed, seed + 1].map(|seed| run_unobserved(&config(file, *setting, seed, changes)).digest);
         assert_ne!(first, second, "{file}: a seed is named in every draw");
     }
 }
 
 #[test]
-fn golden_digests_have_not_moved() {
+fn digests_match_golden_file() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
-        let end = unwatched(&config(file, *setting, *seed, changes));
+        let end = run_unobserved(&config(file, *setting, *seed, changes));
         format!("{:032x} {:>8} events  {file} setting {setting} seed {seed}\n", end.digest, end.events)
     });
     let actual: String = lines.collect();
@@ -163,7 +165,7 @@ fn golden_digests_have_not_moved() {
 
 /// Fixing a metric changes no digest, but must still change the build ID.
 #[test]
-fn the_metrics_of_the_golden_runs_have_not_moved() {
+fn metrics_match_golden_file() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
         let config = config(file, *setting, *seed, changes);
         let Row { columns, windows, .. } = Record::of(&config, &simulate(&config, 0, &Checks::default(), true)).row;
@@ -201,7 +203,7 @@ fn assert_equal_files(folder: &Folder, left: &Path, right: &Path) {
 /// use this build.
 #[test]
 fn results_of_two_processes_are_equal_byte_for_byte() {
-    let other_build = other_build().unwrap_or_else(|| PROGRAM.into());
+    let other_build = program_from_env().unwrap_or_else(|| PROGRAM.into());
     let folder = folder(&[]);
     let everything = ["duration=300ms", "script.down.at=100ms", "script.down.for=100ms"];
     let everything: Vec<&str> =
@@ -234,7 +236,7 @@ fn results_do_not_depend_on_the_number_of_jobs() {
 /// Records the intended start time and the key of each operation of the first client group, in start order.
 #[derive(Default)]
 struct Arrivals {
-    of_first: Vec<(u64, u32)>,
+    first_group: Vec<(u64, u32)>,
 }
 
 impl Observer for Arrivals {
@@ -246,7 +248,7 @@ impl Observer for Arrivals {
         if let Observation::Started { group, key, intended_at, part: false, .. } = observation
             && group.index() == 0
         {
-            self.of_first.push((intended_at.0, key.0));
+            self.first_group.push((intended_at.0, key.0));
         }
     }
 }
@@ -254,12 +256,12 @@ impl Observer for Arrivals {
 fn arrivals(config: &RunConfig) -> Vec<(u64, u32)> {
     let mut arrivals = Arrivals::default();
     cluster::run(config, &mut [&mut arrivals]);
-    arrivals.of_first
+    arrivals.first_group
 }
 
 /// Builds a small cluster with the observed client group, plus extra cluster fields, groups and top-level fields.
-fn with(cluster: &str, extra_clients: &str, extra_fields: &str) -> RunConfig {
-    written(&format!(
+fn small_cluster_config(cluster: &str, extra_clients: &str, extra_fields: &str) -> RunConfig {
+    config_from_text(&format!(
         r#"{{
           "version": 1, "duration": "5s",
           "cluster": {{ "nodes": 6{cluster} }},
@@ -272,8 +274,8 @@ fn with(cluster: &str, extra_clients: &str, extra_fields: &str) -> RunConfig {
 }
 
 #[test]
-fn adding_clients_or_faults_does_not_change_the_arrivals_of_other_clients() {
-    let baseline = arrivals(&with("", "", ""));
+fn arrivals_are_independent_of_other_clients_and_faults() {
+    let baseline = arrivals(&small_cluster_config("", "", ""));
     assert!(baseline.len() > 1000, "300 arrivals a second for five seconds: {}", baseline.len());
     let others = r#", { "name": "others", "count": 7, "key_prefix": "o", "arrival": { "open": { "rate": "100/s" } } }"#;
     let closed = r#", { "name": "more", "count": 3, "arrival": { "closed": { "think": { "exponential": { "mean": "5ms" } } } } }"#;
@@ -284,24 +286,24 @@ fn adding_clients_or_faults_does_not_change_the_arrivals_of_other_clients() {
     let scripted = r#", "script": [ { "name": "look", "at": "1s", "client": "ann", "get": { "key": "k1" } } ]"#;
     let buckets = r#", "measure": { "bucket": "100ms" }"#;
     for (change, config) in [
-        ("a group with keys of its own", with("", others, "")),
-        ("a group with the same keys", with("", closed, "")),
-        ("a crash", with("", "", crash)),
-        ("a cut", with("", "", cut)),
-        ("random faults", with("", "", chaos)),
-        ("a scripted client", with("", "", scripted)),
-        ("another bucket", with("", "", buckets)),
-        ("a larger W", with(r#", "replication": { "w": 3 }"#, "", "")),
-        ("no hints", with(r#", "hints": "off""#, "", "")),
+        ("a group with keys of its own", small_cluster_config("", others, "")),
+        ("a group with the same keys", small_cluster_config("", closed, "")),
+        ("a crash", small_cluster_config("", "", crash)),
+        ("a cut", small_cluster_config("", "", cut)),
+        ("random faults", small_cluster_config("", "", chaos)),
+        ("a scripted client", small_cluster_config("", "", scripted)),
+        ("another bucket", small_cluster_config("", "", buckets)),
+        ("a larger W", small_cluster_config(r#", "replication": { "w": 3 }"#, "", "")),
+        ("no hints", small_cluster_config(r#", "hints": "off""#, "", "")),
     ] {
         assert_eq!(arrivals(&config), baseline, "{change} does not change this group's draws");
     }
 }
 
 #[test]
-fn the_timeline_bucket_size_does_not_change_the_run() {
+fn timeline_bucket_size_does_not_change_run() {
     let [first, second] = ["", r#", "measure": { "bucket": "70ms", "load_window": "1s" }"#].map(|extra_fields| {
-        let config = with("", "", extra_fields);
+        let config = small_cluster_config("", "", extra_fields);
         let mut recorder = Recorder::new(&config);
         cluster::run(&config, &mut [&mut recorder])
     });
@@ -309,7 +311,7 @@ fn the_timeline_bucket_size_does_not_change_the_run() {
 }
 
 #[test]
-fn data_precomputed_for_one_run_does_not_change_another() {
+fn shared_precomputed_data_does_not_change_runs() {
     let changes: [&[(&str, &str)]; 5] = [
         &[],
         &[("cluster.placement.hash", "murmur3")],

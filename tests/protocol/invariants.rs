@@ -23,7 +23,7 @@ struct GroundTruth {
     acked: Vec<(KeyId, Version)>,
     applied: BTreeMap<(NodeId, KeyId), Siblings>,
     dots: BTreeMap<(KeyId, Dot), WriteId>,
-    wrong: Vec<String>,
+    reused_dots: Vec<String>,
     writes: u64,
 }
 
@@ -44,7 +44,7 @@ impl Observer for GroundTruth {
                 self.writes += 1;
                 let known = *self.dots.entry((*key, version.dot())).or_insert(version.write());
                 if known != version.write() {
-                    self.wrong.push(format!("{now:?}: {node:?} gives {key:?} the dot {:?} again", version.dot()));
+                    self.reused_dots.push(format!("{now:?}: {node:?} gives {key:?} the dot {:?} again", version.dot()));
                 }
             }
             Observation::Node { note: NodeEvent::Applied { key, version, .. }, node, .. } => {
@@ -57,20 +57,20 @@ impl Observer for GroundTruth {
 
 /// The invariants that hold only for some configurations.
 #[derive(Clone, Copy)]
-struct Promises {
+struct Guarantees {
     /// No acknowledged write is lost and no replica regresses. Requires that no disk loses data.
     durable: bool,
     /// No two writes share a dot.
-    dots: bool,
+    unique_dots: bool,
 }
 
-const ALL: Promises = Promises { durable: true, dots: true };
-const DISKS_FAIL: Promises = Promises { durable: false, dots: true };
-const CLOCKS: Promises = Promises { durable: false, dots: false };
+const ALL_GUARANTEES: Guarantees = Guarantees { durable: true, unique_dots: true };
+const UNIQUE_DOTS_ONLY: Guarantees = Guarantees { durable: false, unique_dots: true };
+const BASIC_GUARANTEES: Guarantees = Guarantees { durable: false, unique_dots: false };
 
 /// Checks that all messages and hints are accounted for, and that after the faults every node is up and leaks no
 /// requests or exchanges.
-fn counts_balance(simulation: &mut Simulation, violations: &mut Vec<String>) {
+fn check_conservation(simulation: &mut Simulation, violations: &mut Vec<String>) {
     let traffic = simulation.traffic().all();
     let (arrived, in_flight) = simulation.arrived_and_under_way();
     if traffic.messages + traffic.duplicated != arrived + traffic.lost() + in_flight {
@@ -100,14 +100,14 @@ fn counts_balance(simulation: &mut Simulation, violations: &mut Vec<String>) {
 }
 
 /// Simulates one run and returns its invariant violations.
-fn broken(config: &RunConfig, guarantees: Promises) -> Vec<String> {
+fn find_violations(config: &RunConfig, guarantees: Guarantees) -> Vec<String> {
     let scheme = config.node.versioning.scheme;
     let mut truth = GroundTruth { scheme: Some(scheme), ..GroundTruth::default() };
     let mut violations = Vec::new();
     let mut observers: [&mut dyn Observer; 1] = [&mut truth];
     let mut simulation = Simulation::new(config, &mut observers);
     simulation.simulate();
-    counts_balance(&mut simulation, &mut violations);
+    check_conservation(&mut simulation, &mut violations);
     // All members must have the same view, and the replicas of each key must agree.
     let views: Vec<_> = simulation.nodes().iter().map(|node| node.view().clone()).collect();
     let placement = simulation.shared().placement(&views[0]);
@@ -138,8 +138,8 @@ fn broken(config: &RunConfig, guarantees: Promises) -> Vec<String> {
         replica_lists.insert(key, replicas);
     }
     drop(simulation);
-    if guarantees.dots {
-        violations.append(&mut truth.wrong);
+    if guarantees.unique_dots {
+        violations.append(&mut truth.reused_dots);
     }
     if guarantees.durable {
         for (key, version) in &truth.acked {
@@ -174,18 +174,18 @@ const BASE: &str = r#"{
     "link": { "every": "3s", "for": "2s", "loss": 0.15, "duplicate": 0.1, "slower": 3, "extra": { "exponential": { "mean": "5ms" } } } }
 }"#;
 
-fn holds(name: &str, set: &[(&str, &str)], guarantees: Promises, seeds: u64) {
+fn assert_invariants_hold(name: &str, set: &[(&str, &str)], guarantees: Guarantees, seeds: u64) {
     let mut violations = Vec::new();
     for seed in 1..=seeds {
         let config = config(BASE, set, seed);
-        let found = broken(&config, guarantees);
+        let found = find_violations(&config, guarantees);
         violations.extend(found.into_iter().take(4).map(|violation| format!("{name}, seed {seed}: {violation}")));
     }
     assert!(violations.is_empty(), "{} violations:\n{}", violations.len(), violations.join("\n"));
 }
 
-const TAIL: (&str, &str) = ("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 2}"#);
-const LOST: (&str, &str) = ("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 1, "lost": 1}"#);
+const TAIL_LOSS: (&str, &str) = ("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 2}"#);
+const DISK_LOSS: (&str, &str) = ("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 1, "lost": 1}"#);
 const WIPE: (&str, &str) = ("chaos.wipe", r#"{"every": "3s"}"#);
 const SLOW_DISKS: (&str, &str) =
     ("cluster.storage", r#"{"read": {"exponential": {"mean": "2ms"}}, "write": {"exponential": {"mean": "8ms"}}}"#);
@@ -194,13 +194,13 @@ const LEAVE: (&str, &str) = ("chaos.leave", r#"{"every": "4s"}"#);
 
 #[test]
 #[ignore = "slow"]
-fn crashes_cuts_pauses_loss_and_duplicates_lose_nothing() {
-    holds("plain", &[], ALL, 30);
+fn invariants_hold_under_process_and_network_faults() {
+    assert_invariants_hold("plain", &[], ALL_GUARANTEES, 30);
 }
 
 #[test]
 fn all_invariants_hold_with_slow_disks() {
-    holds("slow disks", &[SLOW_DISKS], ALL, 20);
+    assert_invariants_hold("slow disks", &[SLOW_DISKS], ALL_GUARANTEES, 20);
 }
 
 #[test]
@@ -208,65 +208,80 @@ fn all_invariants_hold_with_slow_disks() {
 fn joins_and_leaves_lose_no_write() {
     // These seeds reuse a dot if dropping a key also discards its later counters.
     for seed in [1025, 1040, 1048, 1226, 1263, 1318] {
-        assert_eq!(broken(&config(BASE, &[JOIN, LEAVE], seed), ALL), [""; 0], "seed {seed}");
+        assert_eq!(find_violations(&config(BASE, &[JOIN, LEAVE], seed), ALL_GUARANTEES), [""; 0], "seed {seed}");
     }
-    holds("membership", &[JOIN, LEAVE], ALL, 25);
+    assert_invariants_hold("membership", &[JOIN, LEAVE], ALL_GUARANTEES, 25);
 }
 
 #[test]
-fn joins_and_leaves_on_random_tokens_keep_the_invariants() {
-    holds("tokens", &[JOIN, LEAVE, ("cluster.ring", r#"{"random_tokens": {"per_node": 4}}"#)], ALL, 15);
+fn invariants_hold_with_joins_and_leaves_on_random_tokens() {
+    assert_invariants_hold(
+        "tokens",
+        &[JOIN, LEAVE, ("cluster.ring", r#"{"random_tokens": {"per_node": 4}}"#)],
+        ALL_GUARANTEES,
+        15,
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn losing_unflushed_writes_never_reuses_a_dot() {
     let flush = ("cluster.storage", r#"{"flush": "400ms"}"#);
-    holds("tail", &[TAIL, flush], DISKS_FAIL, 20);
-    holds("tail, slow disks", &[TAIL, SLOW_DISKS], DISKS_FAIL, 10);
+    assert_invariants_hold("tail", &[TAIL_LOSS, flush], UNIQUE_DOTS_ONLY, 20);
+    assert_invariants_hold("tail, slow disks", &[TAIL_LOSS, SLOW_DISKS], UNIQUE_DOTS_ONLY, 10);
 }
 
 #[test]
 #[ignore = "slow"]
-fn invariants_hold_with_disk_losses_and_wipes_even_during_joins_and_leaves() {
-    holds("lost", &[LOST, WIPE], DISKS_FAIL, 20);
-    holds("lost under change", &[LOST, WIPE, JOIN, LEAVE], DISKS_FAIL, 10);
+fn invariants_hold_with_disk_loss_and_membership_changes() {
+    assert_invariants_hold("lost", &[DISK_LOSS, WIPE], UNIQUE_DOTS_ONLY, 20);
+    assert_invariants_hold("lost under change", &[DISK_LOSS, WIPE, JOIN, LEAVE], UNIQUE_DOTS_ONLY, 10);
 }
 
 #[test]
-fn no_failure_detector_keeps_a_suspicion_after_the_faults_end() {
+fn failure_detectors_clear_suspicions_after_faults_end() {
     for detector in [r#"{"phi": {"heartbeat_every": "200ms"}}"#, r#""gossiped""#, r#""perfect""#] {
-        holds(detector, &[("cluster.detector", detector)], ALL, 8);
+        assert_invariants_hold(detector, &[("cluster.detector", detector)], ALL_GUARANTEES, 8);
     }
 }
 
 #[test]
-fn vector_clocks_and_time_stamps_converge() {
-    holds("vector clocks", &[("cluster.versioning", r#""vector_clock""#)], CLOCKS, 10);
+fn vector_clocks_and_timestamps_converge() {
+    assert_invariants_hold("vector clocks", &[("cluster.versioning", r#""vector_clock""#)], BASIC_GUARANTEES, 10);
     let skew = ("chaos.skew", "{}");
-    holds("last write", &[("cluster.versioning", r#""last_write_wins""#), skew], CLOCKS, 10);
+    assert_invariants_hold("last write", &[("cluster.versioning", r#""last_write_wins""#), skew], BASIC_GUARANTEES, 10);
 }
 
 #[test]
-fn a_write_buffer_never_reuses_a_dot() {
+fn write_buffer_never_reuses_dots() {
     let storage = (
         "cluster.storage",
         r#"{"read": "1ms", "write": "4ms", "buffer": {"count": 50, "durable_copies": 1}, "background": {"slices": {"count": 2}}}"#,
     );
-    holds("buffer", &[storage], DISKS_FAIL, 10);
+    assert_invariants_hold("buffer", &[storage], UNIQUE_DOTS_ONLY, 10);
 }
 
 #[test]
-fn all_invariants_hold_with_strict_quorums_and_each_choice_of_write_coordinator() {
-    holds("strict", &[("cluster.replication", r#"{"quorum": "strict"}"#)], ALL, 8);
+fn invariants_hold_with_strict_quorums_and_each_write_coordinator() {
+    assert_invariants_hold("strict", &[("cluster.replication", r#"{"quorum": "strict"}"#)], ALL_GUARANTEES, 8);
     for coordinator in [r#""first""#, r#""contacted""#, r#""fastest_reader""#] {
-        holds(coordinator, &[("cluster.coordination.write_coordinator", coordinator)], ALL, 6);
+        assert_invariants_hold(
+            coordinator,
+            &[("cluster.coordination.write_coordinator", coordinator)],
+            ALL_GUARANTEES,
+            6,
+        );
     }
 }
 
 #[test]
-fn a_replacement_under_chaos_loses_nothing() {
+fn replacement_under_chaos_loses_no_write() {
     let steps = r#"[ { "at": "3s", "replace": { "node": "n2", "with": "n7" } },
         { "at": "5s", "for": "2s", "cut": { "from": "n1", "to": ["n3", "n4"] } } ]"#;
-    holds("replace", &[("script", steps), ("chaos.crash", r#""off""#), ("chaos.pause", r#""off""#)], ALL, 12);
+    assert_invariants_hold(
+        "replace",
+        &[("script", steps), ("chaos.crash", r#""off""#), ("chaos.pause", r#""off""#)],
+        ALL_GUARANTEES,
+        12,
+    );
 }

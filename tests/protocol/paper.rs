@@ -7,7 +7,7 @@
 use dynamo_sim::ring::{Boundary, Config, HashKind, Layout, NodeSpec, Ring, RingKind, Spread, position_from_degrees};
 use dynamo_sim::{NodeId, Scenario, Status};
 
-use crate::common::Set;
+use crate::common::OverrideList;
 
 /// §4.2, partitioning. A key belongs to the first node clockwise from the key's position, so a departing node affects
 /// only its successor. With several tokens ("virtual nodes"), a node's keys are spread over several successors.
@@ -16,26 +16,26 @@ fn section_4_2_a_key_belongs_to_the_next_node_clockwise() {
     let keys = [30, 90, 150, 210, 270, 330];
 
     // The key at 330° wraps around to A. Without C, A takes both of C's keys, and no other key moves.
-    assert_eq!(Circle::new(&[&[0], &[120], &[240]]).first_owners(&keys), "BBCCAA");
-    assert_eq!(Circle::new(&[&[0], &[120]]).first_owners(&keys), "BBAAAA");
+    assert_eq!(DegreeRing::new(&[&[0], &[120], &[240]]).first_owners(&keys), "BBCCAA");
+    assert_eq!(DegreeRing::new(&[&[0], &[120]]).first_owners(&keys), "BBAAAA");
 
     // With two tokens for each node, A and B take one of C's keys each.
-    assert_eq!(Circle::new(&[&[0, 180], &[60, 300], &[120, 240]]).first_owners(&keys), "BCACBA");
-    assert_eq!(Circle::new(&[&[0, 180], &[60, 300]]).first_owners(&keys), "BAABBA");
+    assert_eq!(DegreeRing::new(&[&[0, 180], &[60, 300], &[120, 240]]).first_owners(&keys), "BCACBA");
+    assert_eq!(DegreeRing::new(&[&[0, 180], &[60, 300]]).first_owners(&keys), "BAABBA");
 }
 
 /// §4.3, replication, with the ring of Figure 2. A key is stored on its first owner and the next N − 1 nodes. The
 /// preference list continues beyond N to allow for failures, and names each physical node once.
 #[test]
 fn section_4_3_a_key_is_replicated_on_n_distinct_successors() {
-    let figure_2 = Circle::new(&[&[10], &[60], &[110], &[160], &[210], &[260], &[310]]);
+    let figure_2 = DegreeRing::new(&[&[10], &[60], &[110], &[160], &[210], &[260], &[310]]);
     assert_eq!(figure_2.preference_list(30, 3), "BCD", "a key in (A, B) is stored on B, C and D");
     assert_eq!(figure_2.preference_list(10, 4), "ABCD", "D is next in line for the keys of A");
 
     let ranges = [60, 110, 160].map(|end| figure_2.layout.segment_of(position_from_degrees(end, 0)));
     assert_eq!(figure_2.ring.held(NodeId(3)), ranges, "D stores (A, B], (B, C] and (C, D]");
 
-    let virtual_nodes = Circle::new(&[&[200], &[100, 140], &[120]]);
+    let virtual_nodes = DegreeRing::new(&[&[200], &[100, 140], &[120]]);
     assert_eq!(virtual_nodes.preference_list(90, 3), "BCA", "the second token of B is skipped");
 }
 
@@ -265,7 +265,7 @@ fn section_4_9_a_new_node_takes_one_range_from_each_of_n_successors() {
 
 /// Simulates a scenario with overrides, and asserts that every `expect` in the scenario holds.
 #[track_caller]
-fn assert_passes(text: &str, set: Set<'_>) {
+fn assert_passes(text: &str, set: OverrideList<'_>) {
     let overrides = set.iter().map(|(path, value)| (path.to_string(), value.to_string()));
     let scenario = Scenario::from_text(text).expect("the story is readable").overrides(overrides);
     let run = scenario.run().expect("the story is a valid scenario");
@@ -273,14 +273,14 @@ fn assert_passes(text: &str, set: Set<'_>) {
 }
 
 /// A ring with tokens at whole degrees and nodes named A, B, C and so on.
-struct Circle {
+struct DegreeRing {
     layout: Layout,
     ring: Ring,
 }
 
-impl Circle {
+impl DegreeRing {
     /// Builds the ring from the tokens of each node. N is 3, or the number of nodes if there are fewer.
-    fn new(tokens: &[&[u64]]) -> Circle {
+    fn new(tokens: &[&[u64]]) -> DegreeRing {
         let node_count = tokens.len() as u32;
         let members: Vec<NodeId> = (0..node_count).map(NodeId).collect();
         let positions = tokens
@@ -298,7 +298,7 @@ impl Circle {
             initial_members: members.clone(),
         });
         let ring = layout.initial_ring(&members);
-        Circle { layout, ring }
+        DegreeRing { layout, ring }
     }
 
     /// Returns the first `length` nodes of the preference list for the key at `degrees`.

@@ -1,9 +1,9 @@
 //! Tests when script steps and injected faults run, whether they take effect, and the notice given if they do not.
 
-use crate::common::{copy_of, run_file, run_text, three_owners};
+use crate::common::{copy_fixtures, run_file, run_text, three_owner_scenario};
 
 #[test]
-fn a_script_step_with_little_or_no_effect_gets_a_notice() {
+fn ineffective_script_step_produces_notice() {
     let down = r#"{ "at": "0s", "crash": { "nodes": "B" } }, "#;
     let repeated = r#""for": "1ms", "repeat": { "every": "1s", "times": 2 }"#;
     let hints = r#""run": { "task": "hints", "node": "A", "with": "B" }"#;
@@ -28,18 +28,18 @@ fn a_script_step_with_little_or_no_effect_gets_a_notice() {
         (down, r#""run": { "task": "gossip", "node": "B" }"#.into(), None, &["step 1:", "B", "down"]),
         (down, r#""cleanup": { "nodes": "all" }"#.into(), None, &["step 1:", "B", "down"]),
     ] {
-        run_text(&three_owners(&format!(r#"{before}{{ "at": "1s", {step} }}"#)), set.as_slice())
-            .must_pass()
-            .must_warn(terms);
+        run_text(&three_owner_scenario(&format!(r#"{before}{{ "at": "1s", {step} }}"#)), set.as_slice())
+            .assert_success()
+            .assert_warns(terms);
     }
 }
 
 #[test]
-fn a_script_runs_to_its_last_step_after_a_long_crash_or_wait() {
-    let dir = copy_of(&["headlines"]);
+fn script_completes_after_long_crash_or_wait() {
+    let dir = copy_fixtures(&["headlines"]);
     let quiet = "--set cluster.membership.gossip_every=1h --set cluster.hints=off --set cluster.anti_entropy=off --set cluster.detector=perfect";
     for (set, seconds) in [("down.for=2h", 7_202.0), ("down.for=11d", 950_402.0), ("read.plus=3h", 18_001.0)] {
-        dir.ok(&format!("run after.json {quiet} --set script.{set} -o {set}"));
+        dir.run_ok(&format!("run after.json {quiet} --set script.{set} -o {set}"));
         let summary = dir.json(format!("{set}/summary.json").as_str());
         assert_eq!((summary["virtual_ms"].as_f64().unwrap() / 1e3).floor(), seconds, "{set}");
         assert_eq!(summary["metrics"]["get.count"], 1, "{set}");
@@ -47,17 +47,17 @@ fn a_script_runs_to_its_last_step_after_a_long_crash_or_wait() {
 }
 
 #[test]
-fn a_fault_without_an_end_has_a_window_until_the_load_ends() {
-    let dir = copy_of(&["headlines"]);
+fn permanent_fault_window_ends_with_load() {
+    let dir = copy_fixtures(&["headlines"]);
     for fault in [r#""crash":{"nodes":"n2"}"#, r#""pause":{"nodes":"n2"}"#] {
         let script = format!(r#"script=[{{"name":"down","at":"1s",{fault}}}]"#);
         let rate = r#"expect=[{"metric":"ops.rate","window":"down","close_to":"500/s","within":"10%"}]"#;
-        dir.ok(&format!("run down-for-good.json --set settle=5s --set {script} --set {rate}"));
+        dir.run_ok(&format!("run down-for-good.json --set settle=5s --set {script} --set {rate}"));
     }
 }
 
 #[test]
-fn clock_skew_has_an_effect_only_if_the_skewed_clock_assigns_timestamps() {
+fn clock_skew_matters_only_if_clock_assigns_timestamps() {
     let skew = r#"script=[{"at": "1s", "skew": {"nodes": "all", "by": "1s"}}]"#;
     let hits = |versioning: &str| {
         run_file("judge/phantoms-without-a-failure", &[skew, &format!("cluster.versioning={versioning}")])
@@ -68,30 +68,30 @@ fn clock_skew_has_an_effect_only_if_the_skewed_clock_assigns_timestamps() {
 }
 
 #[test]
-fn random_crashes_skipped_because_of_down_at_once_get_a_notice() {
+fn crashes_skipped_by_down_at_once_produce_notice() {
     let chaos = |down_at_once: u32| {
         let crash = r#"{"every": "300ms", "for": "2500ms"}"#;
         let chaos =
             format!(r#"chaos={{"present": 1, "down_at_once": {down_at_once}, "crash": {crash}, "pause": "off"}}"#);
         run_file("hints/hints-none-replaced", &["script=null", &chaos])
     };
-    chaos(1).must_warn(&["chaos.down_at_once:", "skipped", "above 1"]);
-    assert!(!chaos(5).says("down_at_once"));
+    chaos(1).assert_warns(&["chaos.down_at_once:", "skipped", "above 1"]);
+    assert!(!chaos(5).contains_text("down_at_once"));
 }
 
 #[test]
-fn a_fault_that_leaves_a_client_no_coordinator_has_had_an_effect() {
-    let folder = copy_of(&["steps"]);
+fn fault_leaving_no_coordinator_counts_as_effective() {
+    let folder = copy_fixtures(&["steps"]);
     let cut = r#"--set script=[{"at":"1s","for":"1s","cut":{"between":["clients","all"]}}]"#;
     for options in ["", cut] {
-        let output = folder.exits(&format!("run allcrash.json --seed 2 {options}"), 0, &["failed"]);
+        let output = folder.assert_exit(&format!("run allcrash.json --seed 2 {options}"), 0, &["failed"]);
         assert!(!output.contains("no effect"), "{output}");
     }
 }
 
 /// The first get would keep the CPU busy past the restart. The second must take as long as on an idle node.
 #[test]
-fn a_crash_empties_the_queue_of_the_cpu() {
+fn crash_clears_cpu_queue() {
     let get = |at: &str| {
         format!(
             r#"{{ "at": "{at}", "client": "c{at}", "get": {{ "key": "K", "via": "A", "r": 1, "timeout": "never" }} }}"#
@@ -99,7 +99,8 @@ fn a_crash_empties_the_queue_of_the_cpu() {
     };
     let latency = |steps: &[&str]| {
         let set = ["cluster.cpu=400ms", "cluster.coordination.timeout=never", "settle=5s"];
-        crate::common::run_text(&crate::common::three_owners(&steps.join(",")), &set).metric("get.latency_ok.max_ms")
+        crate::common::run_text(&crate::common::three_owner_scenario(&steps.join(",")), &set)
+            .metric("get.latency_ok.max_ms")
     };
     let crash = r#"{ "at": "10ms", "for": "10ms", "crash": "all" }"#;
     assert_eq!(latency(&[&get("0ms"), crash, &get("30ms")]), latency(&[&get("30ms")]));
@@ -107,14 +108,14 @@ fn a_crash_empties_the_queue_of_the_cpu() {
 
 /// No scan runs between the hint's expiry and the owner's restart.
 #[test]
-fn a_hint_that_is_older_than_tombstones_is_not_sent_to_a_node_that_returns() {
+fn hint_older_than_tombstone_ttl_is_not_delivered() {
     let steps = r#"{ "at": "0s", "for": "3s", "crash": "C" }, { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A" } }"#;
     let hints =
         r#"cluster.hints={"holder":"coordinator","ttl":"as_tombstones","deliver":"recovery","scan_every":"100d"}"#;
     for (keep, delivered) in [("1s", 0.0), ("1min", 1.0)] {
         let deletes = format!(r#"cluster.deletes={{"tombstone":{{"keep":"{keep}"}}}}"#);
         let run = crate::common::run_text(
-            &crate::common::three_owners(steps),
+            &crate::common::three_owner_scenario(steps),
             &[hints, &deletes, "cluster.detector=perfect", "duration=5s"],
         );
         assert_eq!([run.metric("hints.created"), run.metric("hints.delivered")], [1.0, delivered]);

@@ -6,7 +6,7 @@ use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::workload::OpKind;
 
-use crate::common::{config_of, load_text};
+use crate::common::{build_run_config, load_text};
 
 const SEEDS: u64 = 32;
 const OPERATIONS: usize = 4096;
@@ -44,7 +44,7 @@ impl Observer for Latencies {
 fn latencies() -> Vec<Vec<u64>> {
     let loaded = load_text(SCENARIO, &[]);
     let run_seed = |seed| {
-        let config = config_of(&loaded, 0, seed);
+        let config = build_run_config(&loaded, 0, seed);
         let mut latencies = Latencies::default();
         cluster::run(&config, &mut [&mut latencies]);
         assert_eq!(latencies.0.len(), OPERATIONS);

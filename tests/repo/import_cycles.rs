@@ -9,10 +9,10 @@ use crate::common::{read, root, rust_files_below};
 type Module = Vec<String>;
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
-const CIRCLE_MAX: usize = 4;
+const MAX_CYCLE_SIZE: usize = 4;
 
 /// Accepted large cycles among a folder's entries: the folder, one member, the size and the reason.
-const KNOWN: &[(&str, &str, usize, &str)] = &[
+const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
     ("cli", "out", 8, "a signal ends child processes and suites, which in turn ask whether one has come"),
     (
         "core/cluster",
@@ -30,7 +30,7 @@ const KNOWN: &[(&str, &str, usize, &str)] = &[
 const CRATES: [&str; 3] = ["core", "data", "plot"];
 
 /// Expands a `use` tree into paths: `a::{b, c::d}` yields `a::b` and `a::c::d`.
-fn paths_in(tree: &str) -> Vec<Module> {
+fn expand_use_tree(tree: &str) -> Vec<Module> {
     let (mut open, mut path, mut paths) = (vec![Module::new()], Module::new(), Vec::new());
     for token in tree.replace("::", " ").replace('{', " { ").replace('}', " } ").replace(',', " , ").split_whitespace()
     {
@@ -49,7 +49,7 @@ fn paths_in(tree: &str) -> Vec<Module> {
 }
 
 /// Returns the paths in a file's imports and expressions, excluding its tests and re-exports for released versions.
-fn paths_of(text: &str) -> Vec<Module> {
+fn referenced_paths(text: &str) -> Vec<Module> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap().replace("#[doc(hidden)]\npub use ", "// ");
     let (mut paths, mut rest) = (Vec::new(), String::new());
     let mut lines = code.lines().map(|line| line.split("//").next().unwrap().trim());
@@ -61,18 +61,20 @@ fn paths_of(text: &str) -> Vec<Module> {
                 while !tree.contains(';') {
                     tree += lines.next().unwrap();
                 }
-                paths.extend(paths_in(tree.split(';').next().unwrap()));
+                paths.extend(expand_use_tree(tree.split(';').next().unwrap()));
             }
             None => rest += &format!(" {}", line.replace("pub(in crate", "")),
         }
     }
     let words = rest.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c));
-    paths.extend(words.filter(|word| word.starts_with("crate::") || word.starts_with("super::")).flat_map(paths_in));
+    paths.extend(
+        words.filter(|word| word.starts_with("crate::") || word.starts_with("super::")).flat_map(expand_use_tree),
+    );
     paths
 }
 
 /// Returns the imports of the modules whose path starts with `prefix`.
-fn imports(prefix: &[String]) -> Imports {
+fn import_graph(prefix: &[String]) -> Imports {
     let mut texts = BTreeMap::new();
     for file in rust_files_below("src") {
         let path = file.strip_prefix(root().join("src")).unwrap().with_extension("");
@@ -99,7 +101,7 @@ fn imports(prefix: &[String]) -> Imports {
     let resolve_imports = |(importer, text): (&Module, &String)| {
         (
             importer.clone(),
-            paths_of(text)
+            referenced_paths(text)
                 .into_iter()
                 .map(|path| resolve(importer, path))
                 .filter(|target| target != importer)
@@ -110,7 +112,7 @@ fn imports(prefix: &[String]) -> Imports {
 }
 
 /// Returns the cycles of more than [`MAX_CYCLE_SIZE`] modules.
-fn large_circles(mut reaches: Imports) -> BTreeSet<Vec<Module>> {
+fn large_cycles(mut reaches: Imports) -> BTreeSet<Vec<Module>> {
     let modules: Vec<_> = reaches.keys().cloned().collect();
     for through in &modules {
         let beyond = reaches[through].clone();
@@ -126,12 +128,12 @@ fn large_circles(mut reaches: Imports) -> BTreeSet<Vec<Module>> {
             .cloned()
             .collect::<Vec<_>>()
     };
-    modules.iter().map(cycle).filter(|cycle| cycle.len() > CIRCLE_MAX).collect()
+    modules.iter().map(cycle).filter(|cycle| cycle.len() > MAX_CYCLE_SIZE).collect()
 }
 
 #[test]
-fn the_large_circles_of_every_folder_are_the_known_ones() {
-    let imports = imports(&[]);
+fn large_import_cycles_match_known_list() {
+    let imports = import_graph(&[]);
     let folders = BTreeSet::from_iter(imports.keys().filter_map(|module| Some(module.split_last()?.1)));
     let (mut unknown, mut known_count) = (Vec::new(), 0);
     for folder in folders {
@@ -140,20 +142,20 @@ fn the_large_circles_of_every_folder_are_the_known_ones() {
         for (importer, others) in imports.iter().filter_map(|(importer, others)| Some((entry(importer)?, others))) {
             graph.entry(importer).or_default().extend(others.iter().filter_map(entry));
         }
-        for cycle in large_circles(graph).into_iter().map(|cycle| cycle.concat()) {
+        for cycle in large_cycles(graph).into_iter().map(|cycle| cycle.concat()) {
             let is_known = |(name, member, size, _): &(&str, &str, usize, &str)| {
                 *name == folder.join("/") && cycle.contains(&member.to_string()) && cycle.len() == *size
             };
-            if KNOWN.iter().any(is_known) { known_count += 1 } else { unknown.push((folder.join("/"), cycle)) }
+            if KNOWN_CYCLES.iter().any(is_known) { known_count += 1 } else { unknown.push((folder.join("/"), cycle)) }
         }
     }
     assert!(unknown.is_empty(), "these import each other; move an item down: {unknown:?}");
-    assert_eq!(known_count, KNOWN.len(), "a known circle is gone: remove it from the list");
+    assert_eq!(known_count, KNOWN_CYCLES.len(), "a known circle is gone: remove it from the list");
 }
 
 #[test]
-fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
-    let imports = imports(&["campaign".into()]);
+fn campaign_is_layered_and_has_no_large_cycles() {
+    let imports = import_graph(&["campaign".into()]);
     // The table in the module's documentation lists its layers from the top down.
     let page = read("src/campaign/mod.rs");
     let layers: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next()).collect();
@@ -168,23 +170,26 @@ fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
             );
         }
     }
-    assert_eq!(large_circles(imports), BTreeSet::new());
+    assert_eq!(large_cycles(imports), BTreeSet::new());
 }
 
 #[test]
-fn the_released_shapes_that_the_campaign_holds_do_not_lead_back_to_it() {
+fn released_shapes_do_not_depend_on_campaign() {
     let is_released = |path: &Module| path.starts_with(&["crate".into(), "released".into()]);
-    let paths: Vec<_> =
-        rust_files_below("src/campaign").iter().flat_map(|file| paths_of(&read(file))).filter(is_released).collect();
+    let paths: Vec<_> = rust_files_below("src/campaign")
+        .iter()
+        .flat_map(|file| referenced_paths(&read(file)))
+        .filter(is_released)
+        .collect();
     assert!(!paths.is_empty() && paths.iter().all(|path| path[2] == "shapes"), "{paths:?}");
-    for path in paths_of(&read("src/released/shapes.rs")) {
+    for path in referenced_paths(&read("src/released/shapes.rs")) {
         assert!(path[0] == "std" || ["check", "measure"].contains(&path[1].as_str()), "{path:?}");
     }
 }
 
 #[test]
-fn the_scanner_reads_nested_imports_and_paths_in_expressions() {
+fn scanner_finds_nested_imports_and_expression_paths() {
     let text = "//! crate::a\nuse crate::b::{c, d::{e, f}};\nfn g() { super::h::i(); }";
-    let paths: Vec<_> = paths_of(text).iter().map(|path| path.join(" ")).collect();
+    let paths: Vec<_> = referenced_paths(text).iter().map(|path| path.join(" ")).collect();
     assert_eq!(paths, ["crate b c", "crate b d e", "crate b d f", "super h i"]);
 }

@@ -42,7 +42,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
 
 /// The parts of `node` that the auditor may import, because it reads node inputs and outputs. It calls no protocol
 /// code.
-const AUDITED: &[&str] = &[
+const AUDITOR_IMPORTS: &[&str] = &[
     "message::",
     "outputs::",
     "geography::Geography",
@@ -54,7 +54,7 @@ const AUDITED: &[&str] = &[
 ];
 
 /// Permitted imports from `released`: fields that only released methods use, and the reader of old journals.
-const REACH_RELEASED: &[(&str, &str)] = &[
+const ALLOWED_RELEASED_IMPORTS: &[(&str, &str)] = &[
     ("campaign/plan/mod.rs", "crate::released::shapes::Wanted"),
     ("campaign/aggregate/mod.rs", "crate::released::shapes::KeptCache"),
     ("campaign/runs/summaries.rs", "crate::released::shapes::KeptCache"),
@@ -70,7 +70,7 @@ fn layer(module: &str) -> usize {
 
 /// Returns the modules under `root` that a line refers to: `kernel` for `crate::kernel::time`, and both modules for
 /// `crate::{node, ring}`.
-fn named(root: &str, line: &str) -> Vec<String> {
+fn referenced_modules(root: &str, line: &str) -> Vec<String> {
     let code = line.split("//").next().unwrap_or("");
     let mut names = Vec::new();
     for rest in code.split(root).skip(1) {
@@ -81,7 +81,7 @@ fn named(root: &str, line: &str) -> Vec<String> {
                     depth += i32::from(c == '{') - i32::from(c == '}');
                     depth == 0
                 });
-                top_level(&braced[..end.unwrap_or(braced.len())])
+                split_top_level(&braced[..end.unwrap_or(braced.len())])
             }
             None => vec![rest],
         };
@@ -94,7 +94,7 @@ fn named(root: &str, line: &str) -> Vec<String> {
 }
 
 /// Splits at the commas outside nested braces.
-fn top_level(list: &str) -> Vec<&str> {
+fn split_top_level(list: &str) -> Vec<&str> {
     let (mut items, mut depth, mut start) = (Vec::new(), 0, 0);
     for (at, c) in list.char_indices() {
         match c {
@@ -139,17 +139,17 @@ fn modules_import_from_their_own_layer_and_below() {
         // A hidden re-export preserves a released path, and may refer to a higher layer.
         let code = code.replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
-            if REACH_RELEASED.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
+            if ALLOWED_RELEASED_IMPORTS.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
                 continue;
             }
-            for name in named("crate::", line) {
+            for name in referenced_modules("crate::", line) {
                 // Skip macros and items of the crate root, which are not modules.
                 let Some(other_layer) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else {
                     continue;
                 };
                 import_count += 1;
                 let is_audited = inner.starts_with("core/check/audit")
-                    && AUDITED.iter().any(|part| line.contains(&format!("crate::node::{part}")));
+                    && AUDITOR_IMPORTS.iter().any(|part| line.contains(&format!("crate::node::{part}")));
                 if other_layer < own_layer || FORBIDDEN.contains(&(module, name.as_str())) && !is_audited {
                     violations.push(format!(
                         "src/{}:{}: `{module}` imports `{name}`: {}",
@@ -166,11 +166,11 @@ fn modules_import_from_their_own_layer_and_below() {
 }
 
 /// Modules of `std` that are unavailable on targets without threads, clocks and processes, like wasm32-unknown-unknown.
-const OF_THE_SYSTEM: &[&str] = &["thread", "time", "process", "env"];
+const SYSTEM_MODULES: &[&str] = &["thread", "time", "process", "env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
 
 #[test]
-fn the_front_ends_use_only_the_public_api() {
+fn front_ends_use_only_public_api() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     for (folder, prefix) in [("src/cli", "crate::"), ("python/src", "dynamo_sim::"), ("wasm/src", "dynamo_sim::")] {
         let mut files = rust_files_below(root.join(folder));
@@ -182,7 +182,7 @@ fn the_front_ends_use_only_the_public_api() {
             // An import may span lines.
             let code: String = code.lines().map(|line| line.split("//").next().unwrap()).collect();
             assert!(!code.contains("super::super") && !code.contains("dynamo_sim_"), "{}", file.display());
-            used.extend(named(prefix, &code));
+            used.extend(referenced_modules(prefix, &code));
         }
         assert!(used.iter().any(|name| name == "Scenario"), "the test reads {folder}: {used:?}");
         // The Python wheel includes the command line.
@@ -192,7 +192,7 @@ fn the_front_ends_use_only_the_public_api() {
 }
 
 #[test]
-fn only_the_cli_and_host_use_threads_clocks_processes_and_standard_streams() {
+fn only_cli_and_host_use_system_facilities() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = rust_files_below(&root);
     files.retain(|file| !file.starts_with(root.join("cli")) && !file.ends_with("src/main.rs"));
@@ -205,7 +205,8 @@ fn only_the_cli_and_host_use_threads_clocks_processes_and_standard_streams() {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for (number, line) in code.lines().enumerate() {
             let line = line.split("//").next().unwrap_or("");
-            let uses_system = named("std::", line).iter().any(|name| OF_THE_SYSTEM.contains(&name.as_str()));
+            let uses_system =
+                referenced_modules("std::", line).iter().any(|name| SYSTEM_MODULES.contains(&name.as_str()));
             if uses_system || STREAMS.iter().any(|stream| line.contains(stream)) {
                 violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
@@ -220,14 +221,14 @@ fn only_the_cli_and_host_use_threads_clocks_processes_and_standard_streams() {
 
 /// Modules that may handle JSON: `scenario` defines the scenario format and `import` writes it, `data` and the layers
 /// from `results` up read and write files, and `plot` passes its marks to a page's script.
-const KNOW_JSON: &[&str] =
+const JSON_MODULES: &[&str] =
     &["api", "data", "import", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
 
 #[test]
-fn only_the_listed_modules_handle_json() {
+fn only_listed_modules_handle_json() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = rust_files_below(&root);
-    files.retain(|file| !KNOW_JSON.iter().any(|module| file.starts_with(root.join(module))));
+    files.retain(|file| !JSON_MODULES.iter().any(|module| file.starts_with(root.join(module))));
     assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
@@ -239,7 +240,7 @@ fn only_the_listed_modules_handle_json() {
 
 /// Scenario fields that are only one of several ways to express something, each with the modules that may read it:
 /// those that declare, check, build, edit or resolve it. Analyses use `scenario::effects` instead.
-const SPELLINGS: &[(&str, &[&str])] = &[
+const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
     (
         ".mix",
         &[
@@ -267,9 +268,9 @@ const SPELLINGS: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn analyses_use_scenario_effects_and_not_the_raw_fields() {
+fn analyses_use_scenario_effects_instead_of_raw_fields() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    for (field, readers) in SPELLINGS {
+    for (field, readers) in RAW_FIELD_READERS {
         let mut files = rust_files_below(&root);
         files.retain(|file| {
             let text = fs::read_to_string(file).unwrap();
@@ -283,7 +284,7 @@ fn analyses_use_scenario_effects_and_not_the_raw_fields() {
 }
 
 #[test]
-fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter() {
+fn only_released_api_and_legacy_readers_use_adapter() {
     // The compiler finds every use, including method calls and uses through an alias.
     assert!(read("src/lib.rs").contains("#![cfg_attr(test, deny(deprecated))]"));
     assert!(
@@ -307,7 +308,7 @@ fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter()
 
 /// What the views of runs and sweeps may import: stored values, metric definitions, formatting and plotting. Scenarios,
 /// configurations and runs are excluded.
-const STORED: &[&str] = &[
+const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "campaign::Status",
     "campaign::advice::answer::",
     "campaign::advice::axes::CANDIDATES",
@@ -367,7 +368,7 @@ const STORED: &[&str] = &[
 ];
 
 #[test]
-fn the_views_of_runs_and_sweeps_get_only_stored_results() {
+fn run_and_sweep_views_use_only_stored_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
     let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("caveats.rs")];
     files.extend(
@@ -382,7 +383,9 @@ fn the_views_of_runs_and_sweeps_get_only_stored_results() {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for (number, line) in code.lines().enumerate() {
             let mut paths = line.split("//").next().unwrap_or("").split("crate::").skip(1);
-            if paths.any(|path| path.contains("of_run::") || !STORED.iter().any(|allowed| path.starts_with(allowed))) {
+            if paths.any(|path| {
+                path.contains("of_run::") || !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
+            }) {
                 violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
         }
@@ -391,7 +394,7 @@ fn the_views_of_runs_and_sweeps_get_only_stored_results() {
 }
 
 /// Accessors for per-run numbers and raw sweep table rows, from which a view could compute its own statistics.
-const ROWS: &[&str] = &[
+const RAW_ROW_ACCESSORS: &[&str] = &[
     ".runs.rows(",
     ".runs.header(",
     ".settings.rows(",
@@ -421,10 +424,10 @@ fn views_and_rankings_read_cells_and_distributions() {
             .map(|pattern| format!("{}: {pattern}", file.display()))
             .collect::<Vec<_>>()
     };
-    let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, ROWS)).collect();
+    let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, RAW_ROW_ACCESSORS)).collect();
     assert!(violations.is_empty(), "ask `results::numbers` for a cell:\n{}", violations.join("\n"));
     assert!(
-        find_uses(Path::new("src/results/numbers/tables.rs"), ROWS).len() > 2,
+        find_uses(Path::new("src/results/numbers/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
         "the test finds them where they belong"
     );
     // To choose a statistic itself, a script would need these columns of the result files.
@@ -435,18 +438,21 @@ fn views_and_rankings_read_cells_and_distributions() {
 }
 
 #[test]
-fn the_import_scanner_recognizes_every_form_of_use() {
-    assert_eq!(named("crate::", "use crate::kernel::time::SimTime;"), ["kernel"]);
-    assert_eq!(named("crate::", "use crate::{network, node::{Node, Stats}, ring};"), ["network", "node", "ring"]);
+fn import_scanner_recognizes_every_use_form() {
+    assert_eq!(referenced_modules("crate::", "use crate::kernel::time::SimTime;"), ["kernel"]);
     assert_eq!(
-        named("crate::", "    let x = crate::version::order(a, crate::store::Table::new());"),
+        referenced_modules("crate::", "use crate::{network, node::{Node, Stats}, ring};"),
+        ["network", "node", "ring"]
+    );
+    assert_eq!(
+        referenced_modules("crate::", "    let x = crate::version::order(a, crate::store::Table::new());"),
         ["version", "store"]
     );
-    assert!(named("crate::", "// crate::cli is not imported here").is_empty());
+    assert!(referenced_modules("crate::", "// crate::cli is not imported here").is_empty());
 }
 
 #[test]
-fn every_file_of_tests_is_part_of_the_suite() {
+fn every_test_file_is_part_of_suite() {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     let mut files = rust_files_below(&tests);
     files.retain(|file| !["suite.rs", "mutants", "released"].iter().any(|apart| file.starts_with(tests.join(apart))));
@@ -461,7 +467,7 @@ fn every_file_of_tests_is_part_of_the_suite() {
 
 /// With the source that `source()` returns to callers, every leg of every run would copy and sort its delay samples.
 #[test]
-fn api_commands_load_through_the_source_that_shares_delay_samples() {
+fn api_commands_use_source_that_shares_delay_samples() {
     for path in crate::common::rust_files_below("src/api") {
         assert!(!crate::common::read(&path).contains(".source()"), "{}: use `sharing_source`", path.display());
     }

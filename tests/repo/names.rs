@@ -18,7 +18,7 @@ fn sources() -> impl Iterator<Item = PathBuf> {
 }
 
 /// Returns Rust source without its comments and string literals.
-fn code(source: &str) -> String {
+fn strip_comments_and_strings(source: &str) -> String {
     let source = source.replace(r"\\", "").replace("'\"'", "");
     let mut code = String::new();
     let mut rest = source.as_str();
@@ -43,7 +43,7 @@ fn code(source: &str) -> String {
 fn retired_names(source: &str) -> Vec<String> {
     let [retired, for_types] = [RETIRED, RETIRED_FOR_TYPES].map(|names| names.split_whitespace().collect::<Vec<_>>());
     let mut found = Vec::new();
-    for statement in code(source).split(';') {
+    for statement in strip_comments_and_strings(source).split(';') {
         let mut previous = "";
         let mut is_import = false;
         for word in statement.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|word| !word.is_empty()) {
@@ -60,7 +60,7 @@ fn retired_names(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_name_scanner_ignores_comments_and_strings() {
+fn name_scanner_ignores_comments_and_strings() {
     assert!(RETIRED.split_whitespace().is_sorted());
     let source = r#"use a::{B, Wake}; let luck = Input::Wake("a \" ghost", Mutant::M17); // calm"#;
     assert_eq!(retired_names(source), ["Wake", "luck", "M17"]);
@@ -78,14 +78,14 @@ fn retired_names_occur_only_as_aliases() {
 }
 
 #[test]
-fn no_comment_begins_with_the_words_the_same() {
+fn no_comment_begins_with_the_same() {
     let found: Vec<_> = sources().filter(|file| read(file).contains(concat!("// The", " same"))).collect();
     assert!(found.is_empty(), "a comment begins with \"The same\"; name its subject: {found:?}");
 }
 
 /// Clippy also bans `thread_local!`, but a crate can opt out of the lint.
 #[test]
-fn no_state_is_local_to_a_thread_below_the_command_line() {
+fn no_thread_local_state_outside_cli() {
     let mut found: Vec<_> =
         rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")).collect();
     found.retain(|file| !file.starts_with(crate::common::root().join("src/cli")));

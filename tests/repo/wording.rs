@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dynamo_sim::measure::humanize::{compact_number, duration_ms, percent};
 use serde_json::Value as Json;
 
-use crate::common::{entries, folder, json_files, json_files_below, one_line, printed, read, read_json, root};
+use crate::common::{combined_output, entries, folder, json_files, json_files_below, one_line, read, read_json, root};
 
 /// Phrases that readers do not understand, each with its replacement.
 const PHRASES: &[(&str, &str)] = &[
@@ -42,24 +42,24 @@ const PHRASES: &[(&str, &str)] = &[
 ];
 
 /// Plural nouns that the program prints after a count, and that must not follow `1`.
-const COUNTED: &str = "changes columns events expectations faults hints keys members messages nodes operations points \
+const COUNTED_NOUNS: &str = "changes columns events expectations faults hints keys members messages nodes operations points \
                        ranges reads replicas requests runs seeds sessions settings siblings steps times trials writes";
 
 /// Returns whether `word` matches one word of a phrase. `#` matches any number, and capitals in `part` must match.
-fn is(word: &str, part: &str) -> bool {
+fn matches_word(word: &str, part: &str) -> bool {
     match part {
         "#" => word.starts_with(|c: char| c.is_ascii_digit()),
         _ if part.ends_with(':') => word == part,
-        _ => bare(word) == part || bare(word).to_lowercase() == part,
+        _ => trim_punctuation(word) == part || trim_punctuation(word).to_lowercase() == part,
     }
 }
 
-fn bare(word: &str) -> &str {
+fn trim_punctuation(word: &str) -> &str {
     word.trim_matches(|c: char| !c.is_alphanumeric())
 }
 
 /// Returns the wording errors in `text`. Names in backticks are exempt, because users type them.
-fn faults(text: &str) -> Vec<String> {
+fn find_wording_errors(text: &str) -> Vec<String> {
     // A seeded bug "returns the first value", which is plain English.
     let prose = text.replace("```", "").replace("returns the first value", "");
     let prose: Vec<&str> = prose.split('`').step_by(2).collect();
@@ -67,7 +67,7 @@ fn faults(text: &str) -> Vec<String> {
     let words: Vec<&str> = prose.split_whitespace().collect();
     // Most words begin no phrase, so look that up once instead of trying each phrase.
     let first_words = PHRASES.iter().filter_map(|(phrase, _)| phrase.split(' ').next());
-    let first_words = BTreeSet::from_iter(first_words.map(|word| bare(word).to_lowercase()));
+    let first_words = BTreeSet::from_iter(first_words.map(|word| trim_punctuation(word).to_lowercase()));
     let mut found = Vec::new();
     for (index, word) in words.iter().enumerate() {
         let rest = &words[index..];
@@ -77,15 +77,19 @@ fn faults(text: &str) -> Vec<String> {
                 words[index.saturating_sub(3)..words.len().min(index + 6)].join(" ")
             ));
         };
-        let may_begin_phrase = is(word, "#") || first_words.contains(&bare(word).to_lowercase());
+        let may_begin_phrase = matches_word(word, "#") || first_words.contains(&trim_punctuation(word).to_lowercase());
         for (phrase, replacement) in if may_begin_phrase { PHRASES } else { &[] } {
-            if phrase.split(' ').enumerate().all(|(offset, part)| rest.get(offset).is_some_and(|word| is(word, part))) {
+            if phrase
+                .split(' ')
+                .enumerate()
+                .all(|(offset, part)| rest.get(offset).is_some_and(|word| matches_word(word, part)))
+            {
                 report(&format!("write {replacement:?}, not {phrase:?}"));
             }
         }
         let noun = rest.iter().skip(1).find(|word| !["acknowledged", "failed", "lost", "more", "stale"].contains(word));
         let is_count = word.trim_start_matches('(') == "1" && !(index > 0 && ["=", "to"].contains(&words[index - 1]));
-        if is_count && noun.is_some_and(|noun| COUNTED.split(' ').any(|plural| is(noun, plural))) {
+        if is_count && noun.is_some_and(|noun| COUNTED_NOUNS.split(' ').any(|plural| matches_word(noun, plural))) {
             report("one is singular");
         }
         if word.trim_end_matches([',', ':', ';']).ends_with("000000ms") {
@@ -96,11 +100,11 @@ fn faults(text: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_plain(texts: impl IntoIterator<Item = (String, String)>) {
+fn assert_plain_wording(texts: impl IntoIterator<Item = (String, String)>) {
     let mut wrong = Vec::new();
     for (source, text) in texts {
         assert!(!text.is_empty(), "{source} has no text");
-        wrong.extend(faults(&text).into_iter().map(|fault| format!("{source}: {fault}")));
+        wrong.extend(find_wording_errors(&text).into_iter().map(|fault| format!("{source}: {fault}")));
     }
     wrong.dedup();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -112,47 +116,47 @@ fn outputs(commands: impl IntoIterator<Item = String>) -> Vec<(String, String)> 
     let folder = folder(&[]);
     let output = |command: String| {
         let output = folder.run(&command);
-        assert_ne!(output.status.code(), Some(2), "{command}: {}", printed(&output));
-        (command, printed(&output).replace("  ", " | "))
+        assert_ne!(output.status.code(), Some(2), "{command}: {}", combined_output(&output));
+        (command, combined_output(&output).replace("  ", " | "))
     };
     commands.into_iter().map(output).collect()
 }
 
 #[test]
-fn the_check_of_wording_finds_phrases_plurals_and_times() {
+fn wording_check_finds_phrases_plurals_and_times() {
     for wrong in ["It plays 72 000 runs.", "At once.", "missed 1 acknowledged writes,", "at 1860000.000000ms"] {
-        assert_eq!(faults(wrong).len(), 1, "{wrong}");
+        assert_eq!(find_wording_errors(wrong).len(), 1, "{wrong}");
     }
-    assert_eq!(faults("Set `at once`. With R = 1 reads are fast; 1 read, 11 reads, beside it."), [""; 0]);
+    assert_eq!(find_wording_errors("Set `at once`. With R = 1 reads are fast; 1 read, 11 reads, beside it."), [""; 0]);
 }
 
 #[test]
-fn help_avoids_the_listed_jargon() {
-    let help = one_line(&folder(&[]).ok("help"));
-    let completions = folder(&[]).ok("completions elvish");
+fn help_avoids_jargon() {
+    let help = one_line(&folder(&[]).run_ok("help"));
+    let completions = folder(&[]).run_ok("completions elvish");
     let commands = completions.lines().filter_map(|line| line.trim().strip_prefix("&'dynamo-sim;")?.split_once('\''));
     let commands: Vec<&str> = commands.map(|(name, _)| name).filter(|name| !name.contains("help")).collect();
     assert!(commands.len() > 12 && commands.iter().all(|name| help.contains(name)), "{commands:?}");
     let lists = ["--help", "example --all", "list --marks"].map(String::from);
-    assert_plain(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
+    assert_plain_wording(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
 }
 
-fn descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
+fn collect_descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
     found.extend(schema["description"].as_str().map(|text| ("the schema".into(), text.into())));
     let members = schema.as_object().into_iter().flat_map(|object| object.values());
-    members.chain(schema.as_array().into_iter().flatten()).for_each(|inner| descriptions(inner, found));
+    members.chain(schema.as_array().into_iter().flatten()).for_each(|inner| collect_descriptions(inner, found));
 }
 
 #[test]
-fn schema_descriptions_avoid_the_listed_jargon() {
+fn schema_descriptions_avoid_jargon() {
     let mut found = Vec::new();
-    descriptions(&dynamo_sim::scenario::schema(), &mut found);
+    collect_descriptions(&dynamo_sim::scenario::schema(), &mut found);
     assert!(found.len() > 400, "{}", found.len());
-    assert_plain(found.into_iter().filter(|(_, text)| !text.is_empty()));
+    assert_plain_wording(found.into_iter().filter(|(_, text)| !text.is_empty()));
 }
 
 #[test]
-fn examples_begin_with_what_they_show() {
+fn example_descriptions_have_no_label_prefix_or_jargon() {
     let about = |file: &std::path::PathBuf| read_json(file)["about"].as_str().expect("it has one").to_string();
     for file in json_files(root().join("scenarios")) {
         let about = about(&file);
@@ -160,12 +164,12 @@ fn examples_begin_with_what_they_show() {
         assert!(!(first.ends_with([':', ',']) && first.contains(|c: char| c.is_ascii_digit())), "{about}");
     }
     let all = json_files_below(root().join("scenarios"));
-    assert_plain(all.iter().map(|file| (file.display().to_string(), about(file))));
+    assert_plain_wording(all.iter().map(|file| (file.display().to_string(), about(file))));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_output_of_examples_avoids_the_listed_jargon() {
+fn example_output_avoids_jargon() {
     let scripts = "ce-1-new-old-inversion ce-2-failed-write-visible ce-3-sloppy-stale-after-ack ce-6-same-coordinator \
                    cart-split-brain hint-exercise hints-for-the-dead one-write tombstone-grace";
     let verbs = ["run", "replay --setting 0", "trace --setting 0 --all --to 20s"];
@@ -183,20 +187,20 @@ fn the_output_of_examples_avoids_the_listed_jargon() {
         "predict smallest --trials 1000 --all --ladder --set duration=1s",
         "shrink ce-3-sloppy-stale-after-ack --property regular --budget 1",
     ];
-    assert_plain(outputs(of_scripts.chain(others.map(String::from))));
+    assert_plain_wording(outputs(of_scripts.chain(others.map(String::from))));
 }
 
 #[test]
-fn the_manual_avoids_the_listed_jargon() {
+fn manual_avoids_jargon() {
     let mut pages = ["docs", "docs/methods", "docs/reference"].map(|folder| entries(root().join(folder))).concat();
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.extend(["README.md", "python/README.md"].map(|page| root().join(page)));
     assert!(pages.len() > 30, "{pages:?}");
-    assert_plain(pages.iter().map(|page| (page.display().to_string(), read(page).replace("  ", " | "))));
+    assert_plain_wording(pages.iter().map(|page| (page.display().to_string(), read(page).replace("  ", " | "))));
 }
 
 #[test]
-fn the_glossary_gives_our_terms_the_synonyms_of_the_field() {
+fn glossary_lists_standard_synonyms() {
     let glossary = read(root().join("docs/glossary.md"));
     for (term, synonym) in [
         ("judge", "checker"),
@@ -213,7 +217,7 @@ fn the_glossary_gives_our_terms_the_synonyms_of_the_field() {
 }
 
 #[test]
-fn numbers_percentages_and_durations_are_formatted_briefly() {
+fn numbers_percentages_and_durations_are_formatted_compactly() {
     let numbers = [1.713204, 12.34, 0.00449, 123_456.7, 0.0, -1_234.0, 0.000_004];
     assert_eq!(numbers.map(compact_number), ["1.71", "12.3", "0.0045", "123,457", "0", "-1,234", "0.000004"]);
     assert_eq!([1.0, 0.999_999_9, 0.995, 0.000_001, 0.0].map(percent), ["100%", ">99.99%", "99.5%", "<0.01%", "0%"]);

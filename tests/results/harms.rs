@@ -6,7 +6,7 @@ use dynamo_sim::Scenario;
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, copy, folder, printed, read, root};
+use crate::common::{Folder, combined_output, copy, folder, read, root};
 
 /// For each harm: its key, its row label in `compare`, and the prefixes of its metric names.
 const HARMS: [(&str, &str, &[&str]); 11] = [
@@ -25,13 +25,13 @@ const HARMS: [(&str, &str, &[&str]); 11] = [
 
 type Counts = BTreeMap<&'static str, u64>;
 
-fn with(name: &str) -> Folder {
+fn guarantees_fixture(name: &str) -> Folder {
     folder(&[("a.json", &read(root().join(format!("tests/data/guarantees/{name}.json"))))])
 }
 
-fn json_of(place: &Folder, command: &str) -> Json {
+fn json_output(place: &Folder, command: &str) -> Json {
     let output = place.run(&format!("{command} --format json"));
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {}", printed(&output)))
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {}", combined_output(&output)))
 }
 
 fn find<'a>(list: &'a Json, field: &str, value: &str) -> &'a Json {
@@ -40,10 +40,10 @@ fn find<'a>(list: &'a Json, field: &str, value: &str) -> &'a Json {
 
 /// Returns the harms that occur with the first seed of `a.json`, and asserts that all four commands agree on them.
 fn agreed_counts(place: &Folder) -> Counts {
-    let run = json_of(place, "run a.json --seed 1");
-    let sweep = json_of(place, "sweep a.json --seeds 1..1 -o one");
-    let check = json_of(place, "check a.json --as-is --seeds 1..1 -j 1");
-    let compare = json_of(place, "compare one one");
+    let run = json_output(place, "run a.json --seed 1");
+    let sweep = json_output(place, "sweep a.json --seeds 1..1 -o one");
+    let check = json_output(place, "check a.json --as-is --seeds 1..1 -j 1");
+    let compare = json_output(place, "compare one one");
     let number = |json: &Json| json.as_f64().unwrap_or(0.0);
     let count = |(key, label, metrics): (&'static str, &str, &[&str])| {
         let run_metrics = run["metrics"].as_object().expect("it has metrics").iter();
@@ -72,7 +72,7 @@ fn agreed_counts(place: &Folder) -> Counts {
     HARMS.map(count).into_iter().filter(|(_, count)| *count > 0).collect()
 }
 
-pub fn drawn(number: u64) -> Json {
+pub fn random_scenario(number: u64) -> Json {
     let mut rng = Stream::new(number, Purpose::Chaos, 0);
     let mut pick =
         |choices: Json| choices[rng.below(choices.as_array().expect("a list").len() as u64) as usize].clone();
@@ -108,8 +108,8 @@ pub fn drawn(number: u64) -> Json {
 
 #[test]
 #[ignore = "slow"]
-fn all_commands_report_the_same_count_of_each_kind_of_anomaly() {
-    let counts = (1..=30).map(|number| agreed_counts(&folder(&[("a.json", &drawn(number).to_string())])));
+fn all_commands_report_same_count_of_each_harm() {
+    let counts = (1..=30).map(|number| agreed_counts(&folder(&[("a.json", &random_scenario(number).to_string())])));
     let seen = BTreeSet::from_iter(counts.flat_map(Counts::into_keys));
     assert_eq!(seen, BTreeSet::from(HARMS.map(|(key, ..)| key)));
     assert_eq!(read(root().join("src/campaign/harms/mod.rs")).matches(" key: \"").count(), HARMS.len());
@@ -117,8 +117,8 @@ fn all_commands_report_the_same_count_of_each_kind_of_anomaly() {
 
 #[test]
 #[ignore = "slow"]
-fn a_resurrected_key_is_counted_once_whether_or_not_it_is_read() {
-    let place = with("unread-return");
+fn resurrected_key_counts_once_whether_or_not_read() {
+    let place = guarantees_fixture("unread-return");
     assert_eq!(agreed_counts(&place), Counts::from([("returning_deletes", 1)]));
     let mut file = place.json("a.json");
     file["duration"] = json!("5min");
@@ -128,35 +128,35 @@ fn a_resurrected_key_is_counted_once_whether_or_not_it_is_read() {
 
 #[test]
 #[ignore = "slow"]
-fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
-    let place = with("differ");
+fn run_and_sweep_print_final_divergent_key_count() {
+    let place = guarantees_fixture("differ");
     // The node owns half of the 600 keys that are written while it is down.
     let keys = agreed_counts(&place)["divergence"];
     assert!((240..=360).contains(&keys), "{keys}");
-    place.exits("run a.json", 0, &[&format!("{keys} keys differed")]);
-    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed")]);
+    place.assert_exit("run a.json", 0, &[&format!("{keys} keys differed")]);
+    place.assert_exit("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed")]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn keys_behind_a_storage_backlog_are_not_reported_as_permanently_divergent() {
+fn keys_behind_storage_backlog_are_not_permanently_divergent() {
     // Without anti-entropy `all` does not assert convergence.
     for (repair, status, expected) in
         [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
     {
-        let place = with("backlog");
+        let place = guarantees_fixture("backlog");
         let outputs = [
-            place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[expected]),
-            printed(&place.run(&format!("run a.json --details {repair}"))),
-            printed(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
-            place.exits("compare out out --details", 0, &["keys that differ"]),
+            place.assert_exit(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[expected]),
+            combined_output(&place.run(&format!("run a.json --details {repair}"))),
+            combined_output(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
+            place.assert_exit("compare out out --details", 0, &["keys that differ"]),
         ];
         assert!(!outputs.concat().contains("stay different"), "{outputs:#?}");
     }
 }
 
 #[test]
-fn a_merge_loses_each_item_of_the_other_sibling_once() {
+fn merge_loses_each_item_of_other_sibling_once() {
     let scenario = r#"{ "version": 1, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
       { "at": "0s", "client": "ann", "put": { "key": "K", "value": ["book", "pen"] } },
       { "at": "1s", "client": "bob", "put": { "key": "K", "value": ["dvd"] } },
@@ -169,7 +169,7 @@ fn a_merge_loses_each_item_of_the_other_sibling_once() {
 }
 
 #[test]
-fn sessions_in_lockstep_lose_the_increments_of_all_but_one() {
+fn lockstep_sessions_lose_all_but_one_increment_per_round() {
     let text = r#"{ "version": 1, "duration": "5s", "warmup": "0s", "network": { "within_region": "1ms", "client": "1ms" },
       "cluster": { "nodes": 1, "versioning": "dotted", "replication": { "n": 1, "r": 1, "w": 1 } },
       "clients": [ { "name": "app", "count": 3, "arrival": { "closed": { "think": "0s" } }, "operations": 10,
@@ -183,12 +183,12 @@ fn sessions_in_lockstep_lose_the_increments_of_all_but_one() {
 
 #[test]
 #[ignore = "slow"]
-fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling() {
-    let (place, newest) = (with("cart"), "--set clients.cart.data.set.merge=newest");
-    place.ok("sweep a.json --seeds 10 -o old");
-    place.ok(&format!("sweep a.json --seeds 10 -o new {newest}"));
-    place.exits("compare old new", 1, &["lost items", "merges can lose items"]);
-    let check = json_of(&place, &format!("check a.json --seeds 5 {newest}"));
+fn compare_and_check_report_items_lost_by_newest_merge() {
+    let (place, newest) = (guarantees_fixture("cart"), "--set clients.cart.data.set.merge=newest");
+    place.run_ok("sweep a.json --seeds 10 -o old");
+    place.run_ok(&format!("sweep a.json --seeds 10 -o new {newest}"));
+    place.assert_exit("compare old new", 1, &["lost items", "merges can lose items"]);
+    let check = json_output(&place, &format!("check a.json --seeds 5 {newest}"));
     assert_eq!(
         find(&check["harms"], "kind", "lost_items")["gone_with"]["set"]["clients.cart.data.set.merge"],
         "or_set"
@@ -198,27 +198,31 @@ fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling
 
 #[test]
 #[ignore = "slow"]
-fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
+fn no_stale_reads_guarantee_warns_about_lost_writes() {
     const CAVEAT: &str = "count as stale";
-    with("never-script").exits(
+    guarantees_fixture("never-script").assert_exit(
         "run a.json",
         1,
         &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
     );
     let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
-    with("never").exits(choose, 0, &["by a guarantee", "still be lost", CAVEAT]);
-    let safe = with("never").exits(&format!("{choose} --set cluster.versioning=dotted"), 0, &["by a guarantee"]);
+    guarantees_fixture("never").assert_exit(choose, 0, &["by a guarantee", "still be lost", CAVEAT]);
+    let safe = guarantees_fixture("never").assert_exit(
+        &format!("{choose} --set cluster.versioning=dotted"),
+        0,
+        &["by a guarantee"],
+    );
     assert!(!safe.contains(CAVEAT), "{safe}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn anomalies_that_an_older_build_did_not_record_are_not_regressions() {
+fn harms_unrecorded_by_older_build_are_not_regressions() {
     for name in ["unread-return", "cart", "never-lost", "others-delete", "backlog"] {
         let place = folder(&[]);
-        copy(&crate::common::released("1aa1273/baselines").join(name), &place.join("old"));
+        copy(&crate::common::released_path("1aa1273/baselines").join(name), &place.join("old"));
         let set = if name == "cart" { "--set clients.cart.data.set.merge=newest" } else { "" };
         place.run(&format!("run old/scenario.json -o new {set}"));
-        place.exits("compare old new", 0, &[]);
+        place.assert_exit("compare old new", 0, &[]);
     }
 }

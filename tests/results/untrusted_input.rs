@@ -8,7 +8,9 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::common::{Folder, assert_line, copy, entries, folder, forge, printed, reseal, status};
+use crate::common::{
+    Folder, assert_line, combined_output, copy, edit_sealed_manifest, entries, folder, replace_result_file, status,
+};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "50ms", "cluster": { "nodes": 3 },
   "network": { "within_region": { "samples": { "file": "d.csv" } } },
@@ -25,7 +27,7 @@ const SECRETS: [(&str, &str); 2] = [
 struct Machine(Folder);
 
 impl Machine {
-    fn with(command: &str) -> Machine {
+    fn with_results(command: &str) -> Machine {
         let machine = Machine(folder(&[("work/a.json", SCENARIO), ("work/d.csv", DELAYS), SECRETS[0], SECRETS[1]]));
         assert!(machine.run(&format!("{command} -o inbox/r")).0 <= 1);
         machine
@@ -37,18 +39,18 @@ impl Machine {
         Machine(other)
     }
 
-    fn results(&self) -> std::path::PathBuf {
+    fn results_dir(&self) -> std::path::PathBuf {
         self.0.join("work/inbox/r")
     }
 
-    fn names(&self) -> Vec<String> {
+    fn result_file_names(&self) -> Vec<String> {
         self.0.files("work/inbox/r").into_keys().collect()
     }
 
     /// Replaces a result file with a symlink to a private file.
     fn link(&self, name: &str, to: &str) {
-        let _ = fs::remove_file(self.results().join(name));
-        symlink(self.0.join(to), self.results().join(name)).unwrap();
+        let _ = fs::remove_file(self.results_dir().join(name));
+        symlink(self.0.join(to), self.results_dir().join(name)).unwrap();
     }
 
     /// Runs a command, and asserts that it neither leaks nor changes anything outside `work`.
@@ -57,7 +59,7 @@ impl Machine {
         let outside = || (entries(self.0.path()), self.0.files("private"));
         let before = outside();
         let output = self.0.command(command).current_dir(self.0.join("work")).output().unwrap();
-        let text = printed(&output);
+        let text = combined_output(&output);
         assert!(!text.contains("SECRET") && status(&output) <= 4, "{command}: {text}");
         assert!(before == outside(), "{command} wrote outside");
         assert_holds_no_secret(&self.0.join("work"));
@@ -74,7 +76,7 @@ fn assert_holds_no_secret(path: &Path) {
     }
 }
 
-const READERS: [&str; 8] = [
+const READ_COMMANDS: [&str; 8] = [
     "report inbox",
     "report inbox --playback",
     "plot inbox --format svg",
@@ -87,15 +89,17 @@ const READERS: [&str; 8] = [
 
 #[test]
 #[ignore = "slow"]
-fn a_stored_file_replaced_by_a_symlink_is_refused() {
+fn result_file_replaced_by_symlink_is_refused() {
     let merges = ["merge a.json inbox/r -o all", "merge a.json inbox/r --partial -o some"];
     for (command, readers, rerun_options) in [
-        ("run a.json --history", &READERS[..], ["", "--force"]),
-        ("sweep a.json --seeds 2", &READERS, ["--resume", "--force"]),
+        ("run a.json --history", &READ_COMMANDS[..], ["", "--force"]),
+        ("sweep a.json --seeds 2", &READ_COMMANDS, ["--resume", "--force"]),
         ("sweep a.json --seeds 2 --shard 1/1", &merges, ["--resume", "--force"]),
     ] {
-        let original = Machine::with(command);
-        for name in original.names().iter().map(String::as_str).chain(["journal.partial", "unfinished.partial"]) {
+        let original = Machine::with_results(command);
+        for name in
+            original.result_file_names().iter().map(String::as_str).chain(["journal.partial", "unfinished.partial"])
+        {
             let machine = original.copy();
             machine.link(name, SECRETS[usize::from(name.contains(".json") || name.starts_with("journal"))].0);
             let refusals = readers.iter().filter(|reader| machine.run(reader).1.contains(name)).count();
@@ -108,24 +112,24 @@ fn a_stored_file_replaced_by_a_symlink_is_refused() {
 }
 
 #[test]
-fn replay_accepts_symlinked_result_files_whose_contents_match_the_stored_hashes() {
-    let machine = Machine::with("run a.json");
-    copy(&machine.results(), &machine.0.join("private"));
-    machine.names().iter().for_each(|name| machine.link(name, &format!("private/{name}")));
+fn replay_accepts_symlinks_matching_stored_hashes() {
+    let machine = Machine::with_results("run a.json");
+    copy(&machine.results_dir(), &machine.0.join("private"));
+    machine.result_file_names().iter().for_each(|name| machine.link(name, &format!("private/{name}")));
     assert_eq!(machine.run("replay inbox/r").0, 0);
 }
 
 #[test]
-fn a_data_file_outside_the_results_folder_is_used_only_if_it_matches_the_stored_hash() {
-    let machine = Machine::with("run a.json");
+fn external_data_file_must_match_stored_hash() {
+    let machine = Machine::with_results("run a.json");
     for path in ["../../../private/table", machine.0.join("private/table").to_str().unwrap(), "up/table"] {
         machine.link("up", "private");
-        forge(&machine.results(), "scenario.json", &SCENARIO.replace("d.csv", path));
+        replace_result_file(&machine.results_dir(), "scenario.json", &SCENARIO.replace("d.csv", path));
         let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(DELAYS.as_bytes()));
         for (data, status_with_right_file) in [(json!({ path: hash }), 0), (json!(null), 2)] {
-            reseal(&machine.results(), |manifest| manifest["data"] = data);
+            edit_sealed_manifest(&machine.results_dir(), |manifest| manifest["data"] = data);
             machine.0.write("private/table", SECRETS[0].1);
-            for reader in [1, 3, 4, 5].map(|index| READERS[index]) {
+            for reader in [1, 3, 4, 5].map(|index| READ_COMMANDS[index]) {
                 assert!(machine.run(reader).1.contains("copy it to inbox/r/data-"), "{reader}");
             }
             machine.0.write("private/table", DELAYS);
@@ -135,18 +139,18 @@ fn a_data_file_outside_the_results_folder_is_used_only_if_it_matches_the_stored_
 }
 
 #[test]
-fn a_data_file_inside_the_results_folder_is_used_even_without_a_stored_hash() {
-    let machine = Machine::with("run a.json");
-    reseal(&machine.results(), |manifest| manifest["data"] = json!(null));
+fn internal_data_file_needs_no_stored_hash() {
+    let machine = Machine::with_results("run a.json");
+    edit_sealed_manifest(&machine.results_dir(), |manifest| manifest["data"] = json!(null));
     machine.0.write("work/inbox/r/d.csv", DELAYS);
     assert_eq!(machine.run("replay inbox/r").0, 0);
 }
 
 #[test]
-fn no_write_follows_a_symlink() {
+fn writes_do_not_follow_symlinks() {
     for command in ["run a.json --history", "sweep a.json --seeds 2"] {
-        let machine = Machine::with(command);
-        let names = machine.names();
+        let machine = Machine::with_results(command);
+        let names = machine.result_file_names();
         for name in names.iter().map(String::as_str).chain(["writable", "journal", "lock", "report", "../r.html"]) {
             machine.link(&format!("{name}.partial"), "private/table");
         }
@@ -159,50 +163,60 @@ fn no_write_follows_a_symlink() {
 }
 
 #[test]
-fn results_of_another_build_are_not_moved_through_a_link() {
+fn results_of_another_build_are_not_moved_through_symlink() {
     let machine = Machine(folder(&SECRETS));
-    copy(&crate::common::released("a1474f7/sweep"), &machine.results());
+    copy(&crate::common::released_path("a1474f7/sweep"), &machine.results_dir());
     machine.link("../earlier", "private");
     assert_line(&machine.run("sweep inbox/r/scenario.json -o inbox/r").1, &["link", "--out"]);
 }
 
 #[test]
-fn a_pipe_blocks_neither_reading_nor_writing() {
-    let machine = Machine::with("run a.json");
+fn fifo_blocks_neither_reading_nor_writing() {
+    let machine = Machine::with_results("run a.json");
     for (name, exit) in [("../r.html", 0), ("latency.csv", 2), ("manifest.json", 2)] {
-        let _ = fs::remove_file(machine.results().join(name));
-        assert!(std::process::Command::new("mkfifo").arg(machine.results().join(name)).status().unwrap().success());
+        let _ = fs::remove_file(machine.results_dir().join(name));
+        assert!(std::process::Command::new("mkfifo").arg(machine.results_dir().join(name)).status().unwrap().success());
         let report = crate::common::Process::start(&mut machine.0.command("report work/inbox"));
         assert_eq!(status(&report.output()), exit, "{name}");
     }
 }
 
 #[test]
-fn a_stored_scenario_name_is_not_used_as_a_path() {
-    let machine = Machine::with("run a.json");
+fn stored_scenario_name_is_not_used_as_path() {
+    let machine = Machine::with_results("run a.json");
     let summary = machine.0.read("work/inbox/r/summary.json");
-    forge(&machine.results(), "summary.json", &summary.replace(r#""scenario": "a""#, r#""scenario": "../up""#));
-    assert_eq!(machine.run(READERS[4]).1.trim(), "up-1.html");
-    assert!(machine.run(READERS[5]).1.contains(" up-1-"));
+    replace_result_file(
+        &machine.results_dir(),
+        "summary.json",
+        &summary.replace(r#""scenario": "a""#, r#""scenario": "../up""#),
+    );
+    assert_eq!(machine.run(READ_COMMANDS[4]).1.trim(), "up-1.html");
+    assert!(machine.run(READ_COMMANDS[5]).1.contains(" up-1-"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn no_stored_name_allows_path_traversal() {
+fn stored_names_do_not_allow_path_traversal() {
     let sweep = r#"sweep a.json --seeds 2 --set sweep.axes=[{"name":"size","path":"cluster.nodes","values":[3,4]}]"#;
     for command in ["run a.json", sweep] {
-        let original = Machine::with(command);
-        let names = original.names();
+        let original = Machine::with_results(command);
+        let names = original.result_file_names();
         let build = dynamo_sim::BUILD;
         for name in names.iter().map(String::as_str).chain(["a", "app", "size", "n1", "d.csv", build]) {
             let machine = original.copy();
             let path = if name == "a" { "../private/table" } else { "../../../private/table" };
             let renamed = |text: String| text.replace(&format!("\"{name}\""), &format!("\"{path}\""));
             for file in ["summary.json", "scenario.json"] {
-                forge(&machine.results(), file, &renamed(machine.0.read(&format!("work/inbox/r/{file}"))));
+                replace_result_file(
+                    &machine.results_dir(),
+                    file,
+                    &renamed(machine.0.read(&format!("work/inbox/r/{file}"))),
+                );
             }
-            reseal(&machine.results(), |manifest| *manifest = renamed(manifest.to_string()).parse().unwrap());
-            for reader in READERS.map(String::from).into_iter().chain([format!("{command} -o inbox/r")]) {
+            edit_sealed_manifest(&machine.results_dir(), |manifest| {
+                *manifest = renamed(manifest.to_string()).parse().unwrap()
+            });
+            for reader in READ_COMMANDS.map(String::from).into_iter().chain([format!("{command} -o inbox/r")]) {
                 machine.run(&reader);
             }
         }

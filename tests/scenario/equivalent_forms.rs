@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{assert_usage_error, folder, load_text};
 
-const CLEAN: &str = r#"{ "version": 1, "duration": "1500ms", "seed": 1000,
+const CANONICAL: &str = r#"{ "version": 1, "duration": "1500ms", "seed": 1000,
     "cluster": { "nodes": 20, "replication": { "n": 3, "r": 1, "quorum": "strict" }, "hints": "off", "versioning": "dotted" },
     "network": { "within_region": "500us", "client": "10ms", "loss": 0.001, "bandwidth": "12.5MB/s" },
     "clients": [{ "name": "Users", "arrival": { "open": { "rate": "1000/s" } }, "value_size": "2000B",
@@ -14,7 +14,7 @@ const CLEAN: &str = r#"{ "version": 1, "duration": "1500ms", "seed": 1000,
     "script": [{ "at": "0s", "client": "ann", "put": { "key": "Off", "value": "Strict" } }],
     "sweep": { "axes": [{ "name": "repair", "path": "cluster.read_repair", "values": ["on", "off"] }] } }"#;
 
-const TYPED: &str = r#"{ "Version": 1.0, "DURATION": "1.5sec", "seed": 1e3,
+const ALTERNATIVE: &str = r#"{ "Version": 1.0, "DURATION": "1.5sec", "seed": 1e3,
     "cluster": { "nodes": 20.0, "replication": { "N": 3, "R": 1, "quorum": "Strict" }, "hints": false, "versioning": "DOTTED" },
     "network": { "within_region": "500µs", "client": "10 ms", "loss": "0.1%", "bandwidth": "100Mb/s" },
     "clients": [{ "name": "Users", "arrival": { "Open": { "rate": "1e3/s" } }, "value_size": "2KB",
@@ -23,11 +23,11 @@ const TYPED: &str = r#"{ "Version": 1.0, "DURATION": "1.5sec", "seed": 1e3,
     "sweep": { "axes": [{ "name": "repair", "path": "Cluster.Read_Repair", "values": [true, "Off"] }] } }"#;
 
 #[test]
-fn alternative_spellings_of_fields_and_values_load_as_the_canonical_scenario() {
+fn alternative_spellings_load_as_canonical_scenario() {
     let settings = |text: &str, set| {
         load_text(text, set).settings.iter().map(|setting| setting.spec.single(1)).collect::<Vec<_>>()
     };
-    assert_eq!(settings(TYPED, &[]), settings(CLEAN, &[]));
+    assert_eq!(settings(ALTERNATIVE, &[]), settings(CANONICAL, &[]));
     let canonical = [
         ("cluster.replication.w", "3"),
         ("network.fifo", "true"),
@@ -42,33 +42,35 @@ fn alternative_spellings_of_fields_and_values_load_as_the_canonical_scenario() {
         ("network.loss", ".5"),
         ("seed", "1_000"),
     ];
-    assert_eq!(settings(TYPED, &alternative), settings(CLEAN, &canonical));
+    assert_eq!(settings(ALTERNATIVE, &alternative), settings(CANONICAL, &canonical));
 }
 
 #[test]
-fn a_bound_may_be_a_percentage() {
+fn bound_accepts_percentage() {
     let scenario = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "name": "u",
         "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1 } }], "expect": [{ "metric": "Get.Success", "at_least": "99.9%" }] }"#;
     let folder = folder(&[("x.json", scenario)]);
-    folder.exits("run x.json", 0, &[]);
-    folder.exits("run x.json --force --set network.loss=60%", 1, &[]);
+    folder.assert_exit("run x.json", 0, &[]);
+    folder.assert_exit("run x.json --force --set network.loss=60%", 1, &[]);
 }
 
 #[test]
-fn a_scenario_is_read_in_any_encoding() {
+fn scenario_loads_in_any_encoding() {
     let folder = folder(&[]);
-    folder
-        .write("wide.json", format!("\u{feff}{TYPED}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>());
-    folder.write("ansi.json", TYPED.chars().map(|c| c as u8).collect::<Vec<u8>>());
-    folder.write("mac.JSONC", format!("// a note\n{TYPED}").replace('\n', "\r"));
-    folder.exits("validate wide.json mac.JSONC", 0, &[]);
-    folder.exits("validate ansi.json", 0, &["line 3", "UTF-8", "Windows-1252"]);
+    folder.write(
+        "wide.json",
+        format!("\u{feff}{ALTERNATIVE}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>(),
+    );
+    folder.write("ansi.json", ALTERNATIVE.chars().map(|c| c as u8).collect::<Vec<u8>>());
+    folder.write("mac.JSONC", format!("// a note\n{ALTERNATIVE}").replace('\n', "\r"));
+    folder.assert_exit("validate wide.json mac.JSONC", 0, &[]);
+    folder.assert_exit("validate ansi.json", 0, &["line 3", "UTF-8", "Windows-1252"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_ambiguous_quantity_is_refused_with_both_interpretations() {
-    let folder = folder(&[("x.json", CLEAN)]);
+fn ambiguous_quantity_is_rejected_with_both_interpretations() {
+    let folder = folder(&[("x.json", CANONICAL)]);
     for (option, readings) in [
         ("--max-memory 7G", r#""7GB" or "7GiB""#),
         ("--max-memory 700mb", r#""700MB" or "700Mbit""#),
@@ -78,8 +80,8 @@ fn an_ambiguous_quantity_is_refused_with_both_interpretations() {
     ] {
         assert_usage_error(&folder.run(&format!("validate x.json {option}")), &["ambiguous", readings]);
     }
-    folder.exits("validate x.json --max-memory 1TB", 0, &[]);
-    folder.exits("predict quickstart --trials 1e2 --seed 1_000", 0, &[]);
+    folder.assert_exit("validate x.json --max-memory 1TB", 0, &[]);
+    folder.assert_exit("predict quickstart --trials 1e2 --seed 1_000", 0, &[]);
 }
 
 #[test]
@@ -97,7 +99,7 @@ fn yaml_toml_and_wrong_quotes_are_named_in_the_error() {
 }
 
 #[test]
-fn the_schema_takes_null_for_a_field_exactly_if_it_may_be_left_out() {
+fn schema_accepts_null_exactly_for_optional_fields() {
     let schema: Json = serde_json::from_str(&dynamo_sim::schema()).expect("it is JSON");
     let takes_null = |field_schema: &Json| field_schema["anyOf"][1] == json!({ "type": "null" });
     let fields = &schema["$defs"]["Spec"]["properties"];

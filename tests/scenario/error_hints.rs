@@ -9,55 +9,55 @@ fn validate(overrides: &str) -> Invocation {
 
 #[track_caller]
 fn assert_same_runs(options: &str, usual_options: &str) {
-    let output = |options| project().ok(&format!("run x.json --set duration=200ms {options}"));
+    let output = |options| project().run_ok(&format!("run x.json --set duration=200ms {options}"));
     assert_eq!(output(options), output(usual_options));
 }
 
 #[test]
-fn an_index_in_brackets_is_a_step_of_the_path() {
+fn paths_accept_bracketed_indices() {
     assert_same_runs("--set clients[0].rate=50/s", "--set clients.0.rate=50/s");
     assert_same_runs("--axis clients[app].count=1,2", "--axis clients.app.count=1,2");
     assert!(load_text(SCENARIO, &[("keys.a[0].value", "v")]).base.keys.get("a[0]").is_some());
 }
 
 #[test]
-fn an_axis_on_the_command_line_takes_objects() {
+fn command_line_axis_accepts_objects() {
     let mixes = r#"{"get":1,"put":3},{"get":1}"#;
     assert_same_runs(
         &format!("--axis clients.app.mix={mixes}"),
         &format!(r#"--set sweep.axes={{"clients.app.mix":[{mixes}]}}"#),
     );
-    project().refused("run x.json --axis clients.app.mix={get:1}", 2, "JSON objects");
+    project().assert_refused("run x.json --axis clients.app.mix={get:1}", 2, "JSON objects");
 }
 
 #[test]
-fn a_hyphen_makes_a_range_of_seeds() {
+fn seed_range_accepts_hyphen() {
     assert_same_runs("--seeds 2-4", "--seeds 2..4");
-    project().refused("run x.json --seeds 4-2", 2, r#"did you mean "2..4""#);
-    project().refused("run x.json --seeds=-3", 2, "not a seed");
+    project().assert_refused("run x.json --seeds 4-2", 2, r#"did you mean "2..4""#);
+    project().assert_refused("run x.json --seeds=-3", 2, "not a seed");
 }
 
 #[test]
-fn off_and_never_stand_for_each_other() {
+fn off_and_never_are_interchangeable() {
     for path in ["cluster.reads.hedge", "clients.app.hedge", "cluster.anti_entropy.every", "cluster.read_repair"] {
         assert_same_runs(&format!("--set {path}=off"), &format!("--set {path}=never"));
     }
 }
 
 #[test]
-fn a_location_is_suggested_only_if_the_cluster_has_it() {
+fn location_is_suggested_only_if_it_exists() {
     for (name, location) in [("eu", "region:eu"), ("r1", "rack:r1")] {
-        validate(&format!("{REGIONS} clients.app.location={name}")).must_say(&format!("to `{location}`"));
-        validate(&format!("{REGIONS} clients.app.location={location}")).must_pass();
+        validate(&format!("{REGIONS} clients.app.location={name}")).assert_prints(&format!("to `{location}`"));
+        validate(&format!("{REGIONS} clients.app.location={location}")).assert_success();
     }
-    validate("clients.app.region=n1").must_not_say("region:n1");
+    validate("clients.app.region=n1").assert_does_not_print("region:n1");
     let at_node = validate("clients.app.location=n1");
-    let group = between(&at_node.must_not_say("region:n1").screen, "list `", "`");
-    validate(&format!(r#"script=[{{"at":"1s","cut":[["n1","{group}"],["n2"]]}}]"#)).must_pass();
+    let group = between(&at_node.assert_does_not_print("region:n1").output, "list `", "`");
+    validate(&format!(r#"script=[{{"at":"1s","cut":[["n1","{group}"],["n2"]]}}]"#)).assert_success();
 }
 
 #[test]
-fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
+fn suggested_names_are_valid_replacements() {
     let cut = r#"script=[{"at":"1s","cut":["NAME","n1"]}]"#;
     for (template, wrong, intended) in [
         (cut, "app", "client:app"),
@@ -69,32 +69,32 @@ fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
         (r#"expect=[{"property":"NAME"}]"#, "convergense", "convergence"),
     ] {
         let with_name = |name| validate(&format!("{REGIONS} {}", template.replace("NAME", name)));
-        with_name(wrong).must_say(&format!("{intended}`"));
-        with_name(intended).must_pass();
+        with_name(wrong).assert_prints(&format!("{intended}`"));
+        with_name(intended).assert_success();
     }
-    validate(r#"script=[{"at":"1s","crash":"app"}]"#).must_say("unknown node").must_not_say("client:");
+    validate(r#"script=[{"at":"1s","crash":"app"}]"#).assert_prints("unknown node").assert_does_not_print("client:");
 }
 
 #[test]
-fn an_advised_override_keeps_the_other_fields_of_a_group() {
+fn suggested_override_keeps_other_group_fields() {
     for wrong in ["client.rate", "workload.rate", "rate"] {
-        let output = validate(&format!("{wrong}=50/s")).screen;
+        let output = validate(&format!("{wrong}=50/s")).output;
         let advised = format!("--set {}={}", between(&output, "; set `", "`"), between(&output, " to `", "`"));
         assert_same_runs(&advised, "--set clients.app.rate=50/s");
     }
 }
 
 #[test]
-fn a_field_whose_place_is_taken_is_not_sent_to_another() {
+fn misplaced_field_hint_says_target_is_already_set() {
     for (field, intended) in [(r#""r": 1"#, "r"), (r#""quorum": "strict""#, "quorum"), (r#""rf": 2"#, "n")] {
         let fields = format!(r#"{field}, "replication": {{ "n": 3, "r": 2, "quorum": "sloppy" }}, "nodes""#);
-        Invocation::of("validate x.json", &SCENARIO.replace(r#""nodes""#, &fields), &[])
-            .must_say(&format!("did you mean `cluster.replication.{intended}`? That is already"));
+        Invocation::new("validate x.json", &SCENARIO.replace(r#""nodes""#, &fields), &[])
+            .assert_prints(&format!("did you mean `cluster.replication.{intended}`? That is already"));
     }
 }
 
 #[test]
-fn a_rule_between_fields_names_what_satisfies_it() {
+fn cross_field_errors_suggest_working_fix() {
     for (cause, hint, remedy) in [
         ("cluster.storage.write_workers=2", r#"`workers_per` to "stage""#, "cluster.storage.workers_per=stage"),
         ("cluster.hints.holder=coordinator", r#"`quorum` to "strict""#, "cluster.replication.quorum=strict"),
@@ -106,13 +106,13 @@ fn a_rule_between_fields_names_what_satisfies_it() {
         ("clients.app.value_size=1kb", r#"write "1kB" or "1kbit""#, "clients.app.value_size=1kbit"),
         ("clients.app.count=1,000", "write 1000 or", "clients.app.count=1000"),
     ] {
-        assert_eq!(validate(cause).must_say(hint).status, 2);
-        validate(&format!("{cause} {remedy}")).must_pass();
+        assert_eq!(validate(cause).assert_prints(hint).status, 2);
+        validate(&format!("{cause} {remedy}")).assert_success();
     }
 }
 
 #[test]
-fn a_refused_command_works_with_the_option_that_it_names() {
+fn rejected_command_works_with_suggested_option() {
     for (command, wrong, start, end) in [
         ("run x.json", "--nodes 7", "write '", "'"),
         ("run x.json", "--json", "write '", "'"),
@@ -120,26 +120,26 @@ fn a_refused_command_works_with_the_option_that_it_names() {
         ("trace x.json --format svg -o x.svg", "", "like ", "\n"),
     ] {
         let folder = project();
-        let output = folder.exits(&format!("{command} {wrong}"), 2, &[]);
-        folder.ok(&format!("{command} {}", between(&output, start, end)));
+        let output = folder.assert_exit(&format!("{command} {wrong}"), 2, &[]);
+        folder.run_ok(&format!("{command} {}", between(&output, start, end)));
     }
 }
 
 #[test]
-fn an_option_works_with_the_command_that_its_hint_names() {
+fn rejected_option_works_with_suggested_command() {
     let folder = project();
     let sweep = "sweep x.json --seeds 2 --set duration=200ms";
-    folder.refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "give it to `merge`");
-    folder.ok(&format!("{sweep} --shard 1/2 -o a"));
-    folder.ok(&format!("{sweep} --shard 2/2 -o b"));
-    folder.ok("merge x.json a b --set duration=200ms -o out --show ops.success");
+    folder.assert_refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "give it to `merge`");
+    folder.run_ok(&format!("{sweep} --shard 1/2 -o a"));
+    folder.run_ok(&format!("{sweep} --shard 2/2 -o b"));
+    folder.run_ok("merge x.json a b --set duration=200ms -o out --show ops.success");
 
-    folder.refused("report out --playback", 2, "trace --format html");
-    folder.ok("trace out --seed 1 --format html -o run.html");
+    folder.assert_refused("report out --playback", 2, "trace --format html");
+    folder.run_ok("trace out --seed 1 --format html -o run.html");
 }
 
 #[test]
-fn a_file_is_taken_once_it_is_edited_as_advised() {
+fn file_is_accepted_after_suggested_edit() {
     let sizes = r#"validate x.json --set clients.app.value_size={"samples":{"file":"data"}}"#;
     let trips = r#"validate x.json --set cluster.regions=["us","eu"] --set cluster.nodes=6 --set network.round_trips={"file":"data"}"#;
     let status_table = "Datacenter: dc1\n-- Address Load Tokens Owns Host ID Rack\n\
@@ -167,19 +167,19 @@ fn a_file_is_taken_once_it_is_edited_as_advised() {
     ] {
         let folder = project();
         folder.write("data", wrong);
-        folder.exits(command, status, &[advice]);
+        folder.assert_exit(command, status, &[advice]);
         folder.write("data", right);
-        assert!(!folder.exits(command, 0, &[]).contains(advice));
+        assert!(!folder.assert_exit(command, 0, &[]).contains(advice));
     }
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow"]
-fn a_run_that_outgrows_its_memory_ends_with_a_higher_limit() {
+fn out_of_memory_run_completes_with_higher_limit() {
     let backlog = "cluster.storage.read=1s cluster.storage.write=1s clients.app.rate=20000/s";
     let stopped = invoke("run x.json --max-memory 40MiB", backlog);
-    let command = between(&stopped.must_say("Raise --max-memory").screen, "`dynamo-sim ", "`");
-    invoke(&format!("{command} x.json"), backlog).must_say("most of it for");
-    invoke("run x.json --max-memory 1GiB", backlog).must_pass();
+    let command = between(&stopped.assert_prints("Raise --max-memory").output, "`dynamo-sim ", "`");
+    invoke(&format!("{command} x.json"), backlog).assert_prints("most of it for");
+    invoke("run x.json --max-memory 1GiB", backlog).assert_success();
 }

@@ -27,11 +27,11 @@ fn notices(text: &str) -> Vec<String> {
 }
 
 /// Returns the errors of a scenario with five nodes and the given script.
-fn script(steps: &str) -> String {
+fn script_errors(steps: &str) -> String {
     errors(&scenario(r#""nodes": 5"#, &format!("\"script\": [\n{steps}\n]")))
 }
 
-fn clients(fields: &str) -> String {
+fn client_errors(fields: &str) -> String {
     let group = format!(r#"{{ "name": "users", "arrival": {{ "open": {{ "rate": "10/s" }} }}{fields} }}"#);
     errors(&scenario(r#""nodes": 5"#, &format!("\"duration\": \"10s\",\n\"clients\": [\n{group}\n]")))
 }
@@ -46,7 +46,7 @@ fn assert_errors(errors: &str, expected: &[(&str, &[&str])]) {
 }
 
 #[test]
-fn a_quorum_larger_than_n_is_refused() {
+fn quorum_larger_than_n_is_rejected() {
     assert_errors(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
         &[
@@ -57,7 +57,7 @@ fn a_quorum_larger_than_n_is_refused() {
 }
 
 #[test]
-fn a_quorum_of_zero_is_refused() {
+fn zero_quorum_is_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
         "x.json:3:48: cluster.replication.w",
@@ -66,7 +66,7 @@ fn a_quorum_of_zero_is_refused() {
 }
 
 #[test]
-fn more_replicas_than_members_are_refused() {
+fn more_replicas_than_members_are_rejected() {
     assert_only_error(&errors(&scenario(r#""nodes": 2"#, "")), "x.json:3:12: cluster.replication.n", &["3", "2"]);
     assert_only_error(
         &errors(&scenario(
@@ -79,7 +79,7 @@ fn more_replicas_than_members_are_refused() {
 }
 
 #[test]
-fn a_partial_quorum_is_a_notice() {
+fn partial_quorum_gets_notice() {
     let notices = notices(&scenario(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, ""));
     assert_eq!(notices.len(), 2, "{notices:?}");
     assert_terms(&notices[0], &["cluster.replication:", "r 1", "w 1", "n 3", "`regular`", "`linearizable`"]);
@@ -87,11 +87,11 @@ fn a_partial_quorum_is_a_notice() {
 }
 
 #[test]
-fn counts_of_zero_are_refused() {
+fn zero_counts_are_rejected() {
     assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "1"]);
-    assert_only_error(&clients(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["1", "0"]);
+    assert_only_error(&client_errors(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["1", "0"]);
     assert_only_error(
-        &clients(r#", "keys": { "uniform": { "count": 0 } }"#),
+        &client_errors(r#", "keys": { "uniform": { "count": 0 } }"#),
         "x.json:6:71: clients.users.keys",
         &["0", "1"],
     );
@@ -104,38 +104,38 @@ fn counts_of_zero_are_refused() {
 }
 
 #[test]
-fn an_unknown_name_gets_a_suggestion() {
+fn unknown_name_gets_suggestion() {
     assert_only_error(
-        &script(r#"{ "at": "0s", "cut": { "between": [["n1"], ["n9", "n2"]] } }"#),
+        &script_errors(r#"{ "at": "0s", "cut": { "between": [["n1"], ["n9", "n2"]] } }"#),
         "x.json:5:45: script.0.cut.between.1.0",
         &["node", r#""n9""#, "`n1`"],
     );
     assert_only_error(
-        &script(r#"{ "at": "0s", "crash": { "nodes": "zebra" } }"#),
+        &script_errors(r#"{ "at": "0s", "crash": { "nodes": "zebra" } }"#),
         "x.json:5:35: script.0.crash.nodes",
         &["node", r#""zebra""#, "n1, n2, n3, n4, n5"],
     );
     assert_only_error(
-        &script(r#"{ "at": "0s", "cut": { "between": ["n1", "client:bob"] } }"#),
+        &script_errors(r#"{ "at": "0s", "cut": { "between": ["n1", "client:bob"] } }"#),
         "x.json:5:42: script.0.cut.between.1",
         &["client", r#""bob""#, "none"],
     );
     assert_only_error(
-        &script(r#"{ "at": "0s", "crash": { "nodes": "rack:r7" } }"#),
+        &script_errors(r#"{ "at": "0s", "crash": { "nodes": "rack:r7" } }"#),
         "x.json:5:35: script.0.crash.nodes",
         &["rack", r#""r7""#, "`r1`"],
     );
     assert_only_error(
-        &script(r#"{ "at": "0s", "crash": { "nodes": [] } }"#),
+        &script_errors(r#"{ "at": "0s", "crash": { "nodes": [] } }"#),
         "x.json:5:35: script.0.crash.nodes",
         &["nothing"],
     );
 }
 
 #[test]
-fn a_node_is_on_at_most_one_side_of_a_cut() {
+fn node_is_on_at_most_one_side_of_cut() {
     assert_only_error(
-        &script(r#"{ "name": "c", "at": "0s", "cut": { "between": ["n1", ["n2", "n1"]] } }"#),
+        &script_errors(r#"{ "name": "c", "at": "0s", "cut": { "between": ["n1", ["n2", "n1"]] } }"#),
         "x.json:5:55: script.c.cut.between.1",
         &[r#""n1""#, "script.c.cut.between.0"],
     );
@@ -145,7 +145,7 @@ fn a_node_is_on_at_most_one_side_of_a_cut() {
 }
 
 #[test]
-fn signs_and_infinities_are_refused() {
+fn signs_and_infinities_are_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5"#, r#""network": { "within_region": "-5ms" }"#)),
         "x.json:4:31: network.within_region",
@@ -157,14 +157,14 @@ fn signs_and_infinities_are_refused() {
     }
     assert_first_error(&errors(r#"{ "version": 1, "network": { "loss": .nan } }"#), "x.json:1:38", &[]);
     assert_only_error(
-        &clients(r#", "mix": { "get": -1 }"#),
+        &client_errors(r#", "mix": { "get": -1 }"#),
         "x.json:6:79: clients.users.mix.get",
         &["sign", "-1", "0"],
     );
 }
 
 #[test]
-fn a_percentage_in_place_of_a_fraction_gets_a_hint() {
+fn percentage_instead_of_fraction_gets_hint() {
     let percentage = errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 50 }"#));
     assert_only_error(&percentage, "x.json:4:22: network.loss", &["50", "0", "1", DID_YOU_MEAN, "0.5"]);
     let fraction = errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 1.5 }"#));
@@ -173,7 +173,7 @@ fn a_percentage_in_place_of_a_fraction_gets_a_hint() {
 }
 
 #[test]
-fn impossible_distributions_are_refused() {
+fn impossible_distributions_are_rejected() {
     let delay =
         |dist: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "within_region": {dist} }}"#)));
     assert_only_error(
@@ -226,7 +226,7 @@ fn durations_need_a_unit() {
 }
 
 #[test]
-fn times_that_overflow_are_refused() {
+fn overflowing_times_are_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5"#, r#""duration": "110000d""#)),
         "x.json:4:13: duration",
@@ -241,7 +241,7 @@ fn times_that_overflow_are_refused() {
 }
 
 #[test]
-fn a_misspelt_field_gets_a_suggestion() {
+fn misspelled_field_gets_suggestion() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5, "replicaton": {}"#, "")),
         "x.json:3:26: cluster.replicaton",
@@ -268,7 +268,7 @@ fn a_misspelt_field_gets_a_suggestion() {
 }
 
 #[test]
-fn a_wrong_type_is_refused_with_what_is_allowed() {
+fn type_error_lists_allowed_values() {
     assert_only_error(
         &errors(&scenario(r#""nodes": "5""#, "")),
         "x.json:3:23: cluster.nodes",
@@ -297,7 +297,7 @@ fn a_wrong_type_is_refused_with_what_is_allowed() {
 }
 
 #[test]
-fn a_step_after_the_end_is_refused() {
+fn step_after_end_is_rejected() {
     let late = |step: &str| {
         errors(&scenario(
             r#""nodes": 5"#,
@@ -318,14 +318,14 @@ fn a_step_after_the_end_is_refused() {
 }
 
 #[test]
-fn contradictory_steps_are_refused() {
+fn contradictory_steps_are_rejected() {
     assert_only_error(
-        &script(r#"{ "at": "1s", "restart": { "nodes": "n1" } }"#),
+        &script_errors(r#"{ "at": "1s", "restart": { "nodes": "n1" } }"#),
         "x.json:5:37: script.0.restart.nodes",
         &[r#""n1""#, "running"],
     );
     assert_only_error(
-        &script(
+        &script_errors(
             "{ \"name\": \"a\", \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"name\": \"b\", \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
         "x.json:6:48: script.b.crash.nodes",
@@ -333,30 +333,30 @@ fn contradictory_steps_are_refused() {
     );
     // A node may crash again once `for` has ended its first crash.
     assert_eq!(
-        script(
+        script_errors(
             "{ \"at\": \"1s\", \"for\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
         ""
     );
     assert_only_error(
-        &script(r#"{ "at": "1s", "join": { "node": "n1" } }"#),
+        &script_errors(r#"{ "at": "1s", "join": { "node": "n1" } }"#),
         "x.json:5:33: script.0.join.node",
         &[r#""n1""#, "already", "member"],
     );
     assert_only_error(
-        &script(
+        &script_errors(
             "{ \"at\": \"1s\", \"leave\": { \"node\": \"n1\" } },\n{ \"at\": \"2s\", \"leave\": { \"node\": \"n1\" } }",
         ),
         "x.json:6:34: script.1.leave.node",
         &[r#""n1""#, "not", "member", "step 0"],
     );
     assert_only_error(
-        &script(r#"{ "name": "a", "after": "a", "crash": { "nodes": "n1" } }"#),
+        &script_errors(r#"{ "name": "a", "after": "a", "crash": { "nodes": "n1" } }"#),
         "x.json:5:25: script.a.after",
         &[r#""a""#, "itself"],
     );
     assert_only_error(
-        &script(
+        &script_errors(
             "{ \"name\": \"a\", \"after\": \"b\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"name\": \"b\", \"at\": \"1s\", \"crash\": { \"nodes\": \"n2\" } }",
         ),
         "x.json:5:25: script.a.after",
@@ -365,9 +365,9 @@ fn contradictory_steps_are_refused() {
 }
 
 #[test]
-fn the_order_of_steps_in_the_file_does_not_matter() {
+fn step_order_in_file_does_not_matter() {
     assert_eq!(
-        script(
+        script_errors(
             "{ \"at\": \"2s\", \"restart\": { \"nodes\": \"n1\" } },\n{ \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
         ""
@@ -375,20 +375,20 @@ fn the_order_of_steps_in_the_file_does_not_matter() {
 }
 
 #[test]
-fn an_empty_scenario_is_refused() {
+fn empty_scenario_is_rejected() {
     for text in ["", " \n\t", "\u{feff}", "// nothing"] {
         assert_only_error(&errors(text), "x.json", &["empty"]);
     }
 }
 
 #[test]
-fn a_file_above_the_size_limit_is_refused() {
+fn oversized_file_is_rejected() {
     let text = " ".repeat((64 << 20) + 1);
     assert_only_error(&errors(&text), "x.json", &["67 MB", "64 MiB"]);
 }
 
 #[test]
-fn seeds_are_whole_numbers_of_64_bits() {
+fn seeds_must_be_64_bit_integers() {
     let seed = |seed: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""seed": {seed}"#)));
     assert_eq!(seed("\"0xFF\""), "");
     assert_eq!(seed("18446744073709551615"), "");
@@ -404,7 +404,7 @@ fn seeds_are_whole_numbers_of_64_bits() {
 }
 
 #[test]
-fn a_missing_or_unknown_version_is_refused() {
+fn missing_or_unknown_version_is_rejected() {
     assert_only_error(
         &errors(r#"{ "cluster": { "nodes": 5 } }"#),
         "x.json:1:1",
@@ -418,7 +418,7 @@ fn a_missing_or_unknown_version_is_refused() {
 }
 
 #[test]
-fn an_unreadable_file_is_refused_with_the_reason() {
+fn unreadable_file_is_rejected_with_reason() {
     let folder = folder(&[]);
     let path = |name: &str| folder.path().join(name).to_str().expect("a text").to_string();
     let missing = Disk::open(&path("none.json")).expect_err("it is not there");
@@ -433,7 +433,7 @@ fn an_unreadable_file_is_refused_with_the_reason() {
 }
 
 #[test]
-fn errors_in_data_files_name_the_field_that_reads_them() {
+fn data_file_errors_name_the_referring_field() {
     let text = scenario(
         r#""nodes": 3"#,
         "\"duration\": \"1s\", \"clients\": [\n{ \"name\": \"u\", \"arrival\": { \"trace\": { \"file\": \"ops.csv\" } } }\n]",
@@ -454,7 +454,7 @@ fn errors_in_data_files_name_the_field_that_reads_them() {
 }
 
 #[test]
-fn a_property_that_cannot_hold_is_refused() {
+fn impossible_property_is_rejected() {
     let expect = |cluster: &str, expect: &str| errors(&scenario(cluster, &format!("\"expect\": [\n{expect}\n]")));
     assert_only_error(
         &expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),
@@ -476,7 +476,7 @@ fn a_property_that_cannot_hold_is_refused() {
 }
 
 #[test]
-fn invalid_expectations_are_refused_with_their_location() {
+fn invalid_expectations_are_rejected_with_location() {
     let expect = |expect: &str| {
         let sweep =
             r#""sweep": { "axes": [{ "name": "w", "path": "cluster.replication.w", "values": [1, 2, 3, 4] }] }"#;
@@ -531,7 +531,7 @@ fn invalid_expectations_are_refused_with_their_location() {
 }
 
 #[test]
-fn an_error_in_a_sweep_names_axis_and_point() {
+fn sweep_error_names_axis_and_point() {
     let sweep = |values: &str| {
         errors(&scenario(
             r#""nodes": 5"#,
@@ -565,14 +565,14 @@ fn an_error_in_a_sweep_names_axis_and_point() {
 #[test]
 fn up_to_twenty_errors_are_reported_at_once() {
     let steps: Vec<String> = (1..=30).map(|number| format!("{{ \"at\": {number} }}")).collect();
-    let lines = script(&steps.join(",\n"));
+    let lines = script_errors(&steps.join(",\n"));
     assert_eq!(lines.lines().count(), 21);
     assert!(lines.ends_with("x.json: and 40 more\n"), "{lines}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn numbers_that_would_fill_the_memory_are_refused() {
+fn counts_that_would_exhaust_memory_are_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 4294967295"#, "")),
         "x.json:3:23: cluster.nodes",
@@ -595,7 +595,7 @@ fn numbers_that_would_fill_the_memory_are_refused() {
 }
 
 #[test]
-fn an_error_shows_the_source_line_with_a_marker() {
+fn error_shows_source_line_with_marker() {
     let text = scenario(r#""nodes": 5, "replicaton": {}"#, "");
     let errors = load(&Memory::new("x.json", &text), &[]).expect_err("the field is misspelt");
     let rendered = errors.render();
@@ -608,15 +608,15 @@ fn an_error_shows_the_source_line_with_a_marker() {
 }
 
 #[test]
-fn a_result_file_given_as_a_scenario_is_one_error() {
+fn result_file_as_scenario_gives_one_error() {
     let folder = folder(&[("a.json", &scenario_text("folders/small"))]);
-    folder.ok("run a.json -o run");
-    folder.ok("sweep a.json --seeds 2 -o sweep");
+    folder.run_ok("run a.json -o run");
+    folder.run_ok("sweep a.json --seeds 2 -o sweep");
     folder.write("copy.json", folder.read("run/summary.json"));
     for file in ["run/manifest.json", "run/summary.json", "sweep/summary.json", "copy.json"] {
         let arguments = format!("validate {file}");
-        let message = folder.exits(&arguments, 2, &["scenario.json"]);
+        let message = folder.assert_exit(&arguments, 2, &["scenario.json"]);
         assert_eq!(message.matches(file).count(), 1, "{message}");
     }
-    folder.ok("validate run/scenario.json");
+    folder.run_ok("validate run/scenario.json");
 }

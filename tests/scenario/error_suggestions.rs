@@ -2,11 +2,11 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{copy_of, printed};
+use crate::common::{combined_output, copy_fixtures};
 
 #[test]
-fn guessed_files_get_one_error_for_each_mistake() {
-    let folder = copy_of(&["first"]);
+fn guessed_scenarios_get_one_error_per_mistake() {
+    let folder = copy_fixtures(&["first"]);
     let files: [(&str, &[&str]); 8] = [
         (
             "mixed",
@@ -31,7 +31,7 @@ fn guessed_files_get_one_error_for_each_mistake() {
         ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
     ];
     for (name, fragments) in files {
-        let output = printed(&folder.run(&format!("validate {name}.json")));
+        let output = combined_output(&folder.run(&format!("validate {name}.json")));
         let errors: Vec<_> =
             output.lines().filter(|line| line.starts_with(name) || line.starts_with("error")).collect();
         assert!(
@@ -42,7 +42,7 @@ fn guessed_files_get_one_error_for_each_mistake() {
 }
 
 #[test]
-fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
+fn wrong_shape_or_location_gets_snippet_with_users_value() {
     let mut failures = Vec::new();
     for (fields, expected) in [
         (json!({ "cluster": 7 }), r#""cluster": { "nodes": 7 }"#),
@@ -89,11 +89,11 @@ fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
 }
 
 #[test]
-fn the_rules_of_a_misnamed_section_are_checked_in_the_same_round() {
+fn misnamed_section_is_validated_in_same_pass() {
     let output = errors(&json!({ "version": 2, "cluster": { "nodes": 3 }, "faults": [{ "at": "1s", "crash": "n7" }] }));
     assert!(output.contains("`script`") && output.contains(r#"unknown node "n7""#), "{output}");
 }
 
 fn errors(file: &Json) -> String {
-    crate::common::data_files::with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
+    crate::common::data_files::load_with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
 }

@@ -3,14 +3,14 @@
 use dynamo_sim::Scenario;
 use serde_json::{Map, Value as Json, json};
 
-use crate::common::{Dice, Folder, assert_usage_error, folder, forge, json_files_below, read_json};
+use crate::common::{Folder, TestRng, assert_usage_error, folder, json_files_below, read_json, replace_result_file};
 
 const BASE: &str = r#"{ "version": 2, "name": "base", "about": "The base.", "duration": "1s",
   "cluster": { "nodes": 4, "replication": { "r": 2, "w": 2 }, "storage": { "read": { "exponential": { "mean": "1ms" } }, "write": "2ms" } },
   "network": { "within_region": { "samples": { "file": "data/delays.csv" } }, "client": "3ms" },
   "clients": [ { "name": "a", "rate": "100/s", "keys": 2 }, { "name": "b", "rate": "50/s" } ] }"#;
 
-const OWN: &str = r#"{ "extends": "../common/base.json",
+const CHILD: &str = r#"{ "extends": "../common/base.json",
   "Cluster": { "replication": { "r": 1, "w": 1 }, "storage": { "read": { "uniform": { "min": "1ms", "max": "9ms" } } } },
   "network": { "client": null }, "clients": [ { "name": "c", "rate": "200/s", "keys": 1 } ], "expect": [ "stale.reads = 0" ] }"#;
 
@@ -19,21 +19,25 @@ const MERGED: &str = r#"{ "version": 2, "name": "own", "duration": "1s",
   "network": { "within_region": { "samples": { "file": "common/data/delays.csv" } } },
   "clients": [ { "name": "c", "rate": "200/s", "keys": 1 } ], "expect": [ "stale.reads = 0" ] }"#;
 
-fn files() -> Folder {
+fn scenario_files() -> Folder {
     let data = ("common/data/delays.csv", "1ms\n2ms\n40ms\n");
-    folder(&[("common/base.json", BASE), ("suite/own.json", OWN), ("merged.json", MERGED), data])
+    folder(&[("common/base.json", BASE), ("suite/own.json", CHILD), ("merged.json", MERGED), data])
 }
 
 #[test]
 #[ignore = "slow"]
-fn objects_merge_and_lists_and_forms_replace_also_in_shards_and_in_shrink() {
-    let folder = files();
+fn extends_matches_merged_file_in_shards_and_shrink() {
+    let folder = scenario_files();
     for (file, out) in [("suite/own.json", "own"), ("merged.json", "merged")] {
         let options = "--seeds 4 --set cluster.storage.write=5ms";
         for shard in [1, 2] {
             folder.run(&format!("sweep {file} {options} --shard {shard}/2 -o {out}-{shard}"));
         }
-        folder.exits(&format!("merge {file} {out}-1 {out}-2 --set cluster.storage.write=5ms -o {out}"), 1, &["own"]);
+        folder.assert_exit(
+            &format!("merge {file} {out}-1 {out}-2 --set cluster.storage.write=5ms -o {out}"),
+            1,
+            &["own"],
+        );
         folder.run(&format!("shrink {file} --seed 1 -o {out}.min.json"));
     }
     assert_eq!(folder.read("own/runs.csv"), folder.read("merged/runs.csv"));
@@ -43,20 +47,20 @@ fn objects_merge_and_lists_and_forms_replace_also_in_shards_and_in_shrink() {
     assert!(child.status.success() && digest(&child.stdout) == digest(&merged.stdout), "{child:?}");
     assert_eq!(folder.json("own/summary.json")["about"], "");
     std::fs::remove_dir_all(folder.join("common")).expect("it is there");
-    folder.exits("replay own", 0, &["Reproduced"]);
+    folder.assert_exit("replay own", 0, &["Reproduced"]);
 }
 
 /// Randomly splits an object's fields between a base and a file that extends it. Some override a value in the base.
-fn split(whole: &Map<String, Json>, dice: &mut Dice, is_top: bool) -> [Map<String, Json>; 2] {
+fn split(whole: &Map<String, Json>, rng: &mut TestRng, is_top: bool) -> [Map<String, Json>; 2] {
     let [mut base, mut child] = [Map::new(), Map::new()];
     for (name, value) in whole {
-        let parts = match (value, dice.between(0, 3)) {
+        let parts = match (value, rng.between(0, 3)) {
             _ if is_top && ["name", "about", "claims", "digest"].contains(&name.as_str()) => {
                 [None, Some(value.clone())]
             }
             // Field order determines the numbering of keys and windows, and the base's fields come first.
             (Json::Object(fields), 0..=2) if !["keys", "windows", "origins"].contains(&name.as_str()) => {
-                split(fields, dice, false).map(|part| Some(Json::Object(part)))
+                split(fields, rng, false).map(|part| Some(Json::Object(part)))
             }
             (Json::Array(_), 0) => [Some(json!(["replaced"])), Some(value.clone())],
             (_, 1 | 3) => [Some(value.clone()), None],
@@ -71,15 +75,15 @@ fn split(whole: &Map<String, Json>, dice: &mut Dice, is_top: bool) -> [Map<Strin
 
 #[test]
 #[ignore = "slow"]
-fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
-    let (mut dice, mut count) = (Dice::new(1), 0);
+fn randomly_split_files_merge_to_original() {
+    let (mut rng, mut count) = (TestRng::new(1), 0);
     for path in json_files_below("scenarios") {
         let Json::Object(whole) = read_json(&path) else { continue };
         let text = Json::Object(whole.clone()).to_string();
         if text.contains("\"file\"") || !whole.contains_key("cluster") {
             continue;
         }
-        let [base, mut child] = split(&whole, &mut dice, true);
+        let [base, mut child] = split(&whole, &mut rng, true);
         child.insert("extends".into(), json!("base.json"));
         let folder = folder(&[("base.json", &json!(base).to_string()), ("own.json", &json!(child).to_string())]);
         let scenario = Scenario::load(folder.join("own.json")).expect("it is there");
@@ -99,8 +103,8 @@ fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
 }
 
 #[test]
-fn an_error_names_the_file_and_the_line_that_have_the_value() {
-    let folder = files();
+fn error_names_file_and_line_of_value() {
+    let folder = scenario_files();
     for (file, from, to, expected) in [
         ("common/base.json", "\"write\": \"2ms\"", "\"wrte\": \"2ms\"", &["common/base.json:2:"][..]),
         ("common/base.json", "\"nodes\": 4", "\"nodes\": 0", &["common/base.json:2:25"]),
@@ -134,8 +138,8 @@ fn an_error_names_the_file_and_the_line_that_have_the_value() {
 }
 
 #[test]
-fn an_object_changes_what_a_short_form_stands_for() {
-    let folder = files();
+fn object_overrides_expanded_short_form() {
+    let folder = scenario_files();
     folder.write("common/crashes.json", r#"{ "extends": "base.json", "chaos": ["crash"] }"#);
     folder.write("own.json", r#"{ "extends": "common\\crashes.json", "chaos": { "pause": "on" } }"#);
     let merged = Scenario::load(folder.join("own.json")).expect("it is there");
@@ -144,34 +148,34 @@ fn an_object_changes_what_a_short_form_stands_for() {
 }
 
 #[test]
-fn a_chain_has_at_most_eight_bases() {
+fn chain_has_at_most_eight_bases() {
     let folder = folder(&[("0.json", r#"{ "version": 2, "cluster": { "nodes": 3 } }"#)]);
     (1..10).for_each(|number| {
         folder.write(&format!("{number}.json"), format!(r#"{{ "extends": "{}.json" }}"#, number - 1))
     });
-    folder.ok("validate 8.json");
-    folder.refused("validate 9.json", 2, "at most 8 bases");
+    folder.run_ok("validate 8.json");
+    folder.assert_refused("validate 9.json", 2, "at most 8 bases");
 }
 
 #[test]
 fn stored_results_read_no_base_outside_their_folder() {
-    let folder = files();
+    let folder = scenario_files();
     folder.run("run merged.json -o out");
-    forge(&folder.join("out"), "scenario.json", r#"{ "extends": "../merged.json" }"#);
-    folder.refused("replay out", 2, "no copy");
+    replace_result_file(&folder.join("out"), "scenario.json", r#"{ "extends": "../merged.json" }"#);
+    folder.assert_refused("replay out", 2, "no copy");
 }
 
 /// A quadratic merge would take minutes.
 #[test]
 #[ignore = "slow"]
-fn thousands_of_named_keys_are_merged_by_their_names() {
+fn thousands_of_keys_merge_by_name() {
     let keys = |numbers: std::ops::Range<u32>, value: &str| {
         Map::from_iter(numbers.map(|number| (format!("key{number}"), json!({ "value": value }))))
     };
     let base = json!({ "version": 2, "duration": "1ms", "cluster": { "nodes": 3 }, "keys": keys(0..4_000, "base") });
     let child = json!({ "extends": "base.json", "keys": keys(2_000..6_000, "own") });
     let folder = folder(&[("base.json", &base.to_string()), ("own.json", &child.to_string())]);
-    let merged: Json = serde_json::from_str(&folder.ok("validate own.json --expand")).unwrap();
+    let merged: Json = serde_json::from_str(&folder.run_ok("validate own.json --expand")).unwrap();
     let values = ["key1999", "key2000", "key5999"].map(|key| merged["keys"][key]["value"].as_str().unwrap());
     assert_eq!((merged["keys"].as_object().unwrap().len(), values), (6_000, ["base", "own", "own"]));
 }
@@ -189,22 +193,22 @@ fn percentile_files(points: Json) -> Folder {
 fn inherited_percentiles_are_reported_until_removed() {
     let folder = percentile_files(json!({ "p50": "100us", "p99": "300us" }));
     for command in ["validate own.json", "run own.json"] {
-        folder.exits(command, 0, &["network.client.percentiles", "`p99.9`", "35ms", "base.json"]);
+        folder.assert_exit(command, 0, &["network.client.percentiles", "`p99.9`", "35ms", "base.json"]);
     }
 
     let top = r#"{ "extends": "own.json", "network": { "client": { "percentiles": { "p999": null } } } }"#;
     folder.write("top.json", top);
-    assert!(!folder.exits("validate top.json", 0, &[]).contains("35ms"));
+    assert!(!folder.assert_exit("validate top.json", 0, &[]).contains("35ms"));
 }
 
 #[test]
-fn spellings_of_a_percentile_override_each_other() {
+fn percentile_spellings_override_each_other() {
     let digests = [["p50", "p99.9"], ["median", "p999"], ["P50", "p99_9"]].map(|[median, tail]| {
         let folder = percentile_files(json!({ median: "100us", "p99": "300us", tail: "400us" }));
-        folder.ok("run own.json -o out");
+        folder.run_ok("run own.json -o out");
         folder.json("out/summary.json")["digest"].take()
     });
     assert!(digests.iter().all(|digest| digest.is_string() && *digest == digests[0]), "{digests:?}");
 
-    percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).exits("validate own.json", 2, &["twice"]);
+    percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).assert_exit("validate own.json", 2, &["twice"]);
 }

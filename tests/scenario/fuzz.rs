@@ -25,7 +25,7 @@ use serde_json::{Map, Value, json};
 use crate::common::{folder, json_files, read};
 
 /// Configures proptest with a fixed set of cases, or with fresh random cases if `PROPTEST_CASES` gives their number.
-pub fn cases() -> ProptestConfig {
+pub fn fuzz_config() -> ProptestConfig {
     let mut config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     if std::env::var_os("PROPTEST_CASES").is_none() {
         (config.cases, config.rng_seed) = (64, RngSeed::Fixed(1));
@@ -56,7 +56,7 @@ fn base() -> Value {
 }
 
 /// Simulates the start of the first two settings. Large ones are skipped, since their memory is estimated beforehand.
-fn simulate_some(loaded: &Loaded) {
+fn simulate_briefly(loaded: &Loaded) {
     const LARGEST: u64 = 64 << 20;
     for setting in loaded.settings.iter().take(2).filter(|setting| setting.needs.bytes <= LARGEST) {
         let Ok(built) = run_config(&setting.spec, 3, &loaded.files) else { continue };
@@ -71,12 +71,12 @@ fn simulate_some(loaded: &Loaded) {
 }
 
 /// Loads a scenario and simulates its start. If it is rejected, every error must have a location.
-fn is_taken(text: &str, set: &[(String, String)], files: &[(&str, &str)]) -> Result<(), TestCaseError> {
+fn check_rejected_or_runs(text: &str, set: &[(String, String)], files: &[(&str, &str)]) -> Result<(), TestCaseError> {
     for name in ["x.jsonc", "x.json"] {
         let mut source = Memory::new(name, text);
         source.files = files.iter().map(|(name, text)| (name.to_string(), text.as_bytes().to_vec())).collect();
         match load(&source, set) {
-            Ok(loaded) if name == "x.json" => simulate_some(&loaded),
+            Ok(loaded) if name == "x.json" => simulate_briefly(&loaded),
             Ok(_) => {}
             Err(errors) => {
                 let message = errors.to_string();
@@ -137,13 +137,13 @@ fn extremes(leaf: &Value) -> Vec<String> {
 }
 
 /// Traverses the schema to find its leaves, and builds scenarios that contain a given leaf.
-struct Walk<'a> {
+struct SchemaWalker<'a> {
     defs: &'a Map<String, Value>,
-    found: Vec<(Vec<String>, &'a Value)>,
+    leaves: Vec<(Vec<String>, &'a Value)>,
 }
 
-impl<'a> Walk<'a> {
-    fn resolved(&self, schema: &'a Value) -> &'a Value {
+impl<'a> SchemaWalker<'a> {
+    fn resolve(&self, schema: &'a Value) -> &'a Value {
         match schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()) {
             Some(name) => &self.defs[name],
             None => schema,
@@ -151,7 +151,7 @@ impl<'a> Walk<'a> {
     }
 
     fn walk(&mut self, schema: &'a Value, path: &mut Vec<String>, ancestors: &mut Vec<*const Value>) {
-        let schema = self.resolved(schema);
+        let schema = self.resolve(schema);
         // Limit the nesting of recursive types, such as distributions.
         if ancestors.iter().filter(|other| std::ptr::eq(**other, schema)).count() > 1 {
             return;
@@ -181,14 +181,14 @@ impl<'a> Walk<'a> {
                 path.pop();
             }
         } else {
-            self.found.push((path.clone(), schema));
+            self.leaves.push((path.clone(), schema));
         }
         ancestors.pop();
     }
 
     /// Returns a minimal value that satisfies the schema.
-    fn least(&self, schema: &'a Value, depth: u32) -> Value {
-        let schema = self.resolved(schema);
+    fn minimal_value(&self, schema: &'a Value, depth: u32) -> Value {
+        let schema = self.resolve(schema);
         if depth > 12 {
             return Value::Null;
         }
@@ -196,20 +196,23 @@ impl<'a> Walk<'a> {
             return word.clone();
         }
         if let Some(choices) = schema["oneOf"].as_array() {
-            return self.least(&choices[0], depth + 1);
+            return self.minimal_value(&choices[0], depth + 1);
         }
         let mut fields: Map<String, Value> = Map::new();
         let required = schema["required"].as_array().into_iter().flatten();
         let needed = schema["allOf"][0]["oneOf"][0]["required"].as_array().into_iter().flatten();
         for name in required.chain(needed).filter_map(Value::as_str) {
-            fields.insert(name.into(), self.least(&schema["properties"][name], depth + 1));
+            fields.insert(name.into(), self.minimal_value(&schema["properties"][name], depth + 1));
         }
         match schema["type"].as_str().or(schema["type"][0].as_str()) {
             Some("object") => Value::Object(fields),
-            Some("array") if schema["prefixItems"].is_array() => {
-                schema["prefixItems"].as_array().into_iter().flatten().map(|item| self.least(item, depth + 1)).collect()
-            }
-            Some("array") => json!([self.least(&schema["items"], depth + 1)]),
+            Some("array") if schema["prefixItems"].is_array() => schema["prefixItems"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(|item| self.minimal_value(item, depth + 1))
+                .collect(),
+            Some("array") => json!([self.minimal_value(&schema["items"], depth + 1)]),
             Some("integer" | "number") => json!(1),
             Some("boolean") => json!(true),
             _ => match schema["pattern"].as_str().unwrap_or("") {
@@ -224,8 +227,8 @@ impl<'a> Walk<'a> {
     }
 
     /// Inserts `marker` at `path`, with minimal values around it. Returns `false` if the schema has no such path.
-    fn put(&self, tree: &mut Value, schema: &'a Value, path: &[String], marker: &str) -> bool {
-        let schema = self.resolved(schema);
+    fn insert_marker(&self, tree: &mut Value, schema: &'a Value, path: &[String], marker: &str) -> bool {
+        let schema = self.resolve(schema);
         let Some((step, rest)) = path.split_first() else {
             *tree = json!(marker);
             return true;
@@ -234,7 +237,7 @@ impl<'a> Walk<'a> {
             // Use the alternative that contains the path, replacing the value of any other.
             return choices.iter().any(|choice| {
                 let mut candidate = tree.clone();
-                let fits = self.goes(choice, path, 0) && self.put(&mut candidate, choice, path, marker);
+                let fits = self.has_path(choice, path, 0) && self.insert_marker(&mut candidate, choice, path, marker);
                 if fits {
                     *tree = candidate;
                 }
@@ -244,46 +247,46 @@ impl<'a> Walk<'a> {
         if let Some(field) = schema["properties"].get(step) {
             let is_choice = schema["properties"].as_object().is_some_and(|fields| fields.len() == 1);
             if !tree.is_object() || is_choice && tree.get(step).is_none() {
-                *tree = self.least(schema, 0);
+                *tree = self.minimal_value(schema, 0);
             }
             let child = match tree.get(step) {
                 Some(child) => child.clone(),
-                None => self.least(field, 0),
+                None => self.minimal_value(field, 0),
             };
             tree[step] = child;
-            return self.put(&mut tree[step], field, rest, marker);
+            return self.insert_marker(&mut tree[step], field, rest, marker);
         }
         if let Some(pair) = schema["prefixItems"].as_array() {
             if !tree.is_array() {
-                *tree = self.least(schema, 0);
+                *tree = self.minimal_value(schema, 0);
             }
             let index: usize = step.parse().expect("a place in a list");
-            return self.put(&mut tree[index], &pair[index], rest, marker);
+            return self.insert_marker(&mut tree[index], &pair[index], rest, marker);
         }
         if schema["items"].is_object() {
             if tree.as_array().is_none_or(Vec::is_empty) {
-                *tree = json!([self.least(&schema["items"], 0)]);
+                *tree = json!([self.minimal_value(&schema["items"], 0)]);
             }
-            return self.put(&mut tree[0], &schema["items"], rest, marker);
+            return self.insert_marker(&mut tree[0], &schema["items"], rest, marker);
         }
         if schema["additionalProperties"].is_object() {
             if !tree.is_object() {
                 *tree = json!({});
             }
-            tree[step] = self.least(&schema["additionalProperties"], 0);
-            return self.put(&mut tree[step], &schema["additionalProperties"], rest, marker);
+            tree[step] = self.minimal_value(&schema["additionalProperties"], 0);
+            return self.insert_marker(&mut tree[step], &schema["additionalProperties"], rest, marker);
         }
         false
     }
 
-    fn goes(&self, schema: &'a Value, path: &[String], depth: u32) -> bool {
-        let schema = self.resolved(schema);
+    fn has_path(&self, schema: &'a Value, path: &[String], depth: u32) -> bool {
+        let schema = self.resolve(schema);
         let Some((step, rest)) = path.split_first() else { return true };
         if depth > 24 {
             return false;
         }
         if let Some(choices) = schema["oneOf"].as_array() {
-            return choices.iter().any(|choice| self.goes(choice, path, depth + 1));
+            return choices.iter().any(|choice| self.has_path(choice, path, depth + 1));
         }
         let child = match schema["properties"].get(step) {
             Some(field) => field,
@@ -294,12 +297,12 @@ impl<'a> Walk<'a> {
                 None => return false,
             },
         };
-        self.goes(child, rest, depth + 1)
+        self.has_path(child, rest, depth + 1)
     }
 }
 
 /// If `path` is in the script, adds the time, action and client that the first step lacks.
-fn completed(mut tree: Value, path: &[String]) -> Value {
+fn complete_step(mut tree: Value, path: &[String]) -> Value {
     if path[0] == "script" {
         let step = &mut tree["script"][0];
         if step.get("at").is_none() && step.get("after").is_none() {
@@ -319,28 +322,28 @@ fn completed(mut tree: Value, path: &[String]) -> Value {
 }
 
 /// Returns each pair of a schema leaf and one of its extreme values.
-fn leaves() -> Vec<(Vec<String>, String)> {
+fn leaf_extremes() -> Vec<(Vec<String>, String)> {
     let schema = schema();
-    let mut walk = Walk { defs: schema["$defs"].as_object().expect("definitions"), found: Vec::new() };
+    let mut walk = SchemaWalker { defs: schema["$defs"].as_object().expect("definitions"), leaves: Vec::new() };
     walk.walk(&schema["$defs"]["Spec"], &mut Vec::new(), &mut Vec::new());
-    assert!(walk.found.len() > 400, "the schema has leaves: {}", walk.found.len());
+    assert!(walk.leaves.len() > 400, "the schema has leaves: {}", walk.leaves.len());
     let with_values = |(path, leaf): &(Vec<String>, &Value)| {
         let path = path.clone();
         extremes(leaf).into_iter().map(move |value| (path.clone(), value)).collect::<Vec<_>>()
     };
-    walk.found.iter().flat_map(with_values).collect()
+    walk.leaves.iter().flat_map(with_values).collect()
 }
 
 /// Generates the base scenario with extreme values in one or two leaves, and the fields that these require.
 fn extreme_scenario() -> impl Strategy<Value = Text> {
     let schema = schema();
-    vec(select(leaves()), 1..=2).prop_map(move |chosen| {
-        let walk = Walk { defs: schema["$defs"].as_object().expect("definitions"), found: Vec::new() };
+    vec(select(leaf_extremes()), 1..=2).prop_map(move |chosen| {
+        let walk = SchemaWalker { defs: schema["$defs"].as_object().expect("definitions"), leaves: Vec::new() };
         let mut tree = base();
         for (number, (path, _)) in chosen.iter().enumerate() {
             let mut changed = tree.clone();
-            if walk.put(&mut changed, &schema["$defs"]["Spec"], path, &format!("@{number}@")) {
-                tree = completed(changed, path);
+            if walk.insert_marker(&mut changed, &schema["$defs"]["Spec"], path, &format!("@{number}@")) {
+                tree = complete_step(changed, path);
             }
         }
         let mut text = tree.to_string();
@@ -351,12 +354,12 @@ fn extreme_scenario() -> impl Strategy<Value = Text> {
     })
 }
 
-fn shipped() -> Vec<String> {
+fn shipped_scenarios() -> Vec<String> {
     json_files("scenarios").iter().map(read).collect()
 }
 
 /// Splits a text into words, numbers and single other characters.
-fn pieces(text: &str) -> Vec<&str> {
+fn tokenize(text: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
@@ -369,14 +372,15 @@ fn pieces(text: &str) -> Vec<&str> {
 }
 
 /// Collects the JSON pointers of all values in a tree.
-fn pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
+fn collect_pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
     match value {
         Value::Object(map) => map.iter().for_each(|(name, value)| {
-            pointers(value, format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1")), found)
+            collect_pointers(value, format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1")), found)
         }),
-        Value::Array(list) => {
-            list.iter().enumerate().for_each(|(index, value)| pointers(value, format!("{pointer}/{index}"), found))
-        }
+        Value::Array(list) => list
+            .iter()
+            .enumerate()
+            .for_each(|(index, value)| collect_pointers(value, format!("{pointer}/{index}"), found)),
         _ => {}
     }
     found.push(pointer);
@@ -385,11 +389,11 @@ fn pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
 /// A mutation: its kind, its position, and its replacement value or source position.
 type Edit = (u8, Index, Index);
 
-fn edited(text: &str, (kind, at, by): &Edit) -> String {
+fn apply_edit(text: &str, (kind, at, by): &Edit) -> String {
     if text.is_empty() {
         return String::new();
     }
-    let mut tokens = pieces(text);
+    let mut tokens = tokenize(text);
     match kind {
         // Replace a number with an extreme value.
         0 => {
@@ -414,7 +418,7 @@ fn edited(text: &str, (kind, at, by): &Edit) -> String {
         2 => {
             let Ok(mut tree) = serde_json::from_str::<Value>(text) else { return text.to_string() };
             let mut places = Vec::new();
-            pointers(&tree, String::new(), &mut places);
+            collect_pointers(&tree, String::new(), &mut places);
             let [to, from] = [at, by].map(|choice| places[choice.index(places.len())].as_str());
             let value = tree.pointer(from).expect("it is of this tree").clone();
             *tree.pointer_mut(to).expect("it is of this tree") = value;
@@ -431,15 +435,15 @@ fn edited(text: &str, (kind, at, by): &Edit) -> String {
 }
 
 /// Generates one of `texts` with one or two mutations.
-fn changed(texts: Vec<String>) -> impl Strategy<Value = Text> {
+fn mutated_text(texts: Vec<String>) -> impl Strategy<Value = Text> {
     let edits = vec((0u8..5, any::<Index>(), any::<Index>()), 1..=2);
-    (select(texts), edits).prop_map(|(text, edits)| Text(edits.iter().fold(text, |text, edit| edited(&text, edit))))
+    (select(texts), edits).prop_map(|(text, edits)| Text(edits.iter().fold(text, |text, edit| apply_edit(&text, edit))))
 }
 
 /// Generates `--set` assignments to leaves, to their ancestors, or to arbitrary paths.
 fn assignments() -> impl Strategy<Value = Vec<(String, String)>> {
     // Deeper leaves belong to alternatives that the base scenario does not use.
-    let mut leaves = leaves();
+    let mut leaves = leaf_extremes();
     leaves.retain(|(path, _)| path.len() < 4);
     let odd_values = [
         "{}",
@@ -480,14 +484,14 @@ const HISTORIES: [&str; 3] = [
 ];
 
 /// Returns a campaign of two short runs.
-fn a_campaign() -> Campaign {
+fn sample_campaign() -> Campaign {
     let loaded = load(&Memory::new("x.json", &base().to_string()), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     Campaign::new(loaded, Some((1, 2))).expect("it can be judged")
 }
 
 /// Returns the journal of `sample_campaign`, without checksums.
-fn a_journal() -> String {
-    let campaign = a_campaign();
+fn sample_journal() -> String {
+    let campaign = sample_campaign();
     let directory = folder(&[]);
     let path = directory.path().join("journal");
     let mut written = Journal::begin(&path, &Header::new("00ff".into(), (1, 2), None)).expect("it can be written");
@@ -500,7 +504,7 @@ fn a_journal() -> String {
 }
 
 /// Adds a valid checksum to each line, so that the reader goes on to parse its content.
-fn sealed(text: &str) -> String {
+fn add_checksums(text: &str) -> String {
     let (mut output, mut checksum) = (String::new(), 0u64);
     for line in text.lines() {
         let body = line.strip_suffix('}').unwrap_or(line);
@@ -511,44 +515,44 @@ fn sealed(text: &str) -> String {
 }
 
 proptest! {
-    #![proptest_config(cases())]
+    #![proptest_config(fuzz_config())]
 
     #[test]
-    fn extreme_values_of_every_scenario_field_cause_no_panic(text in extreme_scenario()) {
-        is_taken(&text.0, &[], &[])?;
+    fn extreme_field_values_cause_no_panic(text in extreme_scenario()) {
+        check_rejected_or_runs(&text.0, &[], &[])?;
     }
 
     #[test]
-    fn a_fuzzed_scenario_causes_no_panic(text in changed(shipped())) {
-        is_taken(&text.0, &[], &[])?;
+    fn fuzzed_scenario_causes_no_panic(text in mutated_text(shipped_scenarios())) {
+        check_rejected_or_runs(&text.0, &[], &[])?;
     }
 
     #[test]
     fn fuzzed_set_overrides_cause_no_panic(set in assignments()) {
-        is_taken(&base().to_string(), &set, &[])?;
+        check_rejected_or_runs(&base().to_string(), &set, &[])?;
     }
 
     #[test]
-    fn a_fuzzed_workload_trace_causes_no_panic(trace in changed(vec![TRACE.into()])) {
+    fn fuzzed_workload_trace_causes_no_panic(trace in mutated_text(vec![TRACE.into()])) {
         let mut scenario = base();
         scenario["clients"][0]["arrival"] = json!({ "trace": { "file": "t.csv" } });
-        is_taken(&scenario.to_string(), &[], &[("t.csv", &trace.0)])?;
+        check_rejected_or_runs(&scenario.to_string(), &[], &[("t.csv", &trace.0)])?;
     }
 
     #[test]
-    fn a_fuzzed_history_causes_no_panic_in_parser_or_checker(text in changed(HISTORIES.map(String::from).to_vec())) {
+    fn fuzzed_history_causes_no_panic(text in mutated_text(HISTORIES.map(String::from).to_vec())) {
         if let Ok(history) = histories::parse(&text.0, None) {
             histories::judge::judge(&history, None, 1_000);
         }
     }
 
     #[test]
-    fn a_fuzzed_resume_journal_causes_no_panic(text in changed(vec![a_journal()])) {
+    fn fuzzed_journal_causes_no_panic(text in mutated_text(vec![sample_journal()])) {
         let directory = folder(&[]);
         let path = directory.path().join("journal");
-        std::fs::write(&path, sealed(&text.0)).expect("it can be written");
+        std::fs::write(&path, add_checksums(&text.0)).expect("it can be written");
         let mut aggregate = Aggregate::default();
-        let campaign = a_campaign();
+        let campaign = sample_campaign();
         let _ = journal::read(&path, |_| Ok(()), &mut Codec::new(&campaign), |record, _| aggregate.add(record));
         let _ = campaign.judge(aggregate);
     }
@@ -556,7 +560,7 @@ proptest! {
 
 /// Inputs that could panic or allocate without bound. Each has its expected error, or `""` if it must run to the end.
 #[test]
-fn huge_numbers_in_a_scenario_are_refused_or_run_without_a_panic() {
+fn huge_numbers_are_rejected_or_run_without_panic() {
     let crash = |times: u32| {
         let step = json!({ "at": "1ms", "for": "1ms", "repeat": { "every": "4ms", "times": times }, "crash": { "nodes": "n2" } });
         json!([step]).to_string()

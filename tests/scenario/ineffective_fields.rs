@@ -3,8 +3,8 @@
 use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::exits;
-use crate::common::{Dice, Folder, assert_line, copy, copy_of, folder};
+use crate::common::outcomes::assert_exit;
+use crate::common::{Folder, TestRng, assert_line, copy, copy_fixtures, folder};
 
 const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],
   "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.5 } } }, "sweep": { "axes": { "r": [1, 2] } } }"#;
@@ -16,40 +16,45 @@ fn with_base(fields: &str) -> Folder {
 }
 
 #[test]
-fn faults_after_the_load_get_their_cause_and_the_remedy() {
+fn faults_after_load_get_notice_with_cause_and_fix() {
     const TOO_LATE: &str = "after the load";
-    let (folder, run) = (copy_of(&["verdicts"]), "run ci/scenarios/rolling.json --force");
+    let (folder, run) = (copy_fixtures(&["verdicts"]), "run ci/scenarios/rolling.json --force");
     // The first restart is at 1 s, and the cluster needs 29 s to recover from it, but the load ends at 20 s.
-    assert_line(&folder.screen(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
+    assert_line(&folder.run_expecting(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
     let until_recovered = r#"--set duration={"after_recovery":"1s","at_most":"LIMIT"} --set clients.app.rate=20/s"#;
-    exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "20s")), 0, &["raise `duration.at_most`"]);
-    let output = exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
+    assert_exit(
+        &folder,
+        &format!("{run} {}", until_recovered.replace("LIMIT", "20s")),
+        0,
+        &["raise `duration.at_most`"],
+    );
+    let output = assert_exit(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
     assert!(!output.contains(TOO_LATE), "{output}");
 }
 
 #[test]
-fn an_axis_of_the_base_that_replaces_a_value_is_named() {
+fn base_axis_overriding_value_gets_notice() {
     let with_r = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
     let folder = with_r(3);
     let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
-    assert_line(&folder.screen("run x.json -o out", 0), &warning);
-    exits(&folder, "replay out", 0, &["Reproduced"]);
-    assert!(!exits(&with_r(2), "run x.json", 0, &[]).contains(NO_EFFECT));
+    assert_line(&folder.run_expecting("run x.json -o out", 0), &warning);
+    assert_exit(&folder, "replay out", 0, &["Reproduced"]);
+    assert!(!assert_exit(&with_r(2), "run x.json", 0, &[]).contains(NO_EFFECT));
 }
 
 #[test]
-fn a_range_of_seeds_in_the_base_that_replaces_a_seed_is_named() {
+fn base_seed_range_overriding_seed_gets_notice() {
     let folder = with_base(r#""seed": 50"#);
-    assert!(!exits(&folder, "validate x.json", 0, &[]).contains(NO_EFFECT));
+    assert!(!assert_exit(&folder, "validate x.json", 0, &[]).contains(NO_EFFECT));
     folder.write("base.json", BASE.replace(r#""axes""#, r#""seeds": "1..2", "axes""#));
-    assert_line(&folder.screen("validate x.json", 0), &["seed ", NO_EFFECT]);
+    assert_line(&folder.run_expecting("validate x.json", 0), &["seed ", NO_EFFECT]);
 }
 
 #[test]
-fn a_null_among_the_values_of_an_axis_is_named() {
+fn null_axis_value_gets_notice() {
     for (axis, label) in [(r#""chaos": [null, ["crash"]]"#, "chaos"), (r#""w": [1, null, 2]"#, "w")] {
         let folder = with_base(&format!(r#""sweep": {{ "axes": {{ {axis} }} }}"#));
-        exits(
+        assert_exit(
             &folder,
             "run x.json",
             0,
@@ -57,46 +62,46 @@ fn a_null_among_the_values_of_an_axis_is_named() {
         );
     }
     let folder = with_base(r#""sweep": { "axes": { "w": [null, 1, 2] } }"#);
-    exits(&folder, "run x.json --where w=2 --where r=1", 0, &["W=2"]);
-    assert!(!exits(&folder, "validate base.json --set sweep.axes.r.values.0=null", 0, &[]).contains("null"));
+    assert_exit(&folder, "run x.json --where w=2 --where r=1", 0, &["W=2"]);
+    assert!(!assert_exit(&folder, "validate base.json --set sweep.axes.r.values.0=null", 0, &[]).contains("null"));
 }
 
 #[test]
-fn a_conflict_with_the_base_names_it_and_the_way_out() {
+fn conflict_with_base_names_file_and_fix() {
     let folder = with_base(r#""network": { "within_region": { "lognormal": { "p99": "5ms" } } }"#);
-    folder.refused_with("run x.json", 2, &["`sigma`", "base.json", r#"`"sigma": null`"#]);
+    folder.assert_refused_with("run x.json", 2, &["`sigma`", "base.json", r#"`"sigma": null`"#]);
     folder.write("x.json", folder.read("x.json").replace(r#""p99""#, r#""sigma": null, "p99""#));
-    exits(&folder, "run x.json", 0, &[]);
+    assert_exit(&folder, "run x.json", 0, &[]);
 }
 
 #[test]
-fn shrink_points_a_seed_of_check_to_chaos() {
-    let folder = copy_of(&["verdicts"]);
-    exits(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
-    let output = exits(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+fn shrink_suggests_chaos_for_passing_seed() {
+    let folder = copy_fixtures(&["verdicts"]);
+    assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
+    let output = assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
     assert!(!output.contains("add --chaos"), "{output}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn replicas_that_differ_while_hints_wait_are_inconclusive() {
-    let (folder, check) = (copy_of(&["verdicts"]), "check no-settle.json --seeds 12..12");
-    exits(&folder, check, 3, &["convergence", "raise `settle`"]);
-    exits(&folder, &format!("{check} --set settle=10min"), 0, &[]);
+fn divergence_with_pending_hints_is_inconclusive() {
+    let (folder, check) = (copy_fixtures(&["verdicts"]), "check no-settle.json --seeds 12..12");
+    assert_exit(&folder, check, 3, &["convergence", "raise `settle`"]);
+    assert_exit(&folder, &format!("{check} --set settle=10min"), 0, &[]);
     // Without hints and repair, the replicas never converge.
     let lasting =
         "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
-    exits(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
+    assert_exit(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
 }
 
 #[test]
-fn an_axis_of_version_1_replaces_the_whole_object() {
-    let folder = copy_of(&["verdicts"]);
+fn version_1_axis_replaces_whole_object() {
+    let folder = copy_fixtures(&["verdicts"]);
     let notice = "in version 1";
     let parts = ["sweep.axes.fault:", notice, "script.down.crash.nodes"];
-    assert_line(&folder.screen("run restart.json -o out", 0), &parts);
-    exits(&folder, "replay out", 0, &["Reproduced"]);
-    assert_line(&folder.screen("run restart.json --axis w=1 --where fault=restart", 0), &parts);
+    assert_line(&folder.run_expecting("run restart.json -o out", 0), &parts);
+    assert_exit(&folder, "replay out", 0, &["Reproduced"]);
+    assert_line(&folder.run_expecting("run restart.json --axis w=1 --where fault=restart", 0), &parts);
     // The only replica keeps `"disk": "lost"`, so its writes are lost.
     let one = "run restart.json --set sweep=null --set expect.0.where=null";
     for command in [
@@ -104,17 +109,17 @@ fn an_axis_of_version_1_replaces_the_whole_object() {
         format!("{one} --set script.down.crash=n1"),
         format!("{one} --axis script.down.crash=n1,n2"),
     ] {
-        assert!(!exits(&folder, &command, 1, &[]).contains(notice), "{command}");
+        assert!(!assert_exit(&folder, &command, 1, &[]).contains(notice), "{command}");
     }
     folder.write("restart.json", folder.read("restart.json").replace(r#", "disk": "lost""#, ""));
-    assert!(!exits(&folder, "validate restart.json", 0, &[]).contains(notice));
+    assert!(!assert_exit(&folder, "validate restart.json", 0, &[]).contains(notice));
 }
 
 #[test]
-fn results_of_0_11_replay_by_its_rule() {
+fn results_of_0_11_replay_with_old_semantics() {
     let folder = folder(&[]);
-    copy(&crate::common::released("e9d9a48/short-forms"), folder.path());
-    exits(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
+    copy(&crate::common::released_path("e9d9a48/short-forms"), folder.path());
+    assert_exit(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
 }
 
 /// Returns paths with three non-default values each. Some paths are nested in others.
@@ -140,7 +145,7 @@ fn leaves(path: &str, value: &Json) -> Vec<(String, Json)> {
 }
 
 /// A value that a file or one of its axes assigns.
-struct Written {
+struct Assignment {
     file: u64,
     axis: Option<String>,
     /// The path of the whole subtree that the assignment replaces.
@@ -149,7 +154,7 @@ struct Written {
 }
 
 /// Writes `0.json`, which extends `1.json`, which extends `2.json`. Returns their assignments.
-fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
+fn write_random_files(rng: &mut TestRng, folder: &Folder) -> Vec<Assignment> {
     let (mut written, mut axes) = (Vec::new(), Vec::new());
     for file in 0..3 {
         let mut json = json!({ "extends": format!("{}.json", file + 1) });
@@ -157,22 +162,22 @@ fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
             json = serde_json::from_str(&BASE.replace(r#""r": [1, 2]"#, "")).unwrap();
             json["cluster"]["replication"] = json!({ "n": 4 });
         }
-        for _ in 0..dice.between(0, 3) {
-            let (path, values) = dice.pick(&fields());
+        for _ in 0..rng.between(0, 3) {
+            let (path, values) = rng.pick(&fields());
             let mut add = |axis: Option<String>, value: &Json| {
-                written.extend(leaves(path, value).into_iter().map(|leaf| Written {
+                written.extend(leaves(path, value).into_iter().map(|leaf| Assignment {
                     file,
                     axis: axis.clone(),
                     path,
                     leaf,
                 }));
             };
-            if dice.between(0, 1) == 0 && !axes.contains(&path) {
+            if rng.between(0, 1) == 0 && !axes.contains(&path) {
                 axes.push(path);
                 values[..2].iter().for_each(|value| add(Some(path.into()), value));
                 json["sweep"]["axes"][path] = values[..2].into();
             } else {
-                let value = dice.pick(&values);
+                let value = rng.pick(&values);
                 add(None, &value);
                 *path.split('.').fold(&mut json, |json, step| &mut json[step]) = value;
             }
@@ -187,11 +192,11 @@ fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
 
 #[test]
 #[ignore = "slow"]
-fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
+fn every_random_value_takes_effect_or_gets_notice() {
     let mut noticed = 0;
     for seed in 0..300 {
         let folder = folder(&[]);
-        let written = drawn_files(&mut Dice::new(seed), &folder);
+        let written = write_random_files(&mut TestRng::new(seed), &folder);
         let scenario = dynamo_sim::Scenario::load(folder.join("0.json")).unwrap();
         let Ok(loaded) = load(scenario.source(), &[]) else { continue };
         let runs: Vec<_> = loaded
@@ -199,9 +204,9 @@ fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
             .iter()
             .map(|setting| serde_json::from_str::<Json>(&setting.spec.to_string()).unwrap())
             .collect();
-        for Written { file, axis, leaf: (path, value), .. } in &written {
+        for Assignment { file, axis, leaf: (path, value), .. } in &written {
             let is_run = runs.iter().any(|run| path.split('.').fold(run, |json, step| &json[step]) == value);
-            let replaces = |other: &&Written| {
+            let replaces = |other: &&Assignment| {
                 let is_stronger =
                     other.file < *file || other.file == *file && other.axis.is_some() && other.axis != *axis;
                 is_stronger && path.starts_with(if other.axis.is_some() { other.path } else { &other.leaf.0 })

@@ -4,40 +4,40 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::json;
 
-use crate::common::data_files::{ROUND_TRIPS, SAMPLES, fixture_file, with_data};
+use crate::common::data_files::{ROUND_TRIPS, SAMPLES, fixture_file, load_with_data};
 use crate::common::{assert_terms, config, folder, read};
 
 #[track_caller]
-fn assert_refused(scenario: &str, data: impl Into<Vec<u8>>, terms: &[&str]) {
-    let errors = with_data(scenario, data).expect_err("the input is past a limit");
+fn assert_rejected(scenario: &str, data: impl Into<Vec<u8>>, terms: &[&str]) {
+    let errors = load_with_data(scenario, data).expect_err("the input is past a limit");
     assert_terms(&errors, terms);
 }
 
 #[test]
-fn a_histogram_log_with_a_false_length_or_count_is_refused() {
-    assert_refused(SAMPLES, fixture_file("length.hlog"), &["data:3:", "damaged"]);
-    assert_refused(SAMPLES, fixture_file("counts.hlog"), &["data:3:", "2^64"]);
+fn histogram_log_with_bad_length_or_count_is_rejected() {
+    assert_rejected(SAMPLES, fixture_file("length.hlog"), &["data:3:", "damaged"]);
+    assert_rejected(SAMPLES, fixture_file("counts.hlog"), &["data:3:", "2^64"]);
 }
 
 #[test]
-fn tables_and_scenarios_have_limits_that_the_manual_states() {
+fn table_and_scenario_limits_match_manual() {
     let names: Vec<String> = (0..2_000).map(|number| format!("r{number}")).collect();
-    assert_refused(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), &["1024 regions"]);
-    assert_refused(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), &["1024 regions"]);
-    assert_refused(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), &["4096 columns"]);
-    assert_refused(&json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
-    assert_refused(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304 values"]);
+    assert_rejected(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), &["1024 regions"]);
+    assert_rejected(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), &["1024 regions"]);
+    assert_rejected(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), &["4096 columns"]);
+    assert_rejected(&json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
+    assert_rejected(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304 values"]);
     let nested = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
-    assert_refused(&nested.to_string(), "", &["16 times"]);
+    assert_rejected(&nested.to_string(), "", &["16 times"]);
     let page = read("docs/reference/limits.md");
     assert!(["1 024", "4 096", "256", "2^22", "| 16 |", "1 GiB"].iter().all(|limit| page.contains(limit)));
 }
 
 #[test]
-fn a_huge_history_is_refused_unread() {
+fn huge_history_is_rejected_without_reading() {
     let folder = folder(&[]);
     std::fs::File::create(folder.join("h")).and_then(|file| file.set_len(2 << 30)).expect("a sparse file");
-    folder.refused("history h", 2, "1024 MiB");
+    folder.assert_refused("history h", 2, "1024 MiB");
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn seconds_to_print(group_count: usize) -> f64 {
     let clients: Vec<_> = (0..group_count).map(group).collect();
     let scenario = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": clients });
     let folder = folder(&[("a.json", &scenario.to_string())]);
-    folder.ok("run a.json -q -o out");
+    folder.run_ok("run a.json -q -o out");
 
     let mut shell = std::process::Command::new("bash");
     shell.args(["-c", r#"TIMEFORMAT=%U; time "$0" report out --text 2>&1"#]).arg(tested_program());
@@ -77,7 +77,7 @@ fn seconds_to_print(group_count: usize) -> f64 {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn printing_time_is_linear_in_the_number_of_client_groups() {
+fn print_time_is_linear_in_client_groups() {
     let few = seconds_to_print(50);
     let many = seconds_to_print(750);
     // Linear growth gives a factor of 15, and quadratic growth 225. The constant allows for the clock's resolution.

@@ -2,32 +2,32 @@
 
 use dynamo_sim::scenario::needs::ALLOWED;
 
-use crate::common::data_files::{TRACE, with_data};
+use crate::common::data_files::{TRACE, load_with_data};
 use crate::common::{folder, load_text};
 
-const CLOSED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
+const CLOSED_LOOP: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
     "clients": [{ "name": "u", "count": 2000, "arrival": "closed" }] }"#;
 
 #[test]
-fn multi_gets_that_would_not_fit_are_refused() {
+fn oversized_multi_gets_are_rejected() {
     let expected = ["clients.u.fan_out", "requests in flight"];
-    folder(&[("a.json", CLOSED)]).exits("validate a.json --set clients.u.fan_out=10000", 2, &expected);
+    folder(&[("a.json", CLOSED_LOOP)]).assert_exit("validate a.json --set clients.u.fan_out=10000", 2, &expected);
 }
 
 #[test]
-fn the_estimate_knows_that_one_closed_loop_client_touches_few_keys() {
+fn estimate_allows_for_single_client_touching_few_keys() {
     let folder = folder(&[("threads.properties", "recordcount=2000000\nthreadcount=1\n")]);
-    folder.ok("import threads.properties -o a.json");
+    folder.run_ok("import threads.properties -o a.json");
     // Its peak is 171 MB.
-    folder.ok("validate a.json --max-memory 342MB");
+    folder.run_ok("validate a.json --max-memory 342MB");
 }
 
 #[test]
-fn the_estimate_accounts_for_fields_that_multiply_or_limit_memory() {
+fn estimate_accounts_for_fields_that_scale_or_bound_memory() {
     let is_refused = |fields: &str| {
         let fields = format!("duration=1h {fields}").replace("u.", "clients.u.");
         let set: Vec<_> = fields.split(' ').filter_map(|field| field.split_once('=')).collect();
-        load_text(CLOSED, &set).settings[0].needs.bytes > ALLOWED
+        load_text(CLOSED_LOOP, &set).settings[0].needs.bytes > ALLOWED
     };
     let open = r#"u.arrival={"open":{"rate":"1000/s"}} u.keys=new"#;
     for (fits, more) in [
@@ -56,10 +56,10 @@ fn the_estimate_accounts_for_fields_that_multiply_or_limit_memory() {
 }
 
 #[test]
-fn a_trace_needs_memory_for_the_rows_that_are_replayed() {
+fn trace_estimate_counts_only_replayed_rows() {
     let rows: String = (0..5_000).map(|row| format!("{row}ms,put,k{row}\n")).collect();
     let [part, whole] = ["1s", "5s"].map(|duration| {
-        with_data(&TRACE.replace("1s", duration), format!("at,op,key\n{rows}")).unwrap().settings[0].needs.bytes
+        load_with_data(&TRACE.replace("1s", duration), format!("at,op,key\n{rows}")).unwrap().settings[0].needs.bytes
     });
     assert!((1_000..2_000).contains(&((whole - part) / 4_000)), "{part} and {whole}");
 }
@@ -72,26 +72,26 @@ mod drawn {
     use dynamo_sim::kernel::rng::{Purpose, Stream};
     use serde_json::{Value as Json, json};
 
-    use crate::common::{Process, folder, load_text, other_build, printed, program, status, wait_until};
+    use crate::common::{Process, combined_output, folder, load_text, program, program_from_env, status, wait_until};
 
     #[test]
     #[ignore = "slow"]
-    fn the_estimate_is_near_the_peaks_of_a_few_scenarios() {
-        compare([5, 6, 9]);
+    fn estimate_is_near_peaks_of_three_scenarios() {
+        assert_estimates_near_peaks([5, 6, 9]);
     }
 
     #[test]
     #[ignore = "too slow for CI: forty runs of some seconds each"]
-    fn the_estimate_is_near_the_peaks_of_forty_scenarios() {
-        compare(100..140);
+    fn estimate_is_near_peaks_of_forty_scenarios() {
+        assert_estimates_near_peaks(100..140);
     }
 
     /// An estimate of at most four times the peak rejects no run that needs under 1 GiB.
     #[allow(clippy::disallowed_macros, reason = "the manual quotes the extremes that it prints")]
-    fn compare(seeds: impl IntoIterator<Item = u64>) {
+    fn assert_estimates_near_peaks(seeds: impl IntoIterator<Item = u64>) {
         let is_off = |seed: &u64| {
-            let text = scenario(*seed).to_string();
-            let (estimate, peak) = (load_text(&text, &[]).settings[0].needs.bytes as f64, peak(&text) as f64);
+            let text = random_scenario(*seed).to_string();
+            let (estimate, peak) = (load_text(&text, &[]).settings[0].needs.bytes as f64, peak_rss(&text) as f64);
             println!("seed {seed}: {:.2} times the peak of {:.0} MB: {text}", estimate / peak, peak / 1e6);
             !(0.5..=4.0).contains(&(estimate / peak))
         };
@@ -100,16 +100,16 @@ mod drawn {
     }
 
     #[test]
-    fn many_groups_regions_and_windows_take_what_the_estimate_says() {
+    fn estimate_is_near_peak_with_many_groups_regions_and_windows() {
         let text = crate::common::read("tests/data/growth/slices-large.json");
-        let (estimate, peak) = (load_text(&text, &[]).settings[0].needs.bytes, peak(&text));
+        let (estimate, peak) = (load_text(&text, &[]).settings[0].needs.bytes, peak_rss(&text));
         assert!(peak < 400_000_000 && (peak / 2..2 * peak).contains(&estimate), "{estimate} bytes for {peak}");
     }
 
     /// Returns the peak resident set size of a run in bytes. Uses the build in `DYNAMO_SIM` if that is set.
-    fn peak(text: &str) -> u64 {
+    fn peak_rss(text: &str) -> u64 {
         let folder = folder(&[("a.json", text)]);
-        let mut command = other_build().map_or_else(|| program(&[], folder.path()), Command::new);
+        let mut command = program_from_env().map_or_else(|| program(&[], folder.path()), Command::new);
         command.args(["run", "a.json", "-q", "-o", "out", "--max-memory", "1TB"]).current_dir(folder.path());
         let mut process = Process::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
         let (file, mut peak) = (format!("/proc/{}/status", process.child.id()), 0);
@@ -120,7 +120,7 @@ mod drawn {
             process.has_ended()
         });
         let output = process.output();
-        assert_eq!(status(&output), 0, "{text}\n{}", printed(&output));
+        assert_eq!(status(&output), 0, "{text}\n{}", combined_output(&output));
         peak
     }
 
@@ -129,7 +129,7 @@ mod drawn {
     }
 
     /// Generates about 100,000 operations, which take a few times the program's base memory. Odd seeds are closed-loop.
-    fn scenario(seed: u64) -> Json {
+    fn random_scenario(seed: u64) -> Json {
         let draws = &mut Stream::new(seed, Purpose::Placement, 0);
         let (groups, fan_out) = (pick(draws, &[1, 1, 4]), pick(draws, &[1, 1, 30, 1_000]));
         let arrivals = 100_000 / groups / fan_out;

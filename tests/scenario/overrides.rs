@@ -23,7 +23,7 @@ fn errors(file: &Json) -> String {
 }
 
 #[test]
-fn a_number_of_keys_sets_the_count_of_the_form_that_is_there() {
+fn key_count_override_keeps_key_distribution() {
     let forms = |count: u32| {
         [
             json!({ "zipf": { "count": count, "exponent": 1.2 } }),
@@ -47,23 +47,23 @@ fn a_number_of_keys_sets_the_count_of_the_form_that_is_there() {
 }
 
 #[test]
-fn the_short_form_of_an_action_keeps_its_other_fields() {
+fn short_form_action_override_keeps_other_fields() {
     let script = |set| load_text(&with_keys(&json!(9)), &[set]).base.script;
     assert!(script(("script.down.crash", "n3")) == script(("script.down.crash", r#"{"nodes":"n3","disk":"lost"}"#)));
     assert!(script(("script.down.crash", "n3")) != script(("script.down.crash", r#"{"nodes":"n3"}"#)));
 }
 
 #[test]
-fn released_results_whose_override_replaced_the_keys_replay_as_they_ran() {
+fn released_results_with_keys_override_replay() {
     let folder = folder(&[]);
-    copy(&crate::common::released("a26844c/keys"), &folder.join("old"));
+    copy(&crate::common::released_path("a26844c/keys"), &folder.join("old"));
     for results in ["set", "axis"] {
-        folder.exits(&format!("replay old/{results}"), 0, &["Reproduced"]);
+        folder.assert_exit(&format!("replay old/{results}"), 0, &["Reproduced"]);
     }
 }
 
 #[test]
-fn one_value_that_looks_like_several_gets_a_notice() {
+fn single_value_resembling_list_gets_notice() {
     let notices = |set| load_text(&with_keys(&json!(9)), &[set]).notices.join("\n");
     for (set, reading) in [
         (("r", "[1,2,3]"), "must all be met"),
@@ -78,7 +78,7 @@ fn one_value_that_looks_like_several_gets_a_notice() {
 }
 
 /// Adds the invalid fields `mistaken` at `pointer`, and returns the scenario with the first suggested fix instead.
-fn as_advised(pointer: &str, mistaken: &Json) -> Json {
+fn apply_advice(pointer: &str, mistaken: &Json) -> Json {
     let mut file = scenario(&json!({}), &json!({}));
     let clean = file.clone();
     file.pointer_mut(pointer).unwrap().as_object_mut().unwrap().extend(mistaken.as_object().unwrap().clone());
@@ -99,7 +99,7 @@ fn merge(target: &mut Json, new: Json) {
 }
 
 #[test]
-fn following_the_advice_gives_what_the_words_said() {
+fn following_advice_gives_intended_scenario() {
     let group_cases = [
         (json!({ "writes": 0.1 }), json!({ "mix": { "get": 0.9, "put": 0.1 } })),
         (json!({ "write_percent": 0.5 }), json!({ "mix": { "get": 0.995, "put": 0.005 } })),
@@ -125,14 +125,14 @@ fn following_the_advice_gives_what_the_words_said() {
     let groups = group_cases.map(|(mistaken, intended)| ("/clients/0", mistaken, scenario(&json!({}), &intended)));
     let clusters = cluster_cases.map(|(mistaken, intended)| ("/cluster", mistaken, scenario(&intended, &json!({}))));
     for (pointer, mistaken, intended) in groups.into_iter().chain(clusters) {
-        let advised = as_advised(pointer, &mistaken);
+        let advised = apply_advice(pointer, &mistaken);
         let [actual, expected] = [&advised, &intended].map(|file| load_text(&file.to_string(), &[]).base);
         assert!(actual == expected, "{mistaken} became {advised}");
     }
 }
 
 #[test]
-fn no_example_reverses_a_switch() {
+fn advice_never_inverts_a_switch() {
     for cluster in [json!({ "reads": { "hedge": true } }), json!({ "speculative_retry": true })] {
         let message = errors(&scenario(&cluster, &json!({})));
         assert!(!message.contains("write `"), "{message}");
@@ -144,7 +144,7 @@ fn no_example_reverses_a_switch() {
 }
 
 #[test]
-fn the_only_weight_of_a_mix_is_not_taken_for_a_share_in_silence() {
+fn single_fractional_mix_weight_gets_notice() {
     let notices = |mix| load_text(&scenario(&json!({}), &json!({ "mix": mix })).to_string(), &[]).notices.join("\n");
     assert!(notices(json!({ "put": 0.1 })).contains("all operations"));
     assert!(!notices(json!({ "put": 1 })).contains("all operations"));
@@ -152,7 +152,7 @@ fn the_only_weight_of_a_mix_is_not_taken_for_a_share_in_silence() {
 }
 
 #[test]
-fn a_statistic_in_other_words_is_answered_with_the_same_statistic() {
+fn statistic_synonyms_get_matching_suggestion() {
     let expecting = |statistic: &str| {
         let mut file = scenario(&json!({}), &json!({}));
         file["expect"] = json!([{ "metric": format!("get.latency.{statistic}"), "below": "1s" }]);
@@ -180,7 +180,7 @@ fn a_statistic_in_other_words_is_answered_with_the_same_statistic() {
 }
 
 #[test]
-fn objects_are_values_of_an_axis() {
+fn axis_accepts_object_values() {
     let values = r#"{"cluster.anti_entropy":["off",{"every":"5s"}],"clients.0.mix":[{"get":95,"update":5}]}"#;
     let sweep = load_text(&with_keys(&json!(9)), &[("sweep.axes", values)]);
     let set = [("cluster.anti_entropy", r#"{"every":"5s"}"#), ("clients.0.mix", r#"{"get":95,"update":5}"#)];
@@ -193,12 +193,12 @@ fn objects_are_values_of_an_axis() {
 }
 
 #[test]
-fn axes_take_values_as_they_are_typed_and_paths_that_end_alike() {
+fn axes_accept_loose_values_and_paths_with_same_suffix() {
     let folder = folder(&[("a.json", &with_keys(&json!(9)))]);
     let axes = "--axis cluster.hints=True,False --axis cluster.coordination.timeout=1s --axis clients.0.timeout=2s";
-    folder.exits(&format!("sweep a.json {axes} -o out"), 0, &["2 settings"]);
-    folder.refused("sweep a.json --axis clients.0.keys=500,1,000", 2, "write 1000 for 1,000");
-    folder.exits("sweep a.json --axis script.down.for=01ms,05ms", 0, &["2 settings"]);
+    folder.assert_exit(&format!("sweep a.json {axes} -o out"), 0, &["2 settings"]);
+    folder.assert_refused("sweep a.json --axis clients.0.keys=500,1,000", 2, "write 1000 for 1,000");
+    folder.assert_exit("sweep a.json --axis script.down.for=01ms,05ms", 0, &["2 settings"]);
     let runs = folder.table("out/runs.csv");
     assert_eq!([&runs[0]["coordination_timeout"], &runs[0]["clients_0_timeout"]], ["1s", "2s"]);
     let digest = |row: usize| &runs[row]["digest"];
@@ -211,17 +211,17 @@ fn axes_take_values_as_they_are_typed_and_paths_that_end_alike() {
 }
 
 #[test]
-fn a_slow_network_applies_once_between_two_slow_nodes() {
+fn network_slowdown_applies_once_between_slow_nodes() {
     let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
         "network": { "client": "0s", "within_region": "1ms" }, "clients": [{ "rate": "100/s", "mix": { "get": 1 } }],
         "script": [{ "at": "0s", "slow": { "nodes": "all", "network": 3 } }],
         "expect": ["get.latency.p50 < 6.1ms", "get.latency.p50 > 5.9ms"] }"#;
-    folder(&[("a.json", file)]).ok("run a.json");
+    folder(&[("a.json", file)]).run_ok("run a.json");
 }
 
 /// Each of the three nodes of the clients' rack is a replica of a third of the keys. Those of n1 go to other racks.
 #[test]
-fn a_ring_aware_client_prefers_any_replica_to_a_nearer_node_under_a_strict_quorum() {
+fn ring_aware_client_prefers_replica_to_nearer_node_under_strict_quorum() {
     let file = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "4s",
         "cluster": { "nodes": 9, "racks": 3,
             "ring": { "owners": ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"] } },
@@ -229,7 +229,7 @@ fn a_ring_aware_client_prefers_any_replica_to_a_nearer_node_under_a_strict_quoru
             "routing": { "ring_aware": { "order": "nearest", "among": "all" } } }],
         "script": [{ "at": "0s", "crash": "n1" }],
         "expect": ["coordinator.share at n4 < 0.37", "coordinator.share at n4 > 0.29"] }"#;
-    folder(&[("a.json", file)]).ok("run a.json");
+    folder(&[("a.json", file)]).run_ok("run a.json");
 }
 
 const TWO_REGIONS: &str = r#"{ "version": 2, "duration": "1s", "clients": [{ "rate": "20/s" }],
@@ -237,7 +237,7 @@ const TWO_REGIONS: &str = r#"{ "version": 2, "duration": "1s", "clients": [{ "ra
     "network": { "between_regions": "5ms" } }"#;
 
 #[test]
-fn what_has_one_clear_meaning_gives_the_scenario_of_its_long_form() {
+fn unambiguous_short_forms_match_long_forms() {
     for (path, short, long) in [
         ("n", r#"{"dc1":3,"dc2":2}"#, r#"{"per_region":{"dc1":3,"dc2":2}}"#),
         (
@@ -260,7 +260,7 @@ fn what_has_one_clear_meaning_gives_the_scenario_of_its_long_form() {
 }
 
 #[test]
-fn the_contacted_node_coordinates_by_default_only_where_a_write_is_local() {
+fn contacted_node_coordinates_by_default_only_for_local_writes() {
     let coordination = |set: &[(&str, &str)]| load_text(TWO_REGIONS, set).settings[0].spec.cluster.coordination.clone();
     let contacted = coordination(&[("cluster.coordination.write_coordinator", "contacted")]);
     assert!(["w", "clients.0.w"].iter().all(|path| coordination(&[(path, "local_quorum")]) == contacted));
@@ -268,14 +268,14 @@ fn the_contacted_node_coordinates_by_default_only_where_a_write_is_local() {
 }
 
 #[test]
-fn a_released_sweep_that_skipped_a_local_level_replays_as_it_ran() {
+fn released_sweep_that_skipped_local_level_replays() {
     let folder = folder(&[]);
-    copy(&crate::common::released("a26844c/local"), &folder.join("old"));
-    folder.exits("replay old", 0, &["Reproduced"]);
+    copy(&crate::common::released_path("a26844c/local"), &folder.join("old"));
+    folder.assert_exit("replay old", 0, &["Reproduced"]);
 }
 
 #[test]
-fn no_fragment_is_offered_for_a_share_that_it_might_change() {
+fn no_snippet_is_suggested_if_it_could_change_mix() {
     for group in [json!({ "read_ratio": 0.8, "mix": { "get": 1, "put": 1 } }), json!({ "reads": 3, "writes": 1 })] {
         let message = errors(&scenario(&json!({}), &group));
         assert!(
@@ -319,15 +319,15 @@ fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
 }
 
 #[test]
-fn stale_reads_in_one_setting_do_not_pass_in_silence() {
+fn stale_reads_in_one_setting_are_reported() {
     let folder = folder(&[("a.json", TWO_REGIONS)]);
     let sweep = "sweep a.json --force --axis r=1,6 --set w=1 --set clients.0.keys=1 --set clients.0.count=2 --set clients.0.rate=200/s --set cluster.replication.quorum=strict";
-    folder.exits(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
-    folder.exits(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["regular: not judged in r=1"]);
+    folder.assert_exit(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
+    folder.assert_exit(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["regular: not judged in r=1"]);
 }
 
 #[test]
-fn a_list_of_faults_drops_no_fields_of_its_own_file() {
+fn fault_list_must_include_faults_configured_in_same_file() {
     let mut file = scenario(&json!({}), &json!({}));
     file["chaos"] = json!({ "faults": ["cut"], "crash": { "every": "2s" } });
     assert!(errors(&file).contains("chaos.faults: leaves out \"crash\""), "{}", errors(&file));
@@ -336,5 +336,5 @@ fn a_list_of_faults_drops_no_fields_of_its_own_file() {
     assert!(relisted == load_text(&file.to_string(), &[]).base);
     file["chaos"] = json!({ "cut": {}, "crash": { "every": "often" } });
     let child = r#"{ "extends": "base.json", "chaos": { "faults": ["crash"] } }"#;
-    folder(&[("base.json", &file.to_string()), ("a.json", child)]).refused("validate a.json", 2, "base.json:1:");
+    folder(&[("base.json", &file.to_string()), ("a.json", child)]).assert_refused("validate a.json", 2, "base.json:1:");
 }

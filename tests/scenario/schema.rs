@@ -26,7 +26,7 @@ const SMALLEST: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "2000/s" } } } ] }"#;
 
 #[test]
-fn the_smallest_file_has_the_numbers_of_the_paper() {
+fn minimal_scenario_uses_dynamo_paper_defaults() {
     let loaded = load(&Memory::new("small.json", SMALLEST), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let spec = &loaded.settings[0].spec;
     assert_eq!((spec.cluster.replication.n, spec.cluster.replication.r, spec.cluster.replication.w), (3, 2, 2));
@@ -38,7 +38,7 @@ fn the_smallest_file_has_the_numbers_of_the_paper() {
 
 #[test]
 #[ignore = "slow"]
-fn every_example_loads_in_every_setting_and_needs_no_more_memory_than_is_allowed() {
+fn every_example_loads_and_fits_memory_limit() {
     let mut problems = String::new();
     for file in examples() {
         let disk = Disk::open(file.to_str().expect("the path is text")).expect("the example is readable");
@@ -56,7 +56,7 @@ fn every_example_loads_in_every_setting_and_needs_no_more_memory_than_is_allowed
 }
 
 #[test]
-fn a_sweep_is_the_product_of_its_axes_and_the_last_varies_fastest() {
+fn sweep_is_product_of_axes_with_last_varying_fastest() {
     let loaded = example("nrw-tradeoff");
     // Of 2 x 3 x 3 combinations those with r or w above n = 2 are skipped.
     assert_eq!(loaded.settings.len(), 4 + 9);
@@ -67,7 +67,7 @@ fn a_sweep_is_the_product_of_its_axes_and_the_last_varies_fastest() {
 }
 
 #[test]
-fn the_scenario_hash_depends_on_the_overrides() {
+fn scenario_hash_depends_on_overrides() {
     let source = Memory::new("a.json", SMALLEST);
     let hash = |overrides: &[(&str, &str)]| {
         let overrides: Vec<(String, String)> =
@@ -80,7 +80,7 @@ fn the_scenario_hash_depends_on_the_overrides() {
 }
 
 #[test]
-fn the_value_of_a_set_option_is_parsed_as_json_or_else_as_text() {
+fn set_value_parses_as_json_or_else_text() {
     let set = |path: &str, value: &str| load(&Memory::new("a.json", SMALLEST), &[(path.into(), value.into())]);
     let loaded = set("clients.users.routing", "client_driven").unwrap_or_else(|errors| panic!("{errors}"));
     assert!(matches!(loaded.base.clients[0].routing, dynamo_sim::scenario::spec::Routing::ClientDriven(_)));
@@ -91,28 +91,28 @@ fn the_value_of_a_set_option_is_parsed_as_json_or_else_as_text() {
 }
 
 /// Collects every object schema, with its path for messages.
-fn objects<'a>(schema: &'a Value, name: &str, found: &mut Vec<(String, &'a Value)>) {
+fn collect_objects<'a>(schema: &'a Value, name: &str, found: &mut Vec<(String, &'a Value)>) {
     match schema {
         Value::Object(map) => {
             if map.get("type").and_then(Value::as_str) == Some("object") {
                 found.push((name.to_string(), schema));
             }
             for (field, value) in map {
-                objects(value, &format!("{name}/{field}"), found);
+                collect_objects(value, &format!("{name}/{field}"), found);
             }
         }
         Value::Array(list) => {
-            list.iter().enumerate().for_each(|(index, value)| objects(value, &format!("{name}/{index}"), found))
+            list.iter().enumerate().for_each(|(index, value)| collect_objects(value, &format!("{name}/{index}"), found))
         }
         _ => {}
     }
 }
 
 #[test]
-fn every_object_of_the_schema_refuses_unknown_fields_and_explains_the_others() {
+fn schema_objects_are_closed_and_fields_described() {
     let schema = schema();
     let mut found = Vec::new();
-    objects(&schema, "", &mut found);
+    collect_objects(&schema, "", &mut found);
     assert!(found.len() > 80, "the schema has {} objects", found.len());
     for (name, object) in found {
         let additional = object.get("additionalProperties");
@@ -131,7 +131,7 @@ fn every_object_of_the_schema_refuses_unknown_fields_and_explains_the_others() {
 }
 
 #[test]
-fn the_schema_has_the_names_and_values_that_shipped_files_use() {
+fn schema_lists_names_used_by_shipped_scenarios() {
     let schema = schema();
     let fields = &schema["$defs"]["Expectation"]["properties"];
     let (metrics, properties) = (&fields["metric"]["anyOf"][0]["enum"], &fields["property"]["enum"]);
@@ -154,7 +154,7 @@ fn the_schema_has_the_names_and_values_that_shipped_files_use() {
 }
 
 #[test]
-fn the_manual_lists_exactly_the_metrics_of_the_program() {
+fn manual_lists_exactly_the_implemented_metrics() {
     let page = include_str!("../../docs/reference/metrics.md");
     let rows: Vec<String> = dynamo_sim::measure::Metric::rows().into_iter().map(|(row, ..)| row).collect();
     let mut documented = Vec::new();
@@ -178,7 +178,7 @@ fn the_manual_lists_exactly_the_metrics_of_the_program() {
 }
 
 #[test]
-fn a_script_of_ten_kilobytes_loads() {
+fn ten_kilobyte_script_loads() {
     let step = |number: u32| {
         format!(r#"{{ "name": "s{number}", "at": "{number}ms", "client": "ann", "get": {{ "key": "K" }} }}"#)
     };
@@ -190,7 +190,7 @@ fn a_script_of_ten_kilobytes_loads() {
 }
 
 #[test]
-fn the_manual_lists_exactly_the_properties_of_the_program() {
+fn manual_lists_exactly_the_implemented_properties() {
     fn documented(page: &str) -> Vec<&str> {
         let rows = page.lines().skip_while(|line| !line.starts_with("| `")).take_while(|line| line.starts_with("| `"));
         rows.filter_map(|row| row.split('`').nth(1)).collect()

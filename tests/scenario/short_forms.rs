@@ -3,13 +3,13 @@
 use serde_json::{Value as Json, json};
 
 use crate::common::{
-    Dice, assert_one_with_terms, assert_usage_error, copy_of, count_with_terms, digest_of, folder, load_text,
-    summary_notices,
+    TestRng, assert_one_with_terms, assert_usage_error, copy_fixtures, count_with_terms, folder, load_text,
+    scenario_digest, summary_notices,
 };
 
 /// Generates one scenario in its short and its long form.
-fn spellings(dice: &mut Dice) -> [Json; 2] {
-    let nodes = dice.pick(&[json!("n2"), json!(["n1", "n3"]), json!("rack:r1")]);
+fn random_short_and_long_forms(rng: &mut TestRng) -> [Json; 2] {
+    let nodes = rng.pick(&[json!("n2"), json!(["n1", "n3"]), json!("rack:r1")]);
     let mut actions =
         Vec::from(["crash", "pause", "wipe", "repair", "cleanup"].map(|name| (name, "nodes", nodes.clone())));
     actions.extend([
@@ -17,9 +17,9 @@ fn spellings(dice: &mut Dice) -> [Json; 2] {
         ("leave", "node", json!("n2")),
         ("cut", "between", json!([["n1"], ["n2", "n3"]])),
     ]);
-    let (action, field, value) = dice.pick(&actions);
-    let (version, rate, keys) = (dice.between(1, 2), format!("{}/s", dice.between(50, 400)), dice.between(1, 99));
-    let (r, w, cluster) = (dice.between(1, 3), dice.between(1, 3), json!({ "nodes": 5, "spares": 1, "racks": 3 }));
+    let (action, field, value) = rng.pick(&actions);
+    let (version, rate, keys) = (rng.between(1, 2), format!("{}/s", rng.between(50, 400)), rng.between(1, 99));
+    let (r, w, cluster) = (rng.between(1, 3), rng.between(1, 3), json!({ "nodes": 5, "spares": 1, "racks": 3 }));
     [
         json!({ "version": version, "duration": "1s", "cluster": cluster, "clients": [{ "rate": rate, "keys": keys }],
             "script": [{ "at": "300ms", action: value }, { "at": "1ms", "crash": "n5" }, { "at": "90ms", "restart": "n5" }],
@@ -37,7 +37,7 @@ fn spellings(dice: &mut Dice) -> [Json; 2] {
 
 #[test]
 #[ignore = "slow"]
-fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
+fn short_and_long_forms_give_same_run() {
     let overrides = [
         [("seed", "1"); 2],
         [("n", "4"), ("cluster.replication.n", "4")],
@@ -49,8 +49,10 @@ fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
         [("sweep.axes.r.values", "[1]"); 2],
     ];
     for number in 0..48 {
-        let ([short, long], sets) = (spellings(&mut Dice::new(number)), overrides[number as usize % overrides.len()]);
-        let spec_and_digest = |file: &Json, set| (load_text(&file.to_string(), &[set]).base, digest_of(file, &[set]));
+        let ([short, long], sets) =
+            (random_short_and_long_forms(&mut TestRng::new(number)), overrides[number as usize % overrides.len()]);
+        let spec_and_digest =
+            |file: &Json, set| (load_text(&file.to_string(), &[set]).base, scenario_digest(file, &[set]));
         let expected = spec_and_digest(&long, sets[1]);
         for (file, set) in [(&short, sets[0]), (&short, sets[1]), (&long, sets[0])] {
             assert!(spec_and_digest(file, set) == expected, "{file} with {set:?}");
@@ -60,60 +62,68 @@ fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
 
 #[test]
 #[ignore = "slow"]
-fn a_whole_experiment_in_short_forms_passes_and_plots_its_curves() {
-    let folder = copy_of(&["first"]);
-    folder.exits("sweep short.json --seeds 1 --set duration=16s", 0, &["2 of 2 expectations passed", "R=3"]);
-    folder.exits("plot results/short --format svg", 0, &["trade-off"]);
+fn short_form_experiment_passes_and_plots() {
+    let folder = copy_fixtures(&["first"]);
+    folder.assert_exit("sweep short.json --seeds 1 --set duration=16s", 0, &["2 of 2 expectations passed", "R=3"]);
+    folder.assert_exit("plot results/short --format svg", 0, &["trade-off"]);
 }
 
 #[test]
-fn axes_on_the_command_line_make_a_grid() {
+fn command_line_axes_form_grid() {
     let (folder, sweep) = (folder(&[]), "sweep smallest --set duration=200ms");
-    folder.exits(&format!("{sweep} --axis r=1,2,3 --axis w=1,2,3 -o out"), 0, &["9 settings", "W=1 W=2 W=3", "R=3"]);
-    folder.exits(&format!("{sweep} --axis seed=1,2"), 0, &["cannot vary `seed`"]);
-    folder.exits("replay out --setting 4", 0, &["Reproduced"]);
+    folder.assert_exit(
+        &format!("{sweep} --axis r=1,2,3 --axis w=1,2,3 -o out"),
+        0,
+        &["9 settings", "W=1 W=2 W=3", "R=3"],
+    );
+    folder.assert_exit(&format!("{sweep} --axis seed=1,2"), 0, &["cannot vary `seed`"]);
+    folder.assert_exit("replay out --setting 4", 0, &["Reproduced"]);
     assert_usage_error(&folder.run(&format!("{sweep} --axis r=1,2 --set r=1")), &["--set", "no effect"]);
-    folder.refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");
-    folder.refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "given twice");
+    folder.assert_refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");
+    folder.assert_refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "given twice");
 }
 
 #[test]
-fn an_axis_replaces_the_one_on_its_path_and_bounds_stay_with_their_points() {
+fn axis_replaces_same_path_and_keeps_bounds_with_points() {
     let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
         "clients": [ { "arrival": "closed", "mix": { "get": 1 } } ],
         "expect": [ { "metric": "get.count", "along": "length", "equals": [10, 20] },
                     { "metric": "get.count", "where": { "length": 10 }, "equals": 10 } ],
         "sweep": { "axes": [ { "name": "length", "path": "clients.users.operations", "values": [10, 20] } ] } }"#;
     let folder = folder(&[("a.json", file)]);
-    folder.exits("sweep a.json --axis clients.0.operations=20,30 -o out", 0, &["leaves out 1 expectation", "1 of 1"]);
+    folder.assert_exit(
+        "sweep a.json --axis clients.0.operations=20,30 -o out",
+        0,
+        &["leaves out 1 expectation", "1 of 1"],
+    );
     assert_eq!(folder.table("out/runs.csv").iter().map(|row| &row["length"]).collect::<Vec<_>>(), ["20", "30"]);
-    folder.exits("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
+    folder.assert_exit("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
 }
 
 #[test]
-fn an_r_that_no_group_uses_gets_a_notice() {
+fn unused_cluster_r_gets_notice() {
     let (folder, run) = (folder(&[]), "run smallest --set duration=100ms --set r=1");
     let field = "cluster.replication.r:";
-    folder.ok(&format!("{run} -o used"));
+    folder.run_ok(&format!("{run} -o used"));
     assert_eq!(count_with_terms(summary_notices(&folder.json("used/summary.json")), &[field]), 0);
-    folder.exits(&format!("{run} --set clients.users.r=3 -o unused"), 0, &[field]);
+    folder.assert_exit(&format!("{run} --set clients.users.r=3 -o unused"), 0, &[field]);
     assert_one_with_terms(summary_notices(&folder.json("unused/summary.json")), &[field, "clients.users.r"]);
 }
 
 #[test]
-fn spare_names_the_first_unused_spare_of_each_setting() {
+fn spare_resolves_to_first_unused_spare_per_setting() {
     let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "spares": 3 },
         "script": [{ "at": "100ms", "join": "spare" }, { "at": "500ms", "join": "spare" }] }"#;
     let folder = crate::common::folder(&[("a.json", text)]);
     let digests = |options: &str| {
-        folder.ok(&format!("run a.json -o out --force {options}"));
+        folder.run_ok(&format!("run a.json -o out --force {options}"));
         folder.json("out/manifest.json")["digests"].clone()
     };
     let explicit = digests("--set cluster.nodes=5 --set script.0.join=n6 --set script.1.join=n7");
     assert_eq!(digests("--axis cluster.nodes=3,5")[1], explicit[0]);
     assert_eq!(digests("--set script.1.join=n4"), digests("--set script.1.join=n4 --set script.0.join=n5"));
-    folder.exits("validate a.json --set cluster.spares=1", 2, &["script.1.join", r#""spares": 2"#]);
-    folder.exits("validate a.json --set script.0.join=spares", 2, &["`spare`"]);
+    folder.assert_exit("validate a.json --set cluster.spares=1", 2, &["script.1.join", r#""spares": 2"#]);
+    folder.assert_exit("validate a.json --set script.0.join=spares", 2, &["`spare`"]);
     // A member with that name cannot join.
-    folder.exits(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
+    folder.assert_exit(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
 }

@@ -9,7 +9,7 @@ const SCENARIO: &str =
     r#"{ "version": 2, "duration": "20ms", "cluster": { "nodes": 5 }, "clients": [{ "rate": "100/s" }] }"#;
 
 fn summary(folder: &Folder, arguments: &str) -> Json {
-    serde_json::from_str(&folder.ok(&format!("{arguments} -o out --force --format json"))).unwrap()
+    serde_json::from_str(&folder.run_ok(&format!("{arguments} -o out --force --format json"))).unwrap()
 }
 
 fn with_axes(axes: Json) -> Folder {
@@ -19,16 +19,18 @@ fn with_axes(axes: Json) -> Folder {
 }
 
 #[test]
-fn short_overrides_write_the_same_files_as_long_ones() {
+fn short_and_long_overrides_write_same_files() {
     let folder = folder(&[("a.json", SCENARIO)]);
-    folder.ok("run a.json -o short --set Hints=off --set quorum=strict --set replication.w=3 --axis nodes=3,4");
-    folder.ok("run a.json -o long --set cluster.hints=off --set cluster.replication.quorum=strict --set w=3 \
-         --axis cluster.nodes=3,4");
+    folder.run_ok("run a.json -o short --set Hints=off --set quorum=strict --set replication.w=3 --axis nodes=3,4");
+    folder.run_ok(
+        "run a.json -o long --set cluster.hints=off --set cluster.replication.quorum=strict --set w=3 \
+         --axis cluster.nodes=3,4",
+    );
     assert!(folder.files("short") == folder.files("long"));
 }
 
 #[test]
-fn file_axes_and_where_take_short_paths() {
+fn file_axes_and_where_accept_short_paths() {
     for axes in [
         json!({ "quorum": ["sloppy", "strict"] }),
         json!([{ "name": "kind", "path": "quorum", "values": ["sloppy", "strict"] }]),
@@ -42,7 +44,7 @@ fn file_axes_and_where_take_short_paths() {
 }
 
 #[test]
-fn an_axis_name_takes_precedence_over_a_short_path() {
+fn axis_name_takes_precedence_over_short_path() {
     let folder = with_axes(json!([
         { "name": "size", "path": "cluster.nodes", "values": [5] },
         { "name": "nodes", "path": "cluster.replication.n", "values": [3, 4] },
@@ -55,7 +57,7 @@ fn an_axis_name_takes_precedence_over_a_short_path() {
 }
 
 #[test]
-fn the_api_takes_short_paths_and_rejects_unknown_fields_below_them() {
+fn api_accepts_short_paths_and_rejects_unknown_subfields() {
     let scenario = Scenario::from_text(SCENARIO).unwrap().set("hints.ttl", "1s").unwrap();
     let expanded: Json = serde_json::from_str(&scenario.expanded().unwrap()).unwrap();
     assert_eq!(expanded["cluster"]["hints"]["ttl"], "1s");
@@ -64,7 +66,7 @@ fn the_api_takes_short_paths_and_rejects_unknown_fields_below_them() {
 }
 
 #[test]
-fn a_guess_at_a_mechanism_gets_a_valid_fix() {
+fn guessed_mechanism_setting_gets_valid_fix() {
     let folder = folder(&[("a.json", SCENARIO)]);
     for (guess, path, value) in [
         ("gossip=off", "membership.gossip_every", "never"),
@@ -79,10 +81,10 @@ fn a_guess_at_a_mechanism_gets_a_valid_fix() {
         ("ring.per_node=8", "ring.equal_partitions.per_node", "8"),
         ("vector_clocks=off", "versioning", "last_write_wins"),
     ] {
-        folder.exits(&format!("validate a.json --set {guess}"), 2, &[&format!("`cluster.{path}` to `{value}`")]);
-        folder.ok(&format!("validate a.json --set {path}={value}"));
+        folder.assert_exit(&format!("validate a.json --set {guess}"), 2, &[&format!("`cluster.{path}` to `{value}`")]);
+        folder.run_ok(&format!("validate a.json --set {path}={value}"));
     }
-    folder.exits("run a.json --axis gossip=on,off", 2, &["membership.gossip_every", "`never`", "`detector`"]);
+    folder.assert_exit("run a.json --axis gossip=on,off", 2, &["membership.gossip_every", "`never`", "`detector`"]);
     folder.write("b.json", r#"{ "version": 2, "cluster": { "nodes": 3, "gossip": "off" } }"#);
-    folder.exits("validate b.json", 2, &[r#""gossip_every": "never""#]);
+    folder.assert_exit("validate b.json", 2, &[r#""gossip_every": "never""#]);
 }

@@ -2,18 +2,18 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, copy, folder, load_text, released};
+use crate::common::{Folder, copy, folder, load_text, released_path};
 
 /// Returns a folder with `switch.json`, which runs anti-entropy every 100 ms and has an axis `on`, `off` for it, and
 /// `child.json`, which extends that file with `on`. The other entries are results of version 0.13.
 fn samples() -> Folder {
     let folder = folder(&[]);
-    copy(&released("0.13-repair"), folder.path());
+    copy(&released_path("0.13-repair"), folder.path());
     folder
 }
 
 fn digest(folder: &Folder, arguments: &str) -> Json {
-    folder.ok(&format!("run {arguments} -o out --force"));
+    folder.run_ok(&format!("run {arguments} -o out --force"));
     folder.json("out/summary.json")["digest"].clone()
 }
 
@@ -36,8 +36,8 @@ fn on_keeps_settings_in_overrides_axes_and_extends() {
 #[test]
 fn new_results_replay_with_kept_settings() {
     let folder = samples();
-    folder.ok("sweep switch.json -o out");
-    folder.ok("replay out");
+    folder.run_ok("sweep switch.json -o out");
+    folder.run_ok("replay out");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn on_keeps_settings_of_every_kind_of_switch() {
 }
 
 #[test]
-fn on_drops_settings_that_amount_to_off() {
+fn on_drops_settings_equivalent_to_off() {
     let text = r#"{ "version": 2, "duration": "10s", "chaos": "off",
         "cluster": { "nodes": 3, "anti_entropy": { "every": "never", "depth": 4 } } }"#;
     for (path, expected) in [("chaos", "{}"), ("cluster.anti_entropy", r#"{ "depth": 4 }"#)] {
@@ -71,7 +71,7 @@ fn on_drops_settings_that_amount_to_off() {
 }
 
 #[test]
-fn version_1_files_reset_settings_with_a_notice_but_their_command_line_does_not() {
+fn on_resets_settings_in_version_1_files_but_not_overrides() {
     let folder = samples();
     folder.write("switch.json", folder.read("switch.json").replace(r#""version": 2"#, r#""version": 1"#));
     let reset = digest(&folder, "switch.json --set sweep=null --set cluster.anti_entropy={}");
@@ -85,16 +85,16 @@ fn version_1_files_reset_settings_with_a_notice_but_their_command_line_does_not(
     let mut without_axes = folder.json("switch.json");
     without_axes["sweep"] = Json::Null;
     folder.write("plain.json", without_axes.to_string());
-    folder.ok("sweep plain.json --axis cluster.anti_entropy=on,off -o swept");
+    folder.run_ok("sweep plain.json --axis cluster.anti_entropy=on,off -o swept");
     assert!(folder.read("swept/runs.csv").contains(kept.as_str().unwrap()));
 }
 
 #[test]
-fn results_and_shards_of_earlier_releases_replay_with_their_digests() {
+fn results_and_shards_of_earlier_releases_replay() {
     let folder = samples();
-    folder.ok("merge switch.json axis-shard -o merged-axis");
-    folder.ok("merge child.json child-shard -o merged-child");
+    folder.run_ok("merge switch.json axis-shard -o merged-axis");
+    folder.run_ok("merge child.json child-shard -o merged-child");
     for results in ["set", "axis", "merged-axis", "merged-child"] {
-        folder.ok(&format!("replay {results}"));
+        folder.run_ok(&format!("replay {results}"));
     }
 }

@@ -4,48 +4,48 @@ use dynamo_sim::Scenario;
 use dynamo_sim::scenario::decode::Decode;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, Set, copy_of, digest_of, load_text, search_size};
+use crate::common::{OverrideList, TestRng, copy_fixtures, load_text, scenario_digest, search_size};
 
 #[test]
-fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
-    let folder = copy_of(&["first"]);
+fn version_2_keeps_siblings_and_version_1_suggests_fix() {
+    let folder = copy_fixtures(&["first"]);
     let run =
         r#"run minimal.json --set duration=5s --set clients.users.count=50 --set clients.users.mix={"get":1,"put":1}"#;
-    folder.exits(run, 0, &["were lost", "cluster.versioning=dotted"]);
-    folder.exits(&format!("{run} --set version=2"), 0, &["or lost writes", "siblings", "per non-empty read"]);
-    folder.exits("sweep grid.json", 0, &["Writes were lost", "dotted"]);
-    folder.exits("sweep grid.json --set version=2", 0, &["or lost writes"]);
+    folder.assert_exit(run, 0, &["were lost", "cluster.versioning=dotted"]);
+    folder.assert_exit(&format!("{run} --set version=2"), 0, &["or lost writes", "siblings", "per non-empty read"]);
+    folder.assert_exit("sweep grid.json", 0, &["Writes were lost", "dotted"]);
+    folder.assert_exit("sweep grid.json --set version=2", 0, &["or lost writes"]);
 }
 
 #[test]
-fn a_healthy_cluster_over_a_wan_has_no_stale_reads() {
-    let folder = copy_of(&["first"]);
-    folder.exits("run wan.json", 0, &[" 1.46% "]);
-    folder.exits("run wan.json --set version=2 -o out", 0, &["peer_timeout is 300ms"]);
+fn healthy_wan_cluster_has_no_stale_reads() {
+    let folder = copy_fixtures(&["first"]);
+    folder.assert_exit("run wan.json", 0, &[" 1.46% "]);
+    folder.assert_exit("run wan.json --set version=2 -o out", 0, &["peer_timeout is 300ms"]);
     let summary = folder.json("out/summary.json");
     assert_eq!(summary["metrics"]["ops.success"].as_f64(), Some(1.0));
     assert_eq!(summary["metrics"]["stale.reads"].as_f64(), Some(0.0));
 }
 
 #[test]
-fn a_sweep_and_a_comparison_say_that_the_default_timeout_changes() {
-    let (folder, sweep) = (copy_of(&["first"]), "sweep wan.json --set version=2 --set duration=1s --seeds 2");
-    folder.exits(&format!("{sweep} --axis network.between_regions=10ms,50ms"), 0, &["from 100ms to 200ms"]);
-    folder.exits(&format!("{sweep} -o old"), 0, &["peer_timeout is 300ms"]);
-    folder.ok(&format!("{sweep} -o new --set network.between_regions=50ms"));
-    let compared = crate::common::printed(&folder.run("compare old new"));
+fn sweep_and_compare_report_changed_default_timeout() {
+    let (folder, sweep) = (copy_fixtures(&["first"]), "sweep wan.json --set version=2 --set duration=1s --seeds 2");
+    folder.assert_exit(&format!("{sweep} --axis network.between_regions=10ms,50ms"), 0, &["from 100ms to 200ms"]);
+    folder.assert_exit(&format!("{sweep} -o old"), 0, &["peer_timeout is 300ms"]);
+    folder.run_ok(&format!("{sweep} -o new --set network.between_regions=50ms"));
+    let compared = crate::common::combined_output(&folder.run("compare old new"));
     assert!(compared.contains("peer_timeout went from 300ms to 200ms"), "{compared}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_untested_property_is_inconclusive() {
-    let folder = copy_of(&["first"]);
+fn untested_property_is_inconclusive() {
+    let folder = copy_fixtures(&["first"]);
     for command in ["run", "check --seeds 2", "sweep --seeds 2"] {
         for (options, status) in
             [("version=1", 0), ("version=2", 3), ("untested=inconclusive", 3), ("version=2 --set untested=passes", 0)]
         {
-            folder.exits(
+            folder.assert_exit(
                 &format!("{command} no-writes.json --set duration=1s --set {options}"),
                 status,
                 &["not tested"],
@@ -57,10 +57,10 @@ fn an_untested_property_is_inconclusive() {
 const REGIONS: &str = r#"{ "version": 2, "cluster": { "nodes": 6, "regions": ["a", "b", "c"] }, "network": { "between_regions": "1ms" } }"#;
 
 #[test]
-fn the_peer_timeout_is_four_times_the_slowest_p99_within_its_limits() {
+fn peer_timeout_is_four_times_slowest_p99_clamped() {
     let far = ("network.between_regions", "200ms");
     let chain = r#"{ "links": [ { "between": ["region:a", "region:b"], "delay": "30ms" }, { "between": ["region:b", "region:c"], "delay": "40ms" } ] }"#;
-    let cases: [(Set<'_>, Option<f64>); 15] = [
+    let cases: [(OverrideList<'_>, Option<f64>); 15] = [
         (&[], Some(100.0)),
         (&[("network.between_regions", "76ms")], Some(350.0)),
         (&[("network.between_regions", r#"{"lognormal":{"median":"7ms","p99":"50ms"}}"#)], Some(200.0)),
@@ -84,7 +84,7 @@ fn the_peer_timeout_is_four_times_the_slowest_p99_within_its_limits() {
             assert_eq!(spec.cluster.coordination.peer_timeout.0.map(|span| span.as_ms()), ms, "{set:?}");
         }
     }
-    let trips = crate::common::data_files::with_data(
+    let trips = crate::common::data_files::load_with_data(
         &crate::common::data_files::ROUND_TRIPS.replacen('1', "2", 1),
         "ms,london,tokyo,sydney\nlondon,,200,240\ntokyo,200,,100\nsydney,240,100,\n",
     );
@@ -92,8 +92,8 @@ fn the_peer_timeout_is_four_times_the_slowest_p99_within_its_limits() {
 }
 
 #[test]
-fn an_encoded_scenario_is_of_version_1_with_the_defaults_written_out() {
-    let encoded = |set: Set<'_>| load_text(REGIONS, set).base.encode();
+fn encoding_uses_version_1_with_explicit_defaults() {
+    let encoded = |set: OverrideList<'_>| load_text(REGIONS, set).base.encode();
     let plain = encoded(&[]);
     assert_eq!(
         json!([plain["version"], plain["cluster"]["versioning"], plain["untested"]]),
@@ -110,54 +110,54 @@ fn an_encoded_scenario_is_of_version_1_with_the_defaults_written_out() {
 }
 
 /// Generates a scenario that sets only nodes, regions, clients and delays. Also returns its largest P99 delay in ms.
-fn healthy(number: u64) -> (Json, f64) {
-    let mut dice = Dice::new(number);
-    let regions = dice.between(1, 3);
+fn random_healthy_scenario(number: u64) -> (Json, f64) {
+    let mut rng = TestRng::new(number);
+    let regions = rng.between(1, 3);
     let mut delay = || {
-        let most = dice.pick(&[3, 100]);
-        let p99 = dice.between(1, most) as f64 - 0.25;
+        let most = rng.pick(&[3, 100]);
+        let p99 = rng.between(1, most) as f64 - 0.25;
         let ms = |factor: f64| format!("{:.3}ms", p99 * factor);
-        let median = ms(dice.pick(&[0.1, 0.25, 0.5, 0.9]));
+        let median = ms(rng.pick(&[0.1, 0.25, 0.5, 0.9]));
         let forms = [
             json!(ms(1.0)),
             json!({ "lognormal": { "median": median, "p99": ms(1.0) } }),
             json!({ "exponential": { "mean": ms(1.0 / 4.605_17) } }),
             json!({ "uniform": { "min": "0ms", "max": ms(1.0 / 0.99) } }),
         ];
-        (dice.pick(&forms), p99)
+        (rng.pick(&forms), p99)
     };
     let ((within, near), (between, far)) = (delay(), delay());
-    let mix = dice.pick(&[json!(null), json!({ "get": 1, "put": 1 }), json!({ "get": 1, "update": 1 })]);
+    let mix = rng.pick(&[json!(null), json!({ "get": 1, "put": 1 }), json!({ "get": 1, "update": 1 })]);
     let file = json!({
         "version": 2, "duration": "10s",
-        "cluster": { "nodes": dice.between(4, 15), "regions": (["a", "b", "c"][..regions as usize]) },
+        "cluster": { "nodes": rng.between(4, 15), "regions": (["a", "b", "c"][..regions as usize]) },
         "network": { "within_region": within, "between_regions": between },
-        "clients": [{ "count": dice.between(1, 50), "rate": format!("{}/s", dice.between(100, 600)), "keys": dice.pick(&[30, 1000]), "mix": mix }],
+        "clients": [{ "count": rng.between(1, 50), "rate": format!("{}/s", rng.between(100, 600)), "keys": rng.pick(&[30, 1000]), "mix": mix }],
     });
     (file, if regions > 1 { near.max(far) } else { near })
 }
 
 #[test]
 #[ignore = "slow"]
-fn drawn_files_have_the_digests_of_version_1_with_the_defaults_written_out() {
-    for (mut version_2, p99) in (0..30).map(healthy) {
+fn version_2_digests_match_version_1_with_explicit_defaults() {
+    for (mut version_2, p99) in (0..30).map(random_healthy_scenario) {
         (version_2["duration"], version_2["script"]) = (json!("1s"), json!([{ "at": "100ms", "crash": "n1" }]));
         let mut version_1 = version_2.clone();
         (version_1["version"], version_1["cluster"]["versioning"]) = (json!(1), json!("dotted"));
         version_1["cluster"]["coordination"]["peer_timeout"] =
             json!(format!("{}ms", (p99 * 4.0 / 50.0).ceil().max(2.0) * 50.0));
         for set in [&[][..], &[("w", "3"), ("cluster.versioning.vector_clock.max_entries", "2")]] {
-            assert_eq!(digest_of(&version_1, set), digest_of(&version_2, set), "{version_2}");
+            assert_eq!(scenario_digest(&version_1, set), scenario_digest(&version_2, set), "{version_2}");
         }
     }
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn drawn_healthy_clusters_lose_no_write_and_have_hardly_any_stale_reads() {
+fn healthy_clusters_lose_no_writes_and_rarely_read_stale() {
     let (mut stale, mut reads) = (0.0, 0.0);
     let clusters = search_size(50, 200);
-    for (file, _) in (0..clusters).map(healthy) {
+    for (file, _) in (0..clusters).map(random_healthy_scenario) {
         let run = Scenario::from_text(&file.to_string()).unwrap().run().unwrap();
         let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
         let value = |metric: &str| summary["metrics"][metric].as_f64();

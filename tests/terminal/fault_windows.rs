@@ -3,19 +3,19 @@
 use serde_json::Value as Json;
 
 use super::{inputs, rows};
-use crate::common::{Files, Folder, assert_line, one_line, printed};
+use crate::common::{Files, Folder, assert_line, combined_output, one_line};
 
 /// Returns a folder with the results of `cut-region.json` in `out`, and the output of that sweep.
 #[expect(clippy::disallowed_types, reason = "several tests read the same sweep")]
-fn swept_cut() -> (Folder, String) {
-    static SWEPT: std::sync::LazyLock<(Files, String)> = std::sync::LazyLock::new(|| {
+fn cut_region_sweep() -> (Folder, String) {
+    static CACHED_SWEEP: std::sync::LazyLock<(Files, String)> = std::sync::LazyLock::new(|| {
         let place = inputs();
-        let screen = place.ok("sweep cut-region.json --where n=3 --seeds 5 -o out");
+        let screen = place.run_ok("sweep cut-region.json --where n=3 --seeds 5 -o out");
         (place.files("out"), screen)
     });
     let place = inputs();
-    SWEPT.0.iter().for_each(|(name, bytes)| place.write(&format!("out/{name}"), bytes));
-    (place, SWEPT.1.clone())
+    CACHED_SWEEP.0.iter().for_each(|(name, bytes)| place.write(&format!("out/{name}"), bytes));
+    (place, CACHED_SWEEP.1.clone())
 }
 
 fn milliseconds(cell: &str) -> f64 {
@@ -32,16 +32,16 @@ fn phase<'a>(summary: &'a Json, setting: u64, kind: &str) -> &'a Json {
 }
 
 fn svg(place: &Folder, figure: &str) -> String {
-    place.ok(&format!("plot out --figure {figure} -o figure.svg"));
+    place.run_ok(&format!("plot out --figure {figure} -o figure.svg"));
     place.read("figure.svg")
 }
 
 /// A third of the clients are partitioned for a while. R=3 then fails for all clients, and R=2 for that third.
 #[test]
 #[ignore = "slow"]
-fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
-    let (place, screen) = swept_cut();
-    let healthy = place.ok("sweep cut-region.json --where n=3 --seeds 5 --set script=[] -o healthy");
+fn partition_leaves_earlier_latency_intact_and_shows_failure_rate() {
+    let (place, screen) = cut_region_sweep();
+    let healthy = place.run_ok("sweep cut-region.json --where n=3 --seeds 5 --set script=[] -o healthy");
     let [before, without] = [&screen, &healthy].map(|screen| rows(screen, "put P99").remove(0));
     for (before, without) in before.into_iter().zip(without).map(|(a, b)| (milliseconds(a), milliseconds(b))) {
         assert!((before / without - 1.0).abs() < 0.1, "{screen}\n{healthy}");
@@ -60,7 +60,7 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
     assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
     assert!(screen.lines().count() <= 33, "{screen}");
 
-    assert!(printed(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
+    assert!(combined_output(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
     let figure = svg(&place, "fault-trade-off");
     for words in ["Before the fault", "During the fault", "After the fault", "or share that fails"] {
         assert!(figure.contains(words), "{words}");
@@ -70,8 +70,8 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
 
 #[test]
 #[ignore = "slow"]
-fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
-    let (place, _) = swept_cut();
+fn phases_cover_all_operations_except_those_between_them() {
+    let (place, _) = cut_region_sweep();
     let summary = place.json("out/summary.json");
     let harms = summary["harms"].as_array().unwrap().iter().filter(|harm| harm["kind"] != "lost_writes");
     assert_eq!(harms.clone().count(), 18);
@@ -88,9 +88,9 @@ fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
 
 #[test]
 #[ignore = "slow"]
-fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
+fn fault_axis_gives_one_figure_with_row_per_value() {
     let place = inputs();
-    let screen = place.ok("sweep cut-as-axis.json --seeds 3 -o out");
+    let screen = place.run_ok("sweep cut-as-axis.json --seeds 3 -o out");
     assert!(screen.contains("fault=healthy: stale reads") && screen.contains("fault=ap cut, during"), "{screen}");
     assert!(!screen.contains("healthy, before"), "{screen}");
     let figure = svg(&place, "fault-trade-off");
@@ -102,24 +102,24 @@ fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
 /// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
 #[test]
 #[ignore = "slow"]
-fn stale_reads_despite_overlap_have_a_cause() {
+fn stale_reads_despite_quorum_overlap_are_explained() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
-    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
+    let screen = inputs().run_ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
     assert_line(&screen, &["R+W>N", "no guarantee", "sloppy"]);
 }
 
 #[test]
-fn a_table_has_the_tail_that_a_fault_raises() {
+fn table_shows_tail_latency_raised_by_fault() {
     let slow =
         r#"--set script=[{"at":"3s","for":"3s","slow":{"nodes":"all","network":4}}] --set duration=7s --set expect=[]"#;
     let sweep = format!("sweep crash.json --set sweep.axes={{}} --axis clients.0.keys=10,20 --seeds 1 {slow}");
-    assert!(one_line(&inputs().ok(&sweep)).contains("during ─"));
+    assert!(one_line(&inputs().run_ok(&sweep)).contains("during ─"));
 }
 
 #[test]
-fn without_reads_the_grids_are_of_failures() {
+fn grids_show_failures_when_there_are_no_reads() {
     let writers = r#"--set clients.0={"rate":"200/s","mix":{"put":1}} --set duration=16s --set expect=[]"#;
-    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2,3 --axis w=1,2,3 --seeds 1 {writers}"));
+    let screen = inputs().run_ok(&format!("sweep crash.json --axis r=1,2,3 --axis w=1,2,3 --seeds 1 {writers}"));
     assert!(screen.contains("failed: W=1") && !screen.contains("stale: "), "{screen}");
     assert!(!rows(&screen, "put P99").is_empty(), "{screen}");
 }

@@ -2,19 +2,19 @@
 
 use serde_json::json;
 
-use crate::common::{Folder, assert_line, copy, folder, one_line, printed, read, root};
+use crate::common::{Folder, assert_line, combined_output, copy, folder, one_line, read, root};
 
-fn with(file: &str) -> Folder {
+fn data_fixture(file: &str) -> Folder {
     folder(&[("a.json", &read(root().join("tests/data").join(file)))])
 }
 
-fn screen(folder: &Folder, command: &str) -> String {
-    printed(&folder.command(command).env("COLUMNS", "100").output().expect("it runs"))
+fn output_at_100_columns(folder: &Folder, command: &str) -> String {
+    combined_output(&folder.command(command).env("COLUMNS", "100").output().expect("it runs"))
 }
 
 #[track_caller]
 fn assert_example(name: &str, expected: &[&str], forbidden: &[&str]) {
-    let output = folder(&[]).exits(&format!("run {name}"), 0, expected);
+    let output = folder(&[]).assert_exit(&format!("run {name}"), 0, expected);
     assert!(!forbidden.iter().any(|part| output.contains(part)), "{output}");
 }
 
@@ -29,20 +29,20 @@ const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "
 
 #[test]
 #[ignore = "slow"]
-fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values() {
+fn output_shows_description_then_measured_and_expected_values() {
     let folder = folder(&[("a.json", DISKS)]);
     let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
-    folder.exits("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
-    let output = folder.exits("run a.json -o out", 0, &parts);
-    folder.ok("plot out");
+    folder.assert_exit("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
+    let output = folder.assert_exit("run a.json -o out", 0, &parts);
+    folder.run_ok("plot out");
     for text in [output, folder.read("figures/scorecard.svg")] {
         assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
     }
-    folder.exits("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
+    folder.assert_exit("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
 }
 
 #[test]
-fn a_short_script_prints_its_operations_with_their_values() {
+fn short_script_prints_operations_with_values() {
     // The clocks of the paper's Figure 3.
     assert_example(
         "figure-3",
@@ -56,12 +56,12 @@ fn a_short_script_prints_its_operations_with_their_values() {
 }
 
 #[test]
-fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
+fn lost_writes_show_cause_and_tied_settings() {
     let folder = folder(&[]);
-    let screen = folder.screen("run ce-6-same-coordinator -o out", 0);
+    let screen = folder.run_expecting("run ce-6-same-coordinator -o out", 0);
     assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
     assert_line(&screen, &["collision", "vector clocks"]);
-    folder.ok("plot out --figure lost-writes");
+    folder.run_ok("plot out --figure lost-writes");
     assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
     assert_example("buffer-lost", &["before the flush"], &[]);
     assert_example("trace-replay", &[], &["were lost"]);
@@ -69,7 +69,7 @@ fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
 
 #[test]
 #[ignore = "slow"]
-fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
+fn large_two_axis_sweep_is_shown_as_grid() {
     assert_example(
         "figure-8 --seeds 2 --set expect=null",
         &["per_node strategy=one strategy=two strategy=three", " 1024 "],
@@ -80,62 +80,66 @@ fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
 
 #[test]
 #[ignore = "slow"]
-fn a_numeric_axis_gets_a_plot_and_convergence_is_unknown_without_settle() {
-    let folder = with("slices/avail.json");
-    folder.ok("run a.json --seeds 1 --set duration=20s -o out");
-    folder.exits("plot out", 0, &["failed-operations-fraction-against-p.svg"]);
+fn numeric_axis_is_plotted_and_convergence_needs_settle() {
+    let folder = data_fixture("slices/avail.json");
+    folder.run_ok("run a.json --seeds 1 --set duration=20s -o out");
+    folder.assert_exit("plot out", 0, &["failed-operations-fraction-against-p.svg"]);
     assert!(folder.read("figures/convergence.svg").contains("cannot tell"));
-    folder.ok("report out");
+    folder.run_ok("report out");
     assert!(!folder.read("out.html").contains(r#""name":"convergence""#));
 }
 
 #[test]
 #[ignore = "slow"]
-fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
-    let folder = with("slices/uneven.json");
+fn drill_rows_do_not_wrap_and_resurrections_come_first() {
+    let folder = data_fixture("slices/uneven.json");
     let drill = "drill a.json --force --set clients.app.arrival.open.rate=10/s";
-    let output = screen(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
+    let output = output_at_100_columns(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
     let table: Vec<_> = output.lines().skip_while(|line| !line.starts_with("  none")).take(3).collect();
     assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{output}");
     assert!(output.lines().all(|line| line.chars().count() <= 100), "{output}");
-    let output = screen(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
+    let output = output_at_100_columns(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
     assert!(output.starts_with("Deleted data can return"), "{output}");
 }
 
 #[test]
-fn the_unknown_field_rf_gets_the_suggestion_n() {
-    folder(&[]).refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
+fn unknown_field_rf_suggests_n() {
+    folder(&[]).assert_refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_figures_of_a_suite_and_of_a_second_sweep_have_names_of_their_own() {
+fn figures_of_suite_and_second_sweep_get_unique_names() {
     let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
     let scorecards = |command: &str| {
-        folder.ok(&format!("{command} --figure scorecard --format svg")).lines().map(String::from).collect::<Vec<_>>()
+        folder
+            .run_ok(&format!("{command} --figure scorecard --format svg"))
+            .lines()
+            .map(String::from)
+            .collect::<Vec<_>>()
     };
-    folder.ok("run a.json b.json -o suite");
+    folder.run_ok("run a.json b.json -o suite");
     let together = scorecards("plot suite");
     assert!(together.len() == 2 && together[0] != together[1], "{together:?}");
     assert_eq!([scorecards("plot suite/a"), scorecards("plot suite/b")].concat(), together);
-    folder.ok("run a.json");
+    folder.run_ok("run a.json");
     assert_eq!(scorecards("plot results/a"), ["results/a/figures/scorecard.svg"]);
-    folder.ok("run a.json --set duration=4s");
+    folder.run_ok("run a.json --set duration=4s");
     let both = scorecards("plot results/a");
     assert!(both.len() == 2 && both[0] == "results/a/figures/scorecard.svg" && both[0] != both[1], "{both:?}");
 }
 
 #[test]
-fn shards_of_a_released_example_merge_after_it_was_edited() {
+fn shards_of_released_example_merge_after_example_changes() {
     let folder = folder(&[]);
-    copy(&crate::common::released("2e1e0a6/example-shard"), &folder.join("shard"));
-    folder.ok("merge clock-set-back shard -o out");
+    copy(&crate::common::released_path("2e1e0a6/example-shard"), &folder.join("shard"));
+    folder.run_ok("merge clock-set-back shard -o out");
     assert_eq!(folder.read("out/scenario.json"), folder.read("shard/scenario.json"));
     assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));
 }
 
 /// The metric of each harm, and the phrases of which the output must contain at least one.
-const HARM_WORDS: [(&str, &[&str]); 11] = [
+const HARM_PHRASES: [(&str, &[&str]); 11] = [
     ("lost.writes", &["were lost", "was lost", "lost write"]),
     ("shadowed.writes", &["shadowed write", "under last write wins"]),
     ("masked.writes", &["masked write"]),
@@ -151,10 +155,10 @@ const HARM_WORDS: [(&str, &[&str]); 11] = [
 
 #[test]
 #[ignore = "slow"]
-fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
+fn harms_and_warnings_are_printed_with_and_without_show() {
     let (mut harms, mut warnings) = (std::collections::BTreeSet::new(), 0);
     for number in 1..=30 {
-        let mut file = crate::results::harms::drawn(number);
+        let mut file = crate::results::harms::random_scenario(number);
         // An ineffective fault causes a warning, because it invalidates the result.
         file["script"]
             .as_array_mut()
@@ -172,9 +176,9 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
         };
         for command in ["run plain.json", "run shown.json", "sweep plain.json --seeds 1", "sweep shown.json --seeds 1"]
         {
-            let output = one_line(&printed(&folder.command(command).env("COLUMNS", "1000").output().unwrap()));
+            let output = one_line(&combined_output(&folder.command(command).env("COLUMNS", "1000").output().unwrap()));
             for (metric, words) in
-                HARM_WORDS.iter().filter(|(metric, _)| summary["metrics"][metric].as_f64() > Some(0.0))
+                HARM_PHRASES.iter().filter(|(metric, _)| summary["metrics"][metric].as_f64() > Some(0.0))
             {
                 assert!(words.iter().any(|words| output.contains(words)), "{metric} in {command}: {output}");
                 harms.insert(metric);
@@ -186,5 +190,5 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
             }
         }
     }
-    assert!(harms.len() == HARM_WORDS.len() && warnings >= 4 * 30, "{harms:?}, {warnings} warnings");
+    assert!(harms.len() == HARM_PHRASES.len() && warnings >= 4 * 30, "{harms:?}, {warnings} warnings");
 }

@@ -5,36 +5,36 @@ use std::collections::BTreeSet;
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 
 use super::scorecard;
-use crate::common::{SHOP, assert_line, copy_of, folder, status, text};
+use crate::common::{SHOP, assert_line, copy_fixtures, folder, status, text};
 
 /// A read takes two messages of 1 ms at R=1, and otherwise four. At R=3 one of them always takes 80 ms more.
 #[test]
-fn the_window_of_a_fault_is_shown_whether_or_not_settings_differ() {
-    let place = copy_of(&["headlines"]);
+fn fault_window_is_shown_whether_or_not_settings_differ() {
+    let place = copy_fixtures(&["headlines"]);
     let expected = ["2 4 4 4 84", "3 4 4 84 84"];
-    place.exits("sweep grey.json --seeds 1 -o out", 0, &expected);
+    place.assert_exit("sweep grey.json --seeds 1 -o out", 0, &expected);
     assert!(scorecard(&place).contains(">84 ms<"));
-    assert!(place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
+    assert!(place.run_ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
 }
 
 /// The few clients in the west wait 2 · 40 ms for a second replica, while those in the east have one nearby.
 #[test]
-fn a_small_client_group_is_shown_if_settings_differ_for_it() {
+fn small_client_group_is_shown_if_settings_differ_for_it() {
     let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "regions": ["east", "west"] },
       "network": { "within_region": "1ms", "between_regions": "40ms" }, "clients": [
         { "name": "many", "location": "region:east", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } },
         { "name": "few", "location": "region:west", "arrival": { "open": { "rate": "5/s" } }, "mix": { "get": 1 } } ],
       "sweep": { "seeds": 1, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2] }] } }"#;
-    folder(&[("x.json", scenario)]).exits("sweep x.json", 0, &["few 2 –", "few 82 –"]);
+    folder(&[("x.json", scenario)]).assert_exit("sweep x.json", 0, &["few 2 –", "few 82 –"]);
 }
 
 /// Under a strict quorum, exactly one side can serve a key. The partition lasts for half of the run.
 #[test]
 #[ignore = "slow"]
-fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
-    let place = copy_of(&["headlines"]);
+fn failures_on_both_sides_of_partition_are_shown() {
+    let place = copy_fixtures(&["headlines"]);
     let expected = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
-    place.exits("sweep a1.json --seeds 1 -o out", 0, &expected);
+    place.assert_exit("sweep a1.json --seeds 1 -o out", 0, &expected);
     let summary = place.json("out/summary.json");
     let [small, large] = ["of small", "of large"].map(|side| {
         let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["narrowed"] == side);
@@ -44,48 +44,57 @@ fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
 }
 
 #[test]
-fn failures_during_the_warm_up_are_mentioned() {
-    let screen = copy_of(&["headlines"]).screen("run size.json --set sweep=null --set duration=600ms --details", 0);
+fn warmup_failures_are_mentioned() {
+    let screen =
+        copy_fixtures(&["headlines"]).run_expecting("run size.json --set sweep=null --set duration=600ms --details", 0);
     assert_line(&screen, &["Only", "warm-up", "failed"]);
     assert_line(&screen, &["No stale reads", "lost writes"]);
     assert_line(&screen, &["failed", "before the fault"]);
 }
 
 #[test]
-fn a_sweep_of_sampled_runs_says_that_they_were_sampled() {
-    copy_of(&["headlines"]).exits("sweep a1.json --seeds 1 --set sample=10", 0, &["seen in a sample."]);
+fn sweep_of_sampled_runs_mentions_sampling() {
+    copy_fixtures(&["headlines"]).assert_exit("sweep a1.json --seeds 1 --set sample=10", 0, &["seen in a sample."]);
 }
 
 /// Every write at ALL needs the node that is down, and half of the clients write at ALL.
 #[test]
-fn the_outage_of_one_step_or_one_group_is_said() {
+fn outage_of_single_step_or_group_is_reported() {
     let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
         { "name": "web", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } },
         { "name": "billing", "w": "all", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } } ],
       "script": [{ "name": "blip", "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } },
         { "name": "down", "at": "8s", "crash": { "nodes": "n1" } }] }"#;
     let place = folder(&[("x.json", scenario)]);
-    place.exits("sweep x.json --seeds 2 --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
-    place.exits("run x.json --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
-    place.exits("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
+    place.assert_exit(
+        "sweep x.json --seeds 2 --set clients.web.w=all",
+        0,
+        &["During `down`, 100% of operations failed."],
+    );
+    place.assert_exit("run x.json --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
+    place.assert_exit("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
 }
 
 #[test]
-fn a_step_that_never_began_is_named() {
-    let place = copy_of(&["headlines"]);
+fn step_that_never_started_is_reported() {
+    let place = copy_fixtures(&["headlines"]);
     for command in ["run", "sweep --seeds 2", "run --format markdown", "run after.json"] {
-        let screen = place.ok(&format!("{command} after.json --set duration=10s"));
+        let screen = place.run_ok(&format!("{command} after.json --set duration=10s"));
         assert!(screen.split("<details>").next().unwrap().contains("step read did not begin"), "{screen}");
     }
     for (option, is_shown) in [("", false), ("--details", true)] {
-        assert_eq!(place.ok(&format!("run after.json --set duration=10s {option}")).contains("not modelled"), is_shown);
+        assert_eq!(
+            place.run_ok(&format!("run after.json --set duration=10s {option}")).contains("not modelled"),
+            is_shown
+        );
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_first_symbol_on_the_screen_matches_the_exit_status() {
-    let (place, mut rng, mut seen) = (copy_of(&["headlines"]), Stream::new(1, Purpose::Script, 0), BTreeSet::new());
+fn first_symbol_matches_exit_status() {
+    let (place, mut rng, mut seen) =
+        (copy_fixtures(&["headlines"]), Stream::new(1, Purpose::Script, 0), BTreeSet::new());
     let mut one_of = |choices: &[&'static str]| choices[rng.below(choices.len() as u64) as usize];
     let bounds =
         ["put.latency.p50<4ms", "stale.reads=0", "put.latency.p50<1s", "put.latency.p50<1us", "get.latency.p999<1s"];
@@ -121,28 +130,31 @@ fn the_first_symbol_on_the_screen_matches_the_exit_status() {
 
 #[test]
 #[ignore = "slow"]
-fn choose_among_many_settings_fits_a_screen_and_details_has_the_rest() {
+fn large_choose_output_fits_screen_and_details_lists_all() {
     let place = folder(&[("shop.json", SHOP)]);
     let choose = "choose shop.json --set cluster.nodes=5 --budget 10 --require get.latency.p50<20ms \
                   --require put.latency.p50<20ms --require stale.fraction<2% --require ops.success>=97%";
-    let (screen, details) = (place.ok(choose), place.ok(&format!("{choose} --details")));
+    let (screen, details) = (place.run_ok(choose), place.run_ok(&format!("{choose} --details")));
     assert!(screen.contains("21 settings") && screen.lines().count() <= 40, "{screen}");
     assert!((0..21).all(|setting| details.contains(&format!("#{setting} "))), "{details}");
     assert!(details.contains("95 % interval") && !details.contains("0.000000"), "{details}");
 }
 
 #[test]
-fn a_sweep_explains_an_exit_status_from_single_runs_and_keeps_the_names_of_axes() {
+fn sweep_explains_per_run_status_and_keeps_axis_names() {
     let axis = r#"--set sweep.axes=[{"name":"level","path":"cluster.replication.r","values":["one","quorum"]}]"#;
     let place = folder(&[("shop.json", SHOP)]);
     // No single run has the 1,000 gets that a P99 needs.
     place.write("sla.json", r#"{ "extends": "shop.json", "expect": ["get.latency.p99 < 1s"] }"#);
-    let output = place.exits(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
+    let output = place.assert_exit(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
     assert!(output.contains("each run: ? get.latency.p99"), "{output}");
     let by_name = format!(
         "{axis} --set sweep.axes.level.path=cluster.reads.ask --set sweep.axes.level.values=[\"all\",\"needed\"]"
     );
-    let output =
-        place.exits(&format!("choose shop.json {by_name} --budget 5 --require ops.success>0.5"), 0, &["level=all"]);
+    let output = place.assert_exit(
+        &format!("choose shop.json {by_name} --budget 5 --require ops.success>0.5"),
+        0,
+        &["level=all"],
+    );
     assert!(!output.contains("level_axis="), "{output}");
 }

@@ -5,35 +5,35 @@ use rayon::prelude::*;
 
 use super::inputs;
 use super::table_parser::cell;
-use crate::common::{folder, one_line, printed, root};
+use crate::common::{combined_output, folder, one_line, root};
 
 /// A key fails its quorum if both nodes that are down own it: 5 of the 35 sets of three owners.
 #[test]
 #[ignore = "slow"]
-fn a_sweep_leads_with_the_failures_during_the_fault_and_names_no_idle_counter() {
+fn sweep_leads_with_fault_failures_and_omits_idle_counters() {
     let place = inputs();
-    let screen = place.ok("sweep two-down.json --seeds 2 -o out");
+    let screen = place.run_ok("sweep two-down.json --seeds 2 -o out");
     assert!((cell(&screen, "3", "during", "failed gets").number().unwrap() - 5.0 / 35.0).abs() < 0.02, "{screen}");
     assert!(screen.contains("n2, n3 are down from 10 s to 25 s"), "{screen}");
     let (tables, _) = screen.split_once("Draw:").unwrap();
     assert!(!tables.contains("divergent") && !tables.contains("clock"), "{screen}");
-    assert!(printed(&place.run("plot out --format svg")).contains("look first at scorecard"));
+    assert!(combined_output(&place.run("plot out --format svg")).contains("look first at scorecard"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_latency_under_a_flapping_node_is_on_the_screen_and_in_the_first_figure() {
+fn flapping_node_latency_appears_in_output_and_first_figure() {
     let place = inputs();
-    let screen = place.ok("sweep flapping.json -o out");
+    let screen = place.run_ok("sweep flapping.json -o out");
     assert_eq!(["(1)", "at 10s crash n2"].map(|row| cell(&screen, row, "during", "get P99").text), ["26.9", "30.2"]);
-    assert!(printed(&place.run("plot out --format svg --text -o figures")).contains("look first at scorecard"));
+    assert!(combined_output(&place.run("plot out --format svg --text -o figures")).contains("look first at scorecard"));
     assert!(["26.9 ms", "30.2 ms"].iter().all(|p99| place.read("figures/scorecard.svg").contains(p99)));
 }
 
 /// The node that is down owns three fifths of the keys.
 #[test]
-fn an_outage_is_not_blended_with_the_calm_after_it() {
-    let screen = inputs().ok("sweep one-down.json --seeds 1");
+fn outage_is_not_averaged_with_later_healthy_phase() {
+    let screen = inputs().run_ok("sweep one-down.json --seeds 1");
     for (row, fails, works) in [("1 3", "failed puts", "failed gets"), ("3 1", "failed gets", "failed puts")] {
         assert!((cell(&screen, row, "n2 down", fails).number().unwrap() - 0.6).abs() < 0.07, "{screen}");
         assert_eq!(cell(&screen, row, "n2 down", works).text, "0");
@@ -42,8 +42,8 @@ fn an_outage_is_not_blended_with_the_calm_after_it() {
 }
 
 #[test]
-fn a_retry_storm_has_an_after_and_one_warning() {
-    let screen = inputs().ok("sweep retry-storm.json --seeds 1 --set duration=20s");
+fn retry_storm_shows_after_phase_and_one_warning() {
+    let screen = inputs().run_ok("sweep retry-storm.json --seeds 1 --set duration=20s");
     assert_eq!(cell(&screen, "3", "after", "failed gets").text, "100%");
     assert!(screen.contains("tries per"), "{screen}");
     assert!(
@@ -53,8 +53,8 @@ fn a_retry_storm_has_an_after_and_one_warning() {
 }
 
 #[test]
-fn a_latency_that_all_settings_share_stays_in_the_table() {
-    let screen = printed(&inputs().run("sweep split-counter.json"));
+fn latency_shared_by_all_settings_stays_in_table() {
+    let screen = combined_output(&inputs().run("sweep split-counter.json"));
     for row in ["✗ last_write_wins", "✓ dotted"] {
         assert!(cell(&screen, row, "during", "get P99").number() > Some(10_000.0), "{screen}");
     }
@@ -64,11 +64,11 @@ fn a_latency_that_all_settings_share_stays_in_the_table() {
 }
 
 #[test]
-fn named_groups_have_rows_and_a_fault_has_its_hints() {
+fn named_groups_get_rows_and_fault_hints_are_shown() {
     let place = inputs();
-    let screen = printed(&place.run("run two-groups.json"));
+    let screen = combined_output(&place.run("run two-groups.json"));
     assert!(screen.contains("\n    roaming  ") && screen.contains("\n    pinned  "), "{screen}");
-    let screen = place.ok("run long-outage.json --set clients.0.rate=50/s --set clients.0.keys=1000 -o out");
+    let screen = place.run_ok("run long-outage.json --set clients.0.rate=50/s --set clients.0.keys=1000 -o out");
     let hints = place.json("out/summary.json")["metrics"]["hints.created"].as_u64().unwrap();
     assert!(screen.starts_with("✓ long-outage: convergence was not violated in 1 run\n"), "{screen}");
     assert!(screen.replace(',', "").contains(&format!("{hints} stored for writes")), "{screen}");
@@ -77,30 +77,31 @@ fn named_groups_have_rows_and_a_fault_has_its_hints() {
 #[test]
 fn random_faults_are_counted_by_kind() {
     let place = inputs();
-    let screen = one_line(&place.ok("sweep random-crashes.json --set sweep.axes=null --set clients.0.rate=1/s"));
+    let screen = one_line(&place.run_ok("sweep random-crashes.json --set sweep.axes=null --set clients.0.rate=1/s"));
     for expected in
         ["0–2 crashes (in 1 of 3 seeds)", "0–67 partitions", "also on by default: pause, slow, cut, link", "nines"]
     {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
     let only = one_line(
-        &place.ok("run random-crashes.json --set sweep=null --set chaos.faults=crash --set clients.0.rate=1/s"),
+        &place.run_ok("run random-crashes.json --set sweep=null --set chaos.faults=crash --set clients.0.rate=1/s"),
     );
     assert!(!only.contains("also on") && !only.contains("partition"), "{only}");
 }
 
 #[test]
-fn a_wipe_says_that_its_nodes_stay_up() {
-    let screen =
-        one_line(&printed(&inputs().run("run wiped-region.json --set clients.0.keys=100 --set clients.0.rate=20/s")));
+fn wipe_description_notes_that_nodes_stay_up() {
+    let screen = one_line(&combined_output(
+        &inputs().run("run wiped-region.json --set clients.0.keys=100 --set clients.0.rate=20/s"),
+    ));
     assert!(screen.contains("region us loses all data at 20 s (the nodes stay up)"), "{screen}");
     assert!(!screen.contains("stand-in") && !screen.contains("step-"), "{screen}");
 }
 
 #[test]
-fn numbers_come_before_warnings_and_no_warning_is_cut() {
+fn numbers_precede_warnings_and_no_warning_is_omitted() {
     let place = inputs();
-    let screen = printed(&place.run("sweep linearizable.json --seeds 1 --set duration=4s"));
+    let screen = combined_output(&place.run("sweep linearizable.json --seeds 1 --set duration=4s"));
     let [numbers, cause] = ["get P50", "default `mix`"].map(|text| screen.find(text));
     assert!(numbers.is_some() && numbers < cause && !screen.contains("more warning"), "{screen}");
     assert!(screen.contains("linearizable, monotonic_reads: not violated in 2 runs"), "{screen}");
@@ -108,19 +109,20 @@ fn numbers_come_before_warnings_and_no_warning_is_cut() {
 
 #[test]
 #[ignore = "slow"]
-fn examples_say_nothing_untrue_and_each_has_a_result() {
+fn examples_print_results_without_false_notices() {
     let place = folder(&[]);
-    assert!(!place.ok("run ring-example").contains("changes no run"));
-    assert!(!place.ok("run join-waits-for-the-disk").contains("  ! "), "only the transfer waits for the disk");
-    assert!(place.ok("run racks-and-regions").contains("Durability in a year"));
+    assert!(!place.run_ok("run ring-example").contains("changes no run"));
+    assert!(!place.run_ok("run join-waits-for-the-disk").contains("  ! "), "only the transfer waits for the disk");
+    assert!(place.run_ok("run racks-and-regions").contains("Durability in a year"));
 }
 
 /// The longest round trip is twice 110 ms.
 #[test]
-fn a_write_that_is_forwarded_abroad_gets_a_warning() {
+fn write_forwarded_across_regions_gets_warning() {
     let file = root().join("tests/data/numbers/region-lost.json");
     let run = format!("run {} --set sweep=null --set script=null --set duration=2s", file.display());
-    let warns = |set: &str| one_line(&folder(&[]).ok(&format!("{run} {set}"))).contains("another region (up to 220ms)");
+    let warns =
+        |set: &str| one_line(&folder(&[]).run_ok(&format!("{run} {set}"))).contains("another region (up to 220ms)");
     let usual = "--set cluster.coordination.write_coordinator=null";
     assert_eq!(
         [&format!("--set w=1 {usual}"), &format!("--set w=2 {usual}"), "--set w=1"].map(warns),
@@ -129,28 +131,28 @@ fn a_write_that_is_forwarded_abroad_gets_a_warning() {
 }
 
 #[test]
-fn what_a_grid_has_no_room_for_gets_a_table() {
+fn columns_that_do_not_fit_grid_get_table() {
     let file = r#"{ "version": 2, "duration": "6s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
         "clients": [ { "rate": "100/s", "mix": { "get": 0.5, "delete": 0.5 } } ],
         "script": [ { "at": "2s", "crash": "n2" } ], "sweep": { "axes": { "r": [1, 2, 3], "w": [1, 2, 3] } } }"#;
-    let screen = folder(&[("s.json", file)]).ok("sweep s.json");
+    let screen = folder(&[("s.json", file)]).run_ok("sweep s.json");
     assert_eq!(cell(&screen, "1 3", "n2 down", "failed deletes").number(), Some(1.0), "{screen}");
 }
 
 #[test]
-fn a_run_says_what_its_numbers_include() {
+fn run_explains_what_its_numbers_include() {
     let file = r#"{ "version": 2, "duration": "6s", "warmup": "2s", "clients": [ { "rate": "100/s" } ],
         "cluster": { "nodes": 3, "replication": { "quorum": "strict", "r": 3, "w": 1 } },
         "script": [ { "at": "1s", "for": "3s", "cut": [ ["n1", "n2"], ["n3"] ] } ] }"#;
     let place = folder(&[("s.json", file)]);
     let expected = ["(clients reach every side)", "Failures after the warm-up:", "an update fails"];
-    place.exits("run s.json", 0, &expected);
+    place.assert_exit("run s.json", 0, &expected);
     let by_racks = r#"run s.json --set cluster.racks=3 --set script.0.cut=["rack:r1","rack:r2"]"#;
-    assert!(!one_line(&place.ok(by_racks)).contains(expected[0]));
+    assert!(!one_line(&place.run_ok(by_racks)).contains(expected[0]));
 }
 
 #[test]
-fn only_a_long_label_is_numbered_and_wide_letters_take_two_columns() {
+fn long_labels_are_numbered_and_wide_characters_align() {
     let long = "the-nightly-batch-job-that-rewrites-the-whole-catalogue-of-products";
     let file = format!(
         r#"{{ "version": 2, "duration": "6s", "cluster": {{ "nodes": 3, "replication": {{ "quorum": "strict", "r": 3 }} }},
@@ -161,19 +163,19 @@ fn only_a_long_label_is_numbered_and_wide_letters_take_two_columns() {
     let axis = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "100/s" } ],
         "sweep": { "axes": [ { "name": "size", "points": [ { "label": "日本語", "set": {} }, { "label": "abcdef", "set": { "network.client": "1ms" } } ] } ] } }"#;
     let place = folder(&[("s.json", &file), ("axis.json", axis)]);
-    let screen = place.ok("run s.json");
+    let screen = place.run_ok("run s.json");
     assert!(["\n  n2 down ", "\n    web ", "\n    (1) "].iter().all(|row| screen.contains(row)), "{screen}");
-    let screen = place.ok("sweep axis.json");
+    let screen = place.run_ok("sweep axis.json");
     let length = |label: &str| screen.lines().find(|line| line.contains(label)).unwrap().chars().count();
     assert_eq!(length("日本語") + 3, length("abcdef"), "{screen}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn grids_and_reports_have_the_three_phases() {
+fn grids_and_reports_show_all_three_phases() {
     let (place, file) = (folder(&[]), root().join("tests/data/numbers/rw.json"));
-    let screen = place.ok(&format!("sweep {} -o out", file.display()));
-    let markdown = place.ok(&format!("sweep {} -o out --format markdown", file.display()));
+    let screen = place.run_ok(&format!("sweep {} -o out", file.display()));
+    let markdown = place.run_ok(&format!("sweep {} -o out --format markdown", file.display()));
     let top = markdown.split("<details>").next().unwrap();
     for expected in ["n1 is down from 3 s to 7 s", "N=3", "before ", "n1 down ", "failed: W=1", "after "] {
         assert!(screen.contains(expected) && top.contains(expected), "{expected}: {screen}{markdown}");
@@ -198,15 +200,15 @@ const OLD_PHRASES: [&str; 11] = [
 /// Covers the 64 examples that finish within a few seconds.
 #[test]
 #[ignore = "slow"]
-fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() {
-    let listing = folder(&[]).ok("example --all");
+fn example_output_is_concise_and_matches_result_files() {
+    let listing = folder(&[]).run_ok("example --all");
     let names = listing.lines().filter_map(|line| Some(line.split_once("  ")?.0)).filter(|name| !name.contains(' '));
-    let names: Vec<_> = names.filter(|name| !SLOW.split_whitespace().any(|slow| slow == *name)).collect();
+    let names: Vec<_> = names.filter(|name| !SLOW_EXAMPLES.split_whitespace().any(|slow| slow == *name)).collect();
     let run = |name: &&str| {
         let place = folder(&[]);
-        let screen = place.ok(&format!("run {name} -j 1 -o out"));
+        let screen = place.run_ok(&format!("run {name} -j 1 -o out"));
         let compared = if place.join("out/summary.json").exists() {
-            super::matches_summary::compare(&place, &screen)
+            super::matches_summary::compare_with_summary(&place, &screen)
         } else {
             [0; 2]
         };
@@ -215,7 +217,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     let (screens, compared): (Vec<String>, Vec<[usize; 2]>) = names.par_iter().map(run).unzip();
     let totals = [0, 1].map(|kind| compared.iter().map(|counts| counts[kind]).sum::<usize>());
     assert!(totals[0] > 200 && totals[1] > 100, "{totals:?}");
-    let mut lengths: Vec<_> = screens.iter().map(|screen| super::lines_beside_topics(screen)).collect();
+    let mut lengths: Vec<_> = screens.iter().map(|screen| super::count_non_topic_lines(screen)).collect();
     lengths.sort_unstable();
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");
     assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 13);
@@ -226,7 +228,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     }
 }
 
-const SLOW: &str = "ablations background-work black-friday chaos curves fan-out figure-4 figure-6 figure-8 \
+const SLOW_EXAMPLES: &str = "ablations background-work black-friday chaos curves fan-out figure-4 figure-6 figure-8 \
     gossip-rounds join-under-load lww-skew nrw-tradeoff order-statistics paper-figure-4 \
     paper-figure-5 paper-figure-6 paper-versions pbs-lnkd-disk pbs-lnkd-ssd pbs-wan pbs-ymmr \
     presets quorum-choice set-under-partition";

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::rows;
-use super::table_parser::{Entry, entries, outcome, window};
+use super::table_parser::{Entry, outcome, parse_entries, window};
 use crate::common::{Folder, folder, root};
 
 const PERCENTILES: [&str; 3] = ["P50", "P99", "P99.9"];
 
-fn share(events: &Json, operations: &Json) -> Option<f64> {
+fn fraction(events: &Json, operations: &Json) -> Option<f64> {
     Some(events.as_f64()? / operations.as_f64()?).filter(|value| value.is_finite())
 }
 
@@ -19,19 +19,19 @@ fn operations<'a>(outcome: &'a Json, op: &str) -> &'a Json {
     candidates.find(|operations| operations["op"] == op.replace('-', "_")).unwrap_or(&Json::Null)
 }
 
-fn failed(operations: &Json) -> Option<f64> {
-    share(&operations["failed"], &operations["count"])
+fn failure_rate(operations: &Json) -> Option<f64> {
+    fraction(&operations["failed"], &operations["count"])
 }
 
 /// Returns the stored value for a column heading: `Some(None)` if it is missing, and `None` if the column is not
 /// compared.
-fn stored(outcome: &Json, heading: &str, is_fraction: bool) -> Option<Option<f64>> {
+fn stored_value(outcome: &Json, heading: &str, is_fraction: bool) -> Option<Option<f64>> {
     Some(match heading.split_once(' ')? {
-        ("stale", "reads") => share(&outcome["stale"], &outcome["reads"]),
-        ("failed", "ops") => failed(outcome),
-        ("failed", op) if is_fraction => failed(operations(outcome, op.trim_end_matches('s'))),
+        ("stale", "reads") => fraction(&outcome["stale"], &outcome["reads"]),
+        ("failed", "ops") => failure_rate(outcome),
+        ("failed", op) if is_fraction => failure_rate(operations(outcome, op.trim_end_matches('s'))),
         ("failed", op) => operations(outcome, op.trim_end_matches('s'))["failed"].as_f64(),
-        (op, _) if failed(operations(outcome, op)) > Some(0.5) => None,
+        (op, _) if failure_rate(operations(outcome, op)) > Some(0.5) => None,
         (op, "max") => operations(outcome, op)["max_ms"].as_f64(),
         (op, stat) => {
             operations(outcome, op)["latencies_ms"][PERCENTILES.iter().position(|name| *name == stat)?].as_f64()
@@ -40,17 +40,17 @@ fn stored(outcome: &Json, heading: &str, is_fraction: bool) -> Option<Option<f64
 }
 
 /// Returns a percentile that includes failures. It is infinite if they reach the tail.
-fn tail(outcome: &Json, op: &str, stat: &str) -> Option<f64> {
+fn percentile_with_failures(outcome: &Json, op: &str, stat: &str) -> Option<f64> {
     let stats = operations(outcome, op);
     let index = PERCENTILES.iter().position(|name| *name == stat)?;
-    let failed = failed(stats)?;
+    let failed = failure_rate(stats)?;
     if failed > [0.5, 0.01, 0.001][index] || failed > 0.01 && stats["failed"].as_u64() >= Some(10) {
         return Some(f64::INFINITY);
     }
     stats[if failed > 0.0 { "with_failures_ms" } else { "latencies_ms" }][index].as_f64()
 }
 
-fn number(text: &str) -> Option<f64> {
+fn parse_cell(text: &str) -> Option<f64> {
     let text = text.trim_end_matches([' ', '✓', '✗', '?', '*']);
     let cell = Entry { text: text.into(), row: Default::default(), phase: String::new(), heading: String::new() };
     if ["never", "none seen"].contains(&text) { Some(0.0) } else { cell.number() }
@@ -66,7 +66,7 @@ fn assert_close(shown: Option<f64>, stored: Option<f64>, tolerance: f64, context
 }
 
 /// Returns the index of the setting whose values are the longest prefix of a row label.
-fn setting(summary: &Json, label: &str) -> Option<usize> {
+fn find_setting(summary: &Json, label: &str) -> Option<usize> {
     let label = format!("{} ", label.trim_start_matches(['✓', '✗', '?', ' ']));
     let values = |setting: &Json| -> String {
         setting["values"].as_object().unwrap().values().map(|value| format!("{} ", value.as_str().unwrap())).collect()
@@ -81,16 +81,16 @@ fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
     let unit = if cell.text.contains('%') { "%" } else { "" };
     let settings = 0..summary["settings"].as_array().unwrap().len();
     let outcomes = settings.map(|setting| outcome(summary, setting, window(&cell.phase), clients));
-    let values: Vec<_> = outcomes.filter_map(|outcome| stored(outcome, &cell.heading, unit == "%")).collect();
+    let values: Vec<_> = outcomes.filter_map(|outcome| stored_value(outcome, &cell.heading, unit == "%")).collect();
     match cell.text.split_once('–') {
         // A legend may happen to end below a heading.
         _ if cell.text.len() >= 30 => return 0,
         Some((min, max)) if !min.is_empty() => {
             let numbers = values.iter().map(|value| value.unwrap());
-            assert_close(number(&format!("{min}{unit}")), numbers.clone().reduce(f64::min), 0.006, &cell.text);
-            assert_close(number(max), numbers.reduce(f64::max), 0.006, &cell.text);
+            assert_close(parse_cell(&format!("{min}{unit}")), numbers.clone().reduce(f64::min), 0.006, &cell.text);
+            assert_close(parse_cell(max), numbers.reduce(f64::max), 0.006, &cell.text);
         }
-        _ => values.iter().for_each(|value| assert_close(number(&cell.text), *value, 0.006, &cell.text)),
+        _ => values.iter().for_each(|value| assert_close(parse_cell(&cell.text), *value, 0.006, &cell.text)),
     }
     values.len()
 }
@@ -98,23 +98,23 @@ fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
 fn compare_table(screen: &str, summary: &Json) -> usize {
     let has_one_setting = summary["settings"].as_array().is_none_or(|settings| settings.len() == 1);
     let mut count = 0;
-    for cell in entries(screen) {
+    for cell in parse_entries(screen) {
         let mut outcomes = summary["outcomes"].as_array().into_iter().flatten();
         let clients = if outcomes.any(|outcome| outcome["clients"] == cell.row[0]) { &cell.row[0] } else { "" };
         if cell.is_collapsed() {
             count += compare_range(&cell, clients, summary);
             continue;
         }
-        let row_outcome = match setting(summary, &cell.row[1]) {
+        let row_outcome = match find_setting(summary, &cell.row[1]) {
             _ if has_one_setting => outcome(summary, 0, window(&cell.row[1]), clients),
             Some(setting) => outcome(summary, setting, window(&cell.phase), clients),
             None => continue,
         };
         // A legend may happen to end below a heading.
         if let Some(value) =
-            stored(row_outcome, &cell.heading, cell.text.contains('%')).filter(|_| cell.text.len() < 30)
+            stored_value(row_outcome, &cell.heading, cell.text.contains('%')).filter(|_| cell.text.len() < 30)
         {
-            assert_close(number(&cell.text), value, 0.006, format_args!("{cell:?}\n{screen}"));
+            assert_close(parse_cell(&cell.text), value, 0.006, format_args!("{cell:?}\n{screen}"));
             count += 1;
         }
     }
@@ -141,21 +141,21 @@ fn compare_grids(screen: &str, summary: &Json) -> usize {
                     harm = "failed ops";
                 }
                 if let Some((_, w)) = heading.split_once("W=") {
-                    let value = stored(outcome_for_w(w.parse::<usize>().unwrap() - 1), harm, true).unwrap();
-                    assert_close(number(text), value, 0.006, grid);
+                    let value = stored_value(outcome_for_w(w.parse::<usize>().unwrap() - 1), harm, true).unwrap();
+                    assert_close(parse_cell(text), value, 0.006, grid);
                 } else {
                     let stat = heading.trim_start_matches("get ");
                     let ms = |w| {
                         if stat == "max" {
-                            stored(outcome_for_w(w), heading, true)?.or(Some(f64::INFINITY))
+                            stored_value(outcome_for_w(w), heading, true)?.or(Some(f64::INFINITY))
                         } else {
-                            tail(outcome_for_w(w), "get", stat)
+                            percentile_with_failures(outcome_for_w(w), "get", stat)
                         }
                     };
                     let shown = if text.ends_with("fail") {
                         Some(f64::INFINITY)
                     } else {
-                        number(text.rsplit('–').next().unwrap())
+                        parse_cell(text.rsplit('–').next().unwrap())
                     };
                     assert_close(shown, (0..3).filter_map(ms).reduce(f64::max), 0.05, grid);
                 }
@@ -167,7 +167,13 @@ fn compare_grids(screen: &str, summary: &Json) -> usize {
 }
 
 /// Returns the stored value that a figure's axis label and panel refer to, in the form of `stored_value`.
-fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, panel: &str) -> Option<Option<f64>> {
+fn stored_value_for_label(
+    summary: &Json,
+    setting: usize,
+    figure: &str,
+    label: &str,
+    panel: &str,
+) -> Option<Option<f64>> {
     let caption = format!("{panel} {label}").to_lowercase();
     let phases = [
         ("before", "before"),
@@ -183,15 +189,15 @@ fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, p
     let successes_only = figure == "scorecard" && !rest.contains("with failures");
     match subject {
         _ if phase_outcome.is_null() || caption.contains('"') || caption.contains("median") => None,
-        "stale reads" => stored(phase_outcome, subject, true),
+        "stale reads" => stored_value(phase_outcome, subject, true),
         // A column for one failure reason, such as too few replicas, holds a count.
         "failed operations" if rest.is_empty() || rest.contains("whole run") || rest.contains("fault") => {
-            Some(failed(phase_outcome))
+            Some(failure_rate(phase_outcome))
         }
-        "read latency" if successes_only => stored(phase_outcome, &format!("get {stat}"), true),
-        "write latency" if successes_only => stored(phase_outcome, &format!("put {stat}"), true),
-        "read latency" => Some(tail(phase_outcome, "get", &stat)),
-        "write latency" => Some(tail(phase_outcome, "put", &stat)),
+        "read latency" if successes_only => stored_value(phase_outcome, &format!("get {stat}"), true),
+        "write latency" if successes_only => stored_value(phase_outcome, &format!("put {stat}"), true),
+        "read latency" => Some(percentile_with_failures(phase_outcome, "get", &stat)),
+        "write latency" => Some(percentile_with_failures(phase_outcome, "put", &stat)),
         _ => None,
     }
 }
@@ -211,7 +217,8 @@ fn compare_figures(place: &Folder, summary: &Json) -> usize {
                 let point = point.unwrap();
                 let setting = point["setting"].parse().unwrap();
                 for (axis, label) in [("x", "x_label"), ("y", "y_label")] {
-                    let Some(value) = stored_for_label(summary, setting, figure, &point[label], &point["panel"]) else {
+                    let Some(value) = stored_value_for_label(summary, setting, figure, &point[label], &point["panel"])
+                    else {
                         continue;
                     };
                     let [shown, value] = [point[axis].parse().ok(), value].map(|ms| ms.filter(|ms| ms.is_finite()));
@@ -226,7 +233,7 @@ fn compare_figures(place: &Folder, summary: &Json) -> usize {
 
 /// Compares the output and the figures of the results in `out` with their summary. Returns how many values were
 /// compared in tables and in figures.
-pub fn compare(place: &Folder, screen: &str) -> [usize; 2] {
+pub fn compare_with_summary(place: &Folder, screen: &str) -> [usize; 2] {
     let summary = place.json("out/summary.json");
     let has_grids = screen.contains("\n    R=");
     [if has_grids { 0 } else { compare_table(screen, &summary) }, compare_figures(place, &summary)]
@@ -234,12 +241,12 @@ pub fn compare(place: &Folder, screen: &str) -> [usize; 2] {
 
 #[test]
 #[ignore = "slow"]
-fn the_phases_of_a_table_a_grid_and_their_figures_are_those_of_the_summary() {
+fn tables_grids_and_figures_match_summary_in_each_phase() {
     for name in ["grid", "nrw"] {
         let place = folder(&[]);
         let screen =
-            place.ok(&format!("sweep {} -o out", root().join(format!("tests/data/claims/{name}.json")).display()));
-        let [in_table, in_figures] = compare(&place, &screen);
+            place.run_ok(&format!("sweep {} -o out", root().join(format!("tests/data/claims/{name}.json")).display()));
+        let [in_table, in_figures] = compare_with_summary(&place, &screen);
         let in_grids = compare_grids(&screen, &place.json("out/summary.json"));
         assert!(in_table + in_grids > 50 && in_figures > 150, "{in_table} {in_grids} {in_figures}");
     }

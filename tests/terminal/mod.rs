@@ -34,18 +34,18 @@ fn inputs() -> Folder {
 /// Runs a command and returns its output. Asserts that it contains `answer`, is at most 100 columns wide, and has at
 /// most `lines` lines as counted by `count_non_topic_lines`.
 #[track_caller]
-fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
-    let screen = place.ok(command);
+fn assert_concise_output(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
+    let screen = place.run_ok(command);
     assert!(one_line(&screen).contains(answer), "{screen}");
     assert!(
-        lines_beside_topics(&screen) <= lines && screen.lines().all(|line| line.chars().count() <= 100),
+        count_non_topic_lines(&screen) <= lines && screen.lines().all(|line| line.chars().count() <= 100),
         "{screen}"
     );
     screen
 }
 
 /// Counts the output lines other than mechanism lines and suggested commands, each of which may wrap twice.
-fn lines_beside_topics(screen: &str) -> usize {
+fn count_non_topic_lines(screen: &str) -> usize {
     let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
     let mut count = 0;
     let mut wraps_left = 0;
@@ -69,15 +69,15 @@ fn rows<'a>(screen: &'a str, label: &str) -> Vec<Vec<&'a str>> {
 }
 
 fn scorecard(place: &Folder) -> String {
-    place.ok("plot out --figure scorecard --format svg --text -o .");
+    place.run_ok("plot out --figure scorecard --format svg --text -o .");
     place.read("scorecard.svg")
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
+fn nrw_sweep_has_one_grid_per_n() {
     let (place, sweep) = (folder(&[]), "sweep curves --seeds 1 --set duration=200ms");
-    let screen = screen(&place, sweep, "N=3: stale reads", 30);
+    let screen = assert_concise_output(&place, sweep, "N=3: stale reads", 30);
     for r in 1..=5 {
         let rows = rows(&screen, &format!("R={r}"));
         assert_eq!(rows.len(), if r <= 3 { 2 } else { 1 }, "{screen}");
@@ -86,19 +86,19 @@ fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
         }
     }
     assert!(!screen.contains("skipped") && !screen.contains("frontier"), "{screen}");
-    assert_eq!(place.ok("report results/curves --text --details").matches("note skipped").count(), 25 - 9);
+    assert_eq!(place.run_ok("report results/curves --text --details").matches("note skipped").count(), 25 - 9);
     // Skipping N=5 because there are only four nodes is worth reporting.
-    place.exits(&format!("{sweep} --set cluster.nodes=4"), 0, &["skipped n=5, r=1, w=1", "24 more combinations"]);
+    place.assert_exit(&format!("{sweep} --set cluster.nodes=4"), 0, &["skipped n=5, r=1, w=1", "24 more combinations"]);
 }
 
 /// Two runs of 6,000 gets reach the 10,000 samples for a P99.9 only when pooled. A get takes two messages of 1 ms if
 /// the coordinator's own replica is enough, and otherwise four.
 #[test]
 #[ignore = "slow"]
-fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {
+fn grid_margins_show_highest_pooled_percentile() {
     let sweep = r#"sweep rw.json --seeds 2 --set cluster.storage=null --set cluster.nodes=3 --set duration=15s
         --set network={"client":"1ms","within_region":"1ms"} --set sweep.axes.r.values=[1,2,3] --set sweep.axes.w.values=[1,2,3]"#;
-    let screen = inputs().ok(sweep);
+    let screen = inputs().run_ok(sweep);
     assert!(screen.contains("get P99.9"), "{screen}");
     assert_eq!([rows(&screen, "R=1")[0][3], rows(&screen, "R=2")[0][3]], ["2 ms", "4 ms"]);
     assert_eq!(rows(&screen, "put P99"), [["2 ms", "4 ms", "4 ms"]]);
@@ -106,26 +106,26 @@ fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {
 
 #[test]
 #[ignore = "slow"]
-fn the_default_of_one_storage_worker_is_mentioned_where_it_matters() {
-    const SAID: &str = "1 storage worker (default)";
+fn default_storage_worker_count_is_mentioned_where_relevant() {
+    const WORKER_NOTE: &str = "1 storage worker (default)";
     let (place, sweep) = (inputs(), "sweep rw.json --seeds 1 --set duration=200ms");
-    assert!(screen(&place, &format!("{sweep} -o out"), "9 settings", 20).contains(SAID));
-    place.ok("plot out --figure quorums --format svg --text -o .");
+    assert!(assert_concise_output(&place, &format!("{sweep} -o out"), "9 settings", 20).contains(WORKER_NOTE));
+    place.run_ok("plot out --figure quorums --format svg --text -o .");
     assert!(place.read("quorums.svg").contains("one storage worker"));
-    place.exits(&format!("{sweep} --format markdown"), 0, &[SAID, "```text N=3: stale reads"]);
+    place.assert_exit(&format!("{sweep} --format markdown"), 0, &[WORKER_NOTE, "```text N=3: stale reads"]);
     let run = "run rw.json --set sweep=null --set duration=200ms";
-    place.exits(run, 0, &[SAID]);
+    place.assert_exit(run, 0, &[WORKER_NOTE]);
     let axis = r#"sweep.axes=[{"name":"k","path":"cluster.storage.workers","values":[1,2]}]"#;
     for set in ["cluster.storage.workers=1", "cluster.storage=null", "store=cassandra-4.1", axis] {
-        assert!(!place.ok(&format!("{run} --set {set}")).contains(SAID), "{set}");
+        assert!(!place.run_ok(&format!("{run} --set {set}")).contains(WORKER_NOTE), "{set}");
     }
 }
 
 /// Of the ten sets of three owners, three have a majority on the side of two nodes, and seven on the other.
 #[test]
-fn each_group_of_clients_has_a_row_in_each_phase() {
+fn each_client_group_has_row_in_each_phase() {
     let place = inputs();
-    let split = screen(&place, "run split.json", "No stale reads or lost writes.", 24);
+    let split = assert_concise_output(&place, "run split.json", "No stale reads or lost writes.", 24);
     for (group, expected) in [("minority", 70.0), ("majority", 30.0)] {
         let failed: f64 = rows(&split, group)[1][1].trim_end_matches('%').parse().unwrap();
         assert!((failed - expected).abs() < 5.0, "{split}");
@@ -133,52 +133,64 @@ fn each_group_of_clients_has_a_row_in_each_phase() {
 }
 
 #[test]
-fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
+fn changed_options_get_new_folder_and_preserve_results() {
     let place = inputs();
-    screen(&place, "run repair.json", "stale reads", 20);
+    assert_concise_output(&place, "run repair.json", "stale reads", 20);
     let first = place.files("results/repair/run-1");
     for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
-        let screen = place.ok(&format!("run repair.json --set duration={duration}"));
+        let screen = place.run_ok(&format!("run repair.json --set duration={duration}"));
         assert!(screen.contains(&format!("replay results/repair/{name}\n")), "{screen}");
     }
-    place.refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
+    place.assert_refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
     assert_eq!(place.files("results/repair/run-1"), first);
-    place.ok("sweep smallest --seeds 2 --set duration=10ms");
-    place.exits("sweep smallest --seeds 2 --set duration=20ms", 0, &["plot results/smallest/sweep-2"]);
-    place.exits("sweep smallest --seeds 3 --set duration=20ms", 0, &["earlier results in results/smallest/sweep-2"]);
+    place.run_ok("sweep smallest --seeds 2 --set duration=10ms");
+    place.assert_exit("sweep smallest --seeds 2 --set duration=20ms", 0, &["plot results/smallest/sweep-2"]);
+    place.assert_exit(
+        "sweep smallest --seeds 3 --set duration=20ms",
+        0,
+        &["earlier results in results/smallest/sweep-2"],
+    );
 }
 
 #[test]
-fn many_faults_are_summarized_and_the_details_have_each() {
+fn many_faults_are_summarized_and_listed_in_details() {
     let place = inputs();
     let run = r#"run repair.json --set script=null --set failures.machine={"mtbf":"300ms","back_after":"50ms"} -o out"#;
-    let screen = one_line(&screen(&place, run, "repair: ", 24));
+    let screen = one_line(&assert_concise_output(&place, run, "repair: ", 24));
     let faults = place.json("out/summary.json")["faults"].as_array().unwrap().len();
     assert!(faults > 50 && screen.contains(&format!("random faults: {faults} machine failures")), "{screen}");
-    assert_eq!(place.ok("report out --text --details").matches("\n  fault ").count(), faults);
+    assert_eq!(place.run_ok("report out --text --details").matches("\n  fault ").count(), faults);
 }
 
 #[test]
-fn a_sweep_with_only_expectations_of_steps_gives_their_verdict() {
+fn sweep_with_only_step_expectations_prints_verdict() {
     let scenario = r#"{ "version": 1, "cluster": { "nodes": 3 }, "script": [
         { "name": "w", "at": "0s", "client": "a", "put": { "key": "K", "value": "v1" } },
         { "name": "r", "at": "1s", "client": "a", "get": { "key": "K" }, "expect": { "values": ["v1"] } } ] }"#;
     let place = folder(&[("s.json", scenario)]);
-    assert!(!screen(&place, "sweep s.json --seeds 3", "✓ s: all expectations passed", 10).contains('#'));
-    assert_line(&place.screen("sweep s.json --seeds 3 --set script.w.put.value=v2", 1), &["✗ s:", "step", "3 of 3"]);
+    assert!(!assert_concise_output(&place, "sweep s.json --seeds 3", "✓ s: all expectations passed", 10).contains('#'));
+    assert_line(
+        &place.run_expecting("sweep s.json --seeds 3 --set script.w.put.value=v2", 1),
+        &["✗ s:", "step", "3 of 3"],
+    );
 }
 
 /// Without a third of the nodes, the others' disks are 87 % busy instead of 58 %.
 #[test]
 #[ignore = "slow"]
-fn the_screen_of_drills_begins_with_the_worst_drill() {
-    let screen = screen(&inputs(), "drill busy.json node-pause=2s rack-down=20s none=5s", "Worst: rack-down.", 30);
+fn drill_output_begins_with_worst_drill() {
+    let screen = assert_concise_output(
+        &inputs(),
+        "drill busy.json node-pause=2s rack-down=20s none=5s",
+        "Worst: rack-down.",
+        30,
+    );
     assert!(one_line(&screen).contains("read P99 rises from"), "{screen}");
 }
 
 #[test]
 fn help_begins_with_examples_of_the_main_commands() {
-    let help = folder(&[]).ok("--help");
+    let help = folder(&[]).run_ok("--help");
     let commands = help.lines().take(6).filter_map(|line| line.strip_prefix("  dynamo-sim ")?.split(' ').next());
     assert_eq!(Vec::from_iter(commands), ["run", "check", "sweep", "plot"]);
 }

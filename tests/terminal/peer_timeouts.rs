@@ -13,21 +13,21 @@ const CRASH: &str = r#"{ "version": 2, "duration": "12s", "keys": { "K": { "firs
     "mix": { "get": 1 }, "routing": { "load_balancer": { "among": "n1" } } }],
   "script": [{ "at": "1005ms", "for": "10500ms", "crash": "n3" }] }"#;
 
-fn note(command: &str) -> Option<String> {
-    let screen = one_line(&folder(&[("s.json", CRASH)]).ok(command));
+fn reported_percentage(command: &str) -> Option<String> {
+    let screen = one_line(&folder(&[("s.json", CRASH)]).run_ok(command));
     let (before, _) = screen.split_once("peer timeout")?;
     before.split(' ').rfind(|word| word.ends_with('%')).map(String::from)
 }
 
 #[test]
 fn fraction_is_shown_when_it_reaches_a_percentile() {
-    assert_eq!(note("run s.json").as_deref(), Some("2%"));
-    assert_eq!(note("sweep s.json --seeds 2 --axis r=2,3").as_deref(), Some("2%"));
-    assert_eq!(note("sweep s.json --seeds 1 --axis r=1,2,3 --axis w=1,2,3").as_deref(), Some("2%"));
+    assert_eq!(reported_percentage("run s.json").as_deref(), Some("2%"));
+    assert_eq!(reported_percentage("sweep s.json --seeds 2 --axis r=2,3").as_deref(), Some("2%"));
+    assert_eq!(reported_percentage("sweep s.json --seeds 1 --axis r=1,2,3 --axis w=1,2,3").as_deref(), Some("2%"));
 }
 
 /// Six of 1,050 gets wait, and there are too few for P99.9.
 #[test]
 fn fraction_below_all_shown_percentiles_is_omitted() {
-    assert_eq!(note("run s.json --set cluster.coordination.peer_timeout=55ms"), None);
+    assert_eq!(reported_percentage("run s.json --set cluster.coordination.peer_timeout=55ms"), None);
 }

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use super::table_parser::{Entry, entries, window as phase};
-use crate::common::{Dice, Folder, folder, printed, search_size};
+use super::table_parser::{Entry, parse_entries, window as phase};
+use crate::common::{Folder, TestRng, combined_output, folder, search_size};
 
-fn scenario(dice: &mut Dice) -> Json {
-    let fault = dice.pick(&[
+fn scenario(rng: &mut TestRng) -> Json {
+    let fault = rng.pick(&[
         json!({ "crash": "n2" }),
         json!({ "crash": ["n1", "n2"] }),
         json!({ "pause": ["n3", "n4"] }),
@@ -20,30 +20,30 @@ fn scenario(dice: &mut Dice) -> Json {
     ]);
     let mut step = json!({ "at": "2s", "for": "2s" });
     step.as_object_mut().unwrap().extend(fault.as_object().unwrap().clone());
-    let group = |name: &str, dice: &mut Dice| {
-        json!({ "name": name, "rate": "700/s", "keys": dice.pick(&[5, 500]), "timeout": dice.pick(&["40ms", "1s"]),
+    let group = |name: &str, rng: &mut TestRng| {
+        json!({ "name": name, "rate": "700/s", "keys": rng.pick(&[5, 500]), "timeout": rng.pick(&["40ms", "1s"]),
             "mix": { "get": 4, "put": 1 } })
     };
-    let clients: Vec<_> = ["a", "b", "c"][..dice.between(1, 3) as usize].iter().map(|name| group(name, dice)).collect();
+    let clients: Vec<_> = ["a", "b", "c"][..rng.between(1, 3) as usize].iter().map(|name| group(name, rng)).collect();
     let mut file = json!({ "version": 2, "duration": "6s", "clients": clients, "script": [step],
-        "cluster": { "nodes": 5, "replication": { "r": dice.between(1, 3), "w": dice.between(1, 3), "quorum": dice.pick(&["strict", "sloppy"]) } },
+        "cluster": { "nodes": 5, "replication": { "r": rng.between(1, 3), "w": rng.between(1, 3), "quorum": rng.pick(&["strict", "sloppy"]) } },
         "network": { "within_region": { "exponential": { "mean": "1ms" } }, "client": "1ms" } });
-    match dice.between(0, 3) {
+    match rng.between(0, 3) {
         0 => {}
         1 => file["sweep"] = json!({ "seeds": 2 }),
-        _ => file["sweep"] = json!({ "seeds": dice.between(1, 2), "axes": { "r": [1, 3] } }),
+        _ => file["sweep"] = json!({ "seeds": rng.between(1, 2), "axes": { "r": [1, 3] } }),
     }
-    if dice.between(0, 5) == 0 {
+    if rng.between(0, 5) == 0 {
         file["script"] = json!([]);
     }
     file
 }
 
 /// Per-run values of each metric from `slices.csv`, keyed by setting, window and group.
-type Stored = BTreeMap<[String; 3], BTreeMap<String, Vec<f64>>>;
+type Slices = BTreeMap<[String; 3], BTreeMap<String, Vec<f64>>>;
 
-fn stored(place: &Folder) -> Stored {
-    let mut slices = Stored::new();
+fn read_slices(place: &Folder) -> Slices {
+    let mut slices = Slices::new();
     for row in csv::Reader::from_path(place.join("long/slices.csv")).unwrap().deserialize::<BTreeMap<String, String>>()
     {
         let row = row.unwrap();
@@ -57,12 +57,13 @@ fn stored(place: &Folder) -> Stored {
 }
 
 /// Returns the cells that the output must contain, each as a heading with the minimum and maximum over the runs.
-fn needed(slice: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>) -> Vec<(String, f64, f64)> {
+fn required_cells(slice: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>) -> Vec<(String, f64, f64)> {
     let range = |metrics: &BTreeMap<String, Vec<f64>>, metric: &str| {
         let values = || metrics.get(metric).into_iter().flatten().copied();
         values().reduce(f64::min).zip(values().reduce(f64::max))
     };
-    let mut cells: Vec<_> = range(slice, "stale.fraction").map(|(min, max)| ("stale reads".into(), min, max)).collect();
+    let mut cells: Vec<_> =
+        range(slice, "stale.fraction").map(|(min, max)| ("stale reads".into(), min, max)).into_iter().collect();
     for op in ["get", "put"] {
         let Some((worst, best)) = range(slice, &format!("{op}.success")) else { continue };
         cells.push((format!("failed {op}s"), 1.0 - best, 1.0 - worst));
@@ -74,7 +75,11 @@ fn needed(slice: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64
     cells
 }
 
-fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, min, max): &(String, f64, f64)) -> bool {
+fn contains_cell(
+    screen: &[Entry],
+    [setting, window, group]: &[String; 3],
+    (heading, min, max): &(String, f64, f64),
+) -> bool {
     screen.iter().filter(|entry| entry.heading == *heading).any(|entry| {
         let is_group_row = ["a", "b", "c"].contains(&&entry.row[0][..]);
         let is_in_slice = if setting.is_empty() {
@@ -95,10 +100,10 @@ fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, min, 
 
 /// Checks the scenario for `seed`, and returns the number of cells that were checked.
 fn check(seed: u64) -> usize {
-    let file = scenario(&mut Dice::new(seed));
+    let file = scenario(&mut TestRng::new(seed));
     let place = folder(&[("s.json", &file.to_string())]);
-    let wide = printed(&place.run("run s.json -o out"));
-    place.ok("sweep s.json --long -o long -q");
+    let wide = combined_output(&place.run("run s.json -o out"));
+    place.run_ok("sweep s.json --long -o long -q");
     let styled = dynamo_sim::Results::open(place.join("out")).unwrap().text(80);
     let narrow = String::from_iter(
         styled
@@ -106,14 +111,17 @@ fn check(seed: u64) -> usize {
             .enumerate()
             .map(|(index, part)| if index == 0 { part } else { part.split_once('m').unwrap().1 }),
     );
-    let (slices, has_fault, mut count) = (stored(&place), file["script"] != json!([]), 0);
+    let (slices, has_fault, mut count) = (read_slices(&place), file["script"] != json!([]), 0);
     for (screen, width) in [(wide, 100), (narrow, 80)] {
         assert!(screen.lines().all(|line| line.chars().count() <= width), "{screen}");
-        let entries = entries(&screen);
+        let entries = parse_entries(&screen);
         let windows = if has_fault { &["before", "during", "after"][..] } else { &["all"] };
         for (key, slice) in slices.iter().filter(|(key, _)| windows.contains(&&key[1][..])) {
-            for number in needed(slice, &slices[&[key[0].clone(), windows[0].into(), String::new()]]) {
-                assert!(has(&entries, key, &number), "seed {seed}: {key:?} lacks {number:?}\n{file}\n{screen}");
+            for number in required_cells(slice, &slices[&[key[0].clone(), windows[0].into(), String::new()]]) {
+                assert!(
+                    contains_cell(&entries, key, &number),
+                    "seed {seed}: {key:?} lacks {number:?}\n{file}\n{screen}"
+                );
                 count += 1;
             }
         }
@@ -123,7 +131,7 @@ fn check(seed: u64) -> usize {
 
 #[test]
 #[ignore = "slow: a search"]
-fn many_drawn_screens_have_every_harmed_phase_and_group() {
+fn random_scenario_output_shows_every_harmed_phase_and_group() {
     let screens = search_size(20, 80);
     let count = (0..screens).into_par_iter().map(check).sum::<usize>();
     assert!(count > search_size(140, 1_000), "{count}");

@@ -8,28 +8,28 @@ const TOO_SOON: &str = "load ends";
 /// Returns whether `command` warns that the load ends before the recovery from the step `down`.
 #[track_caller]
 fn warns(place: &Folder, command: &str) -> bool {
-    let screen = place.screen(command, 0);
+    let screen = place.run_expecting(command, 0);
     has_line(&screen, &[TOO_SOON, "recovered", "`down`"])
 }
 
 #[test]
 #[ignore = "slow"]
-fn choose_warns_if_the_load_ends_before_the_cluster_has_recovered() {
+fn choose_warns_if_load_ends_before_recovery() {
     const CHEAPEST: &str = "✓ N=3 R=1 W=1";
     let place = folder(&[("shop.json", SHOP)]);
     let choose = "choose shop.json --require stale.fraction<0.5% --budget 10 --set cluster.replication.n=3";
-    let screen = place.screen(choose, 0);
+    let screen = place.run_expecting(choose, 0);
     assert_line(&screen, &[CHEAPEST]);
     assert_line(&screen, &["! ", TOO_SOON, "recovered", "`down`"]);
-    place.ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
+    place.run_ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
     assert!(place.read("choose-scorecard.svg").contains("recovered"));
     // The restarted node lacks half a second of writes, and R=1 reads from it.
-    let output = place.exits(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
+    let output = place.assert_exit(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
     assert!(!output.contains(CHEAPEST) && !output.contains(TOO_SOON), "{output}");
 }
 
 #[test]
-fn a_fault_has_recovered_when_it_is_over_and_its_hints_are_delivered() {
+fn recovery_requires_fault_end_and_hint_delivery() {
     let place = folder(&[("shop.json", SHOP)]);
     let warns_with = |set: &str| warns(&place, &format!("run shop.json --force {set}"));
     let hints = r#"--set cluster.replication.quorum=sloppy --set cluster.hints={"scan_every":"4s"}"#;
@@ -40,7 +40,7 @@ fn a_fault_has_recovered_when_it_is_over_and_its_hints_are_delivered() {
 }
 
 #[test]
-fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
+fn short_run_is_reported_as_catching_up_not_stalled() {
     let place = folder(&[("shop.json", SHOP)]);
     let run = "run shop.json --force --set cluster.read_repair=off --set cluster.hints=off";
     let repair = r#"--set cluster.anti_entropy={"every":"10s"}"#;
@@ -49,13 +49,13 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
         ("5min", repair, "caught_up"),
         ("5min", "--set cluster.anti_entropy=off", "stalled"),
     ] {
-        let screen = place.ok(&format!("{run} --set settle={settle} {repair} -o out"));
+        let screen = place.run_ok(&format!("{run} --set settle={settle} {repair} -o out"));
         assert_sync_state(&place.json("out/summary.json"), &screen, state);
     }
 }
 
 #[test]
-fn a_load_that_ends_just_after_a_fault_has_not_met_its_stale_copies() {
+fn run_warns_if_load_ends_before_stale_replicas_are_read() {
     let scenario = r#"{ "version": 2, "duration": "2200ms", "clients": [{ "rate": "500/s", "keys": 200 }],
       "cluster": { "nodes": 3, "hints": "off", "replication": { "r": 1, "w": 1, "quorum": "strict" } },
       "script": [{ "name": "down", "at": "500ms", "for": "1500ms", "cut": { "between": ["n1", ["n2", "n3"]] } }] }"#;

@@ -3,11 +3,11 @@
 use crate::common::{SHOP, folder, one_line, run_file};
 
 #[test]
-fn a_run_counts_its_hedges_retries_and_shed_requests() {
+fn run_counts_hedges_retries_and_shed_requests() {
     let place = folder(&[("shop.json", SHOP)]);
     let set = r#"--set clients.users.retries=2 --set clients.users.timeout=30ms --set clients.users.hedge=5ms
         --set cluster.storage={"read":"4ms","queue":{"limit":1}}"#;
-    let screen = one_line(&place.ok(&format!("run shop.json -o out --details {}", one_line(set)))).replace(',', "");
+    let screen = one_line(&place.run_ok(&format!("run shop.json -o out --details {}", one_line(set)))).replace(',', "");
     let metrics = &place.json("out/summary.json")["metrics"];
     let [hedges, refused] = ["hedges.sent", "queue.refused"].map(|name| metrics[name].as_u64().expect("it is counted"));
     assert!(hedges > 0 && refused > 0 && screen.contains(" retries "), "{screen}");
@@ -26,13 +26,13 @@ fn failures_of_operations_begun_before_a_fault_are_labelled() {
         &[brief, among_all, "clients.u.arrival.open.rate=10000/s", "duration=6s", "expect=null"],
     );
     assert_eq!(crashed.summary["windows"]["out"]["ops.success"], 1.0);
-    crashed.must_say_in_detail("failed (begun before the fault)");
+    crashed.assert_details_contain("failed (begun before the fault)");
 }
 
 #[test]
-fn reads_that_find_nothing_do_not_count_as_less_than_one_sibling() {
+fn sibling_mean_excludes_empty_reads() {
     let blind = [r#"clients.app.mix={"get": 0.95, "put": 0.05}"#, "clients.app.context=none", "expect=null"];
     let wiped = run_file("judge/only-copy-wiped", &blind);
-    assert!(wiped.metric("siblings.mean") < 1.0, "{}", wiped.screen);
-    wiped.must_say_in_detail("clocks 1.").must_say_in_detail("per non-empty read");
+    assert!(wiped.metric("siblings.mean") < 1.0, "{}", wiped.output);
+    wiped.assert_details_contain("clocks 1.").assert_details_contain("per non-empty read");
 }

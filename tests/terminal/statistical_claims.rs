@@ -5,14 +5,14 @@
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use super::table_parser::{Entry, entries, outcome, window};
-use crate::common::{Dice, Folder, folder, one_line, search_size};
+use super::table_parser::{Entry, outcome, parse_entries, window};
+use crate::common::{Folder, TestRng, folder, one_line, search_size};
 
-const VALUES: [&str; 2] = ["1", "2"];
+const W_VALUES: [&str; 2] = ["1", "2"];
 
 /// Generates a scenario with a short fault and few operations.
-fn scenario(dice: &mut Dice) -> Json {
-    let mut step = dice.pick(&[
+fn scenario(rng: &mut TestRng) -> Json {
+    let mut step = rng.pick(&[
         json!({ "crash": "n2" }),
         json!({ "crash": { "nodes": "n1", "disk": "lost" } }),
         json!({ "pause": "n2" }),
@@ -21,17 +21,17 @@ fn scenario(dice: &mut Dice) -> Json {
         json!({ "cut": [["n1", "n2"], ["n3", "n4", "n5"]] }),
     ]);
     step["at"] = json!("3s");
-    step["for"] = json!(dice.pick(&["200ms", "500ms", "1s"]));
-    let mut file = json!({ "version": 2, "duration": dice.pick(&["4100ms", "7s", "7s"]), "settle": dice.pick(&["0s", "2s", "20s"]),
-        "cluster": { "nodes": dice.pick(&[5, 7]) }, "script": [step],
-        "clients": [ { "rate": dice.pick(&["100/s", "500/s"]), "keys": dice.pick(&[20, 1000]), "mix": { "get": 4, "put": 1 } } ] });
-    match dice.between(0, 5) {
-        0 => file["store"] = json!(dice.pick(&["cassandra-4.1", "scylladb-6", "riak-3"])),
+    step["for"] = json!(rng.pick(&["200ms", "500ms", "1s"]));
+    let mut file = json!({ "version": 2, "duration": rng.pick(&["4100ms", "7s", "7s"]), "settle": rng.pick(&["0s", "2s", "20s"]),
+        "cluster": { "nodes": rng.pick(&[5, 7]) }, "script": [step],
+        "clients": [ { "rate": rng.pick(&["100/s", "500/s"]), "keys": rng.pick(&[20, 1000]), "mix": { "get": 4, "put": 1 } } ] });
+    match rng.between(0, 5) {
+        0 => file["store"] = json!(rng.pick(&["cassandra-4.1", "scylladb-6", "riak-3"])),
         1 | 2 => file["cluster"]["replication"] = json!({ "quorum": "strict" }),
         _ => {}
     }
     for mechanism in ["hints", "anti_entropy", "read_repair"] {
-        if dice.between(0, 2) == 0 {
+        if rng.between(0, 2) == 0 {
             file["cluster"][mechanism] = json!("off");
         }
     }
@@ -46,7 +46,7 @@ struct Trial {
 }
 
 impl Trial {
-    fn claim(&mut self, kind: &'static str, holds: bool, evidence: impl std::fmt::Debug) {
+    fn record_claim(&mut self, kind: &'static str, holds: bool, evidence: impl std::fmt::Debug) {
         self.claims.push(kind);
         if !holds {
             self.refuted.push(format!("refuted: {kind}: {evidence:?}"));
@@ -55,7 +55,7 @@ impl Trial {
 
     /// Checks omitted latency columns. Omitting one for a phase claims that the latency is unchanged, unless most of
     /// those operations fail.
-    fn latencies(&mut self, row: &[&Entry], larger_sweep: &Json, setting: usize) {
+    fn check_latencies(&mut self, row: &[&Entry], larger_sweep: &Json, setting: usize) {
         for phase in ["during", "after"] {
             for (index, op) in ["get ", "put "].into_iter().enumerate() {
                 if row.iter().any(|cell| window(&cell.phase) == phase && cell.heading.starts_with(op)) {
@@ -66,7 +66,7 @@ impl Trial {
                 for percentile in 0..2 {
                     let [usual, ms] = [before, later].map(|stats| stats["latencies_ms"][percentile].as_f64());
                     if let (Some(usual), Some(ms), Some(0)) = (usual, ms, later["failed"].as_u64()) {
-                        self.claim("unchanged", ms < 1.5 * usual, (phase, op, usual, ms));
+                        self.record_claim("unchanged", ms < 1.5 * usual, (phase, op, usual, ms));
                     }
                 }
             }
@@ -74,13 +74,13 @@ impl Trial {
     }
 
     /// Checks the claim in `words` against `ms`, the sync time measured with a long `settle`.
-    fn time_until_in_sync(&mut self, words: &str, ms: f64) {
+    fn check_sync_time(&mut self, words: &str, ms: f64) {
         if ["never", "not by background", "will not restore"].iter().any(|claim| words.contains(claim)) {
-            self.claim("never in sync", ms.is_infinite(), (words, ms));
+            self.record_claim("never in sync", ms.is_infinite(), (words, ms));
         } else if let Some((_, lasted)) = words.split_once("> ").or(words.split_once("still not in sync ")) {
-            self.claim("longer than", ms >= 0.99 * milliseconds(lasted).unwrap(), (words, ms));
+            self.record_claim("longer than", ms >= 0.99 * milliseconds(lasted).unwrap(), (words, ms));
         } else if let Some(took) = milliseconds(words.rsplit("in sync ").next().unwrap()) {
-            self.claim("in sync", (ms - took).abs() <= 0.01 * took, (words, ms));
+            self.record_claim("in sync", (ms - took).abs() <= 0.01 * took, (words, ms));
         }
     }
 }
@@ -103,41 +103,41 @@ fn sync_cell(screen: &str, row: &str) -> Option<String> {
     cells.rsplit("  ").next().map(|cell| cell.trim().into())
 }
 
-fn settled_recovery(place: &Folder, setting: usize) -> Option<f64> {
+fn settled_sync_time(place: &Folder, setting: usize) -> Option<f64> {
     let mut runs = csv::Reader::from_path(place.join("settled/runs.csv")).unwrap();
     let column = runs.headers().unwrap().iter().position(|name| name == "sync.time_ms")?;
     runs.records().nth(setting).unwrap().unwrap()[column].parse().ok()
 }
 
-fn trial(seed: u64) -> Trial {
-    let file = scenario(&mut Dice::new(seed));
+fn run_trial(seed: u64) -> Trial {
+    let file = scenario(&mut TestRng::new(seed));
     let place = folder(&[("s.json", &file.to_string())]);
     let sweep = "sweep s.json --axis w=1,2 -j 1";
-    let screen = place.ok(&format!("{sweep} --seeds 1"));
-    let run = place.ok("run s.json --set w=1");
-    place.ok(&format!("{sweep} --seeds 10 -o more -q"));
-    place.ok(&format!("{sweep} --seeds 1 --set settle=10min -o settled -q"));
+    let screen = place.run_ok(&format!("{sweep} --seeds 1"));
+    let run = place.run_ok("run s.json --set w=1");
+    place.run_ok(&format!("{sweep} --seeds 10 -o more -q"));
+    place.run_ok(&format!("{sweep} --seeds 1 --set settle=10min -o settled -q"));
 
     let more = place.json("more/summary.json");
-    let cells = entries(&screen);
+    let cells = parse_entries(&screen);
     let mut trial = Trial::default();
-    for (setting, label) in VALUES.into_iter().enumerate() {
+    for (setting, label) in W_VALUES.into_iter().enumerate() {
         let row: Vec<_> = cells.iter().filter(|cell| cell.row[1] == label || cell.is_collapsed()).collect();
-        trial.latencies(&row, &more, setting);
+        trial.check_latencies(&row, &more, setting);
         if row.iter().any(|cell| cell.heading == "stale reads" && cell.text == "never") {
             let stale = &outcome(&more, setting, "all", "")["stale"];
-            trial.claim("never stale", stale == 0, stale);
+            trial.record_claim("never stale", stale == 0, stale);
         }
-        if let Some(ms) = settled_recovery(&place, setting) {
+        if let Some(ms) = settled_sync_time(&place, setting) {
             // Omitting the column implies that no replica was out of sync.
-            trial.time_until_in_sync(sync_cell(&screen, label).as_deref().unwrap_or("0 s"), ms);
+            trial.check_sync_time(sync_cell(&screen, label).as_deref().unwrap_or("0 s"), ms);
         }
     }
     if let (Some((_, line)), Some(ms)) = (
         run.split_once("cknowledged writes of").or(run.split_once("cknowledged writes were")),
-        settled_recovery(&place, 0),
+        settled_sync_time(&place, 0),
     ) {
-        trial.time_until_in_sync(&one_line(line.split("\n\n").next().unwrap()), ms);
+        trial.check_sync_time(&one_line(line.split("\n\n").next().unwrap()), ms);
     }
     if let Some(last) = trial.refuted.last_mut() {
         *last += &format!("\nseed {seed}: {file}\n{screen}{run}");
@@ -148,8 +148,8 @@ fn trial(seed: u64) -> Trial {
 #[test]
 #[ignore = "slow: a search"]
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how many claims were tried")]
-fn more_evidence_refutes_no_claim_of_a_drawn_screen() {
-    let trials: Vec<Trial> = (0..search_size(15, 200)).into_par_iter().map(trial).collect();
+fn more_evidence_refutes_no_claim_in_random_scenarios() {
+    let trials: Vec<Trial> = (0..search_size(15, 200)).into_par_iter().map(run_trial).collect();
     let refuted: Vec<_> = trials.iter().flat_map(|trial| trial.refuted.clone()).collect();
     assert!(refuted.is_empty(), "{}", refuted.join("\n"));
     for kind in ["unchanged", "never in sync", "longer than", "in sync"] {

@@ -4,8 +4,8 @@ use rayon::prelude::*;
 use serde_json::json;
 
 use super::inputs;
-use super::table_parser::entries;
-use crate::common::{folder, one_line, printed};
+use super::table_parser::parse_entries;
+use crate::common::{combined_output, folder, one_line};
 use dynamo_sim::measure::Metric;
 
 /// Each case is a mechanism's field, two values for it, an extra override, and the metric that the field affects.
@@ -34,7 +34,7 @@ const FIELDS: [(&str, &str, &str, &str); 15] = [
 
 #[test]
 #[ignore = "slow"]
-fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
+fn each_mechanism_field_gets_column_for_affected_metric() {
     let file = json!({ "version": 2, "duration": "10s", "settle": "30s",
         "cluster": { "nodes": 6, "replication": { "r": 1, "w": 1 }, "anti_entropy": { "every": "1s" } },
         "network": { "within_region": { "exponential": { "mean": "5ms" } } },
@@ -43,12 +43,13 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
     let missing = FIELDS.into_par_iter().filter_map(|(field, values, set, metric)| {
         let place = folder(&[("s.json", &file.to_string())]);
         let set = if set.is_empty() { String::new() } else { format!("--set {set}") };
-        let screen = printed(&place.run(&format!("sweep s.json --seeds 2 --axis {field}={values} {set} -o out")));
+        let screen =
+            combined_output(&place.run(&format!("sweep s.json --seeds 2 --axis {field}={values} {set} -o out")));
         let heading =
             [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
         let is_shown = match heading.iter().find(|(key, _)| *key == metric) {
             Some((_, heading)) => {
-                let cells: Vec<_> = entries(&screen)
+                let cells: Vec<_> = parse_entries(&screen)
                     .into_iter()
                     .filter(|entry| entry.heading == *heading && !entry.is_collapsed())
                     .collect();
@@ -68,45 +69,47 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
 
 #[test]
 #[ignore = "slow"]
-fn a_sweep_of_the_detector_has_the_time_to_detect() {
+fn detector_sweep_shows_detection_time() {
     let place = inputs();
-    let screen = place.ok("sweep detector.json --seeds 2 -o out");
+    let screen = place.run_ok("sweep detector.json --seeds 2 -o out");
     assert!(screen.contains("mean time to detect") && screen.contains("healthy nodes"), "{screen}");
     assert!(
-        printed(&place.run("plot out --format svg")).contains("look first at scorecard, detection-latency-mean-ms")
+        combined_output(&place.run("plot out --format svg"))
+            .contains("look first at scorecard, detection-latency-mean-ms")
     );
 }
 
 #[test]
 #[ignore = "slow"]
-fn sweeps_of_repair_tokens_and_load_show_their_answers() {
+fn repair_token_and_load_sweeps_show_relevant_metrics() {
     let place = inputs();
-    let screen = printed(&place.run("sweep anti-entropy.json -o repair"));
+    let screen = combined_output(&place.run("sweep anti-entropy.json -o repair"));
     assert!(screen.contains("time to sync") && screen.contains(" not by background repair "), "{screen}");
-    let screen = one_line(&place.ok("sweep tokens.json --seeds 2 -o tokens"));
+    let screen = one_line(&place.run_ok("sweep tokens.json --seeds 2 -o tokens"));
     assert!(screen.contains("request imbalance"), "{screen}");
-    let screen = place.ok("sweep rates.json --set duration=2s -o rates");
+    let screen = place.run_ok("sweep rates.json --set duration=2s -o rates");
     assert!(screen.contains("throughput"), "{screen}");
 }
 
 /// Of about 4,000 acknowledged writes, 28 are lost and 765 more are shadowed.
 #[test]
-fn shadowed_writes_have_a_column_beside_the_lost_ones() {
-    let screen = one_line(&inputs().ok("sweep skew.json"));
+fn shadowed_writes_get_column_next_to_lost_writes() {
+    let screen = one_line(&inputs().run_ok("sweep skew.json"));
     assert!(screen.contains("19.8% 0.698%"), "{screen}");
 }
 
 #[test]
-fn an_axis_that_changes_no_run_gets_a_notice() {
+fn ineffective_axis_gets_notice() {
     let place = folder(&[(
         "s.json",
         r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }] }"#,
     )]);
-    let screen = one_line(&place.ok("sweep s.json --axis network.between_regions=1ms,100ms --axis r=1,2 --seeds 2"));
+    let screen =
+        one_line(&place.run_ok("sweep s.json --axis network.between_regions=1ms,100ms --axis r=1,2 --seeds 2"));
     assert!(
         screen.contains("the axis between_regions changes no run") && !screen.contains("axis r changes"),
         "{screen}"
     );
     let ring = "sweep s.json --set clients=[] --axis cluster.ring.random_tokens.per_node=1,64 -o ring";
-    assert!(!place.ok(ring).contains("changes no run"), "no event differs, but the ring does");
+    assert!(!place.run_ok(ring).contains("changes no run"), "no event differs, but the ring does");
 }

@@ -18,7 +18,7 @@ fn inputs() -> Folder {
 
 #[test]
 fn varied_mechanism_comes_before_the_latencies() {
-    let output = inputs().ok("sweep crash.json --axis cluster.detector.phi.threshold=1,2");
+    let output = inputs().run_ok("sweep crash.json --axis cluster.detector.phi.threshold=1,2");
     // Phi reaches a threshold after threshold × ln 10 heartbeat intervals of about a second.
     for threshold in [1.0, 2.0] {
         let first_cell = rows(&output, &threshold.to_string())[0][0];
@@ -29,37 +29,37 @@ fn varied_mechanism_comes_before_the_latencies() {
 
 #[test]
 fn requested_metric_comes_first() {
-    let output = inputs().ok("sweep constant.json --axis network.client=1ms,2ms --show get.success");
+    let output = inputs().run_ok("sweep constant.json --axis network.client=1ms,2ms --show get.success");
     assert_eq!(rows(&output, "2ms"), [["100%", "6"]], "{output}");
 }
 
 #[test]
 fn settings_within_five_percent_collapse_into_a_range() {
     let folder = inputs();
-    let close = folder.ok("sweep constant.json --axis network.client=1ms,1.05ms,1.09ms -o close");
+    let close = folder.run_ok("sweep constant.json --axis network.client=1ms,1.05ms,1.09ms -o close");
     assert_eq!(rows(&close, "all 3 settings"), [["4–4.18"]], "{close}");
-    assert_eq!(rows(&folder.ok("report close --text --details"), "1  1.05ms")[0], ["4.1"]);
+    assert_eq!(rows(&folder.run_ok("report close --text --details"), "1  1.05ms")[0], ["4.1"]);
 
-    let apart = folder.ok("sweep constant.json --axis network.client=1ms,1.05ms,1.11ms");
+    let apart = folder.run_ok("sweep constant.json --axis network.client=1ms,1.05ms,1.11ms");
     assert_eq!(rows(&apart, "1.11ms"), [["4.22"]], "{apart}");
 }
 
 /// P99 needs 1,000 gets, which take 10 s.
 #[test]
-fn missing_value_does_not_agree_with_a_number() {
-    let output = inputs().ok("sweep constant.json --axis duration=3s,12s");
+fn missing_value_is_not_collapsed_with_number() {
+    let output = inputs().run_ok("sweep constant.json --axis duration=3s,12s");
     assert_eq!([&rows(&output, "3s")[0], &rows(&output, "12s")[0]], [&["4", "–"], &["4", "4"]], "{output}");
 }
 
 #[test]
-fn report_of_a_topic_has_only_that_topic_and_the_violations() {
+fn topic_report_has_only_topic_and_violations() {
     let folder = inputs();
     let expect = r#"--set expect=["get.count<1","put.count>1"]"#;
     for (verb, axis) in [("run", ""), ("sweep", "--axis r=1,2")] {
-        folder.exits(&format!("{verb} crash.json {axis} {expect} -o {verb}"), 1, &[]);
-        let output = folder.ok(&format!("report {verb} --text --show hints"));
+        folder.assert_exit(&format!("{verb} crash.json {axis} {expect} -o {verb}"), 1, &[]);
+        let output = folder.run_ok(&format!("report {verb} --text --show hints"));
         assert!(output.contains("delivered") && output.contains("get.count"), "{output}");
-        let details = folder.ok(&format!("report {verb} --text --show hints --details"));
+        let details = folder.run_ok(&format!("report {verb} --text --show hints --details"));
         for other in ["P50", "put.count", "expired"] {
             assert!(!output.contains(other) && details.contains(other), "{other}: {output}");
         }
@@ -67,55 +67,55 @@ fn report_of_a_topic_has_only_that_topic_and_the_violations() {
 }
 
 #[test]
-fn run_names_a_command_that_writes_its_report() {
+fn run_suggests_working_report_command() {
     let folder = inputs();
-    let output = folder.ok("run constant.json -o out");
+    let output = folder.run_ok("run constant.json -o out");
     let (_, arguments) = output.lines().find_map(|line| line.split_once("dynamo-sim report ")).expect(&output);
-    folder.ok(&format!("report {arguments}"));
+    folder.run_ok(&format!("report {arguments}"));
     assert!(folder.path().join("out.html").exists());
 }
 
 #[test]
-fn verdicts_of_single_runs_are_details_if_the_table_has_them() {
+fn per_run_verdicts_move_to_details_if_table_has_them() {
     let folder = inputs();
     folder.run("sweep constant.json --seeds 5 --axis network.client=1ms,2ms --require get.latency.p50<5ms -o out");
-    let output = folder.ok("report out --text");
+    let output = folder.run_ok("report out --text");
     assert_eq!([rows(&output, "✓  1ms").len(), rows(&output, "✗  2ms").len()], [1, 1], "{output}");
-    assert!(!output.contains("each run") && folder.ok("report out --text --details").contains("each run"));
+    assert!(!output.contains("each run") && folder.run_ok("report out --text --details").contains("each run"));
 }
 
 #[test]
-fn sync_time_is_a_detail_if_the_fault_outlasts_the_load() {
+fn sync_time_moves_to_details_if_fault_outlasts_load() {
     let folder = inputs();
-    assert!(folder.ok("sweep crash.json --axis r=1,2").contains("time to sync"));
-    assert!(!folder.ok("sweep crash.json --axis r=1,2 --set script.0.for=9s -o out").contains("time to sync"));
-    assert!(folder.ok("report out --text --details").contains("time to sync"));
+    assert!(folder.run_ok("sweep crash.json --axis r=1,2").contains("time to sync"));
+    assert!(!folder.run_ok("sweep crash.json --axis r=1,2 --set script.0.for=9s -o out").contains("time to sync"));
+    assert!(folder.run_ok("report out --text --details").contains("time to sync"));
 }
 
 /// The whole run has 12,000 gets, and each phase 4,000.
 #[test]
-fn advice_on_p999_is_a_detail_once_a_p999_is_shown() {
+fn p999_advice_moves_to_details_once_p999_is_shown() {
     let folder = inputs();
     let fault = r#"--set script=[{"at":"1s","for":"1s","crash":"n1"}] --set clients.0.rate=4000/s"#;
-    let output = folder.ok(&format!("sweep constant.json {fault} -o out"));
+    let output = folder.run_ok(&format!("sweep constant.json {fault} -o out"));
     assert!(output.contains("P99.9") && !output.contains("--seeds"), "{output}");
-    assert!(folder.ok("report out --text --details").contains("--seeds 3"));
+    assert!(folder.run_ok("report out --text --details").contains("--seeds 3"));
 }
 
 /// At 100 gets a second, about five begin during an outage of 50 ms.
 #[test]
 fn phase_with_few_operations_shows_their_number() {
     let fault = r#"--set script=[{"at":"1s","for":"50ms","crash":"n1"}] --set quorum=strict"#;
-    let output = inputs().ok(&format!("sweep constant.json {fault} --axis r=1,3"));
+    let output = inputs().run_ok(&format!("sweep constant.json {fault} --axis r=1,3"));
     let operations = super::table_parser::cell(&output, "3", "n1 down", "ops").number().unwrap();
     assert!((1.0..15.0).contains(&operations), "{output}");
 }
 
 #[test]
-fn sweep_over_merkle_depth_has_the_traffic() {
+fn merkle_depth_sweep_includes_traffic() {
     let folder = inputs();
     let repair = "--set hints=off --set anti_entropy.every=2s --set clients.0.keys=200";
-    folder.ok(&format!("sweep crash.json {repair} --seeds 3 --axis anti_entropy.depth=1,3 -o out"));
+    folder.run_ok(&format!("sweep crash.json {repair} --seeds 3 --axis anti_entropy.depth=1,3 -o out"));
     let summary = folder.json("out/summary.json");
     assert!(summary["mechanisms"].as_array().unwrap().iter().any(|column| column["of"] == "anti_entropy.total.bytes"));
 }

@@ -27,7 +27,7 @@ impl Entry {
 }
 
 /// Splits a line at runs of two or more spaces. Returns each text with its start and end columns.
-fn pieces(line: &str) -> Vec<(usize, usize, String)> {
+fn split_columns(line: &str) -> Vec<(usize, usize, String)> {
     let (mut spans, mut offset) = (Vec::new(), 0);
     for piece in line.split("  ") {
         let (blanks, text) = (piece.len() - piece.trim_start().len(), piece.trim());
@@ -48,10 +48,10 @@ fn is_value(text: &str) -> bool {
     text.starts_with(|letter: char| letter.is_ascii_digit()) || ["–", "never", "none seen"].contains(&text)
 }
 
-pub fn entries(screen: &str) -> Vec<Entry> {
+pub fn parse_entries(screen: &str) -> Vec<Entry> {
     let mut cells = Vec::new();
     for block in screen.split("\n\n") {
-        let lines: Vec<_> = block.lines().map(pieces).collect();
+        let lines: Vec<_> = block.lines().map(split_columns).collect();
         // A heading may take several lines. Values follow the last.
         let header = lines.windows(2).position(|pair| {
             pair[0].iter().any(|(.., text)| is_heading(text)) && pair[1].iter().any(|(.., text)| is_value(text))
@@ -102,7 +102,10 @@ pub fn entries(screen: &str) -> Vec<Entry> {
 #[track_caller]
 pub fn cell(screen: &str, row: &str, phase: &str, heading: &str) -> Entry {
     let is_match = |entry: &Entry| entry.row[1] == row && entry.phase == phase && entry.heading == heading;
-    entries(screen).into_iter().find(is_match).unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
+    parse_entries(screen)
+        .into_iter()
+        .find(is_match)
+        .unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
 }
 
 /// Returns the window that a row label or phase heading refers to.

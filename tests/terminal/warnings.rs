@@ -1,6 +1,6 @@
 //! Tests the warnings of runs and sweeps, and that following their advice works.
 
-use crate::common::advice::{CRASH, REGIONS, SCENARIO, STRICT, assert_cured, between, invoke, project, run};
+use crate::common::advice::{CRASH, REGIONS, SCENARIO, STRICT, assert_advice_resolves, between, invoke, project, run};
 use crate::common::assert_has_all;
 
 const DISKS: &str = "cluster.storage.read=8ms cluster.storage.write=8ms";
@@ -41,19 +41,19 @@ const CASES: [(&str, &str, &str); 13] = [
 ];
 
 #[test]
-fn following_a_warning_ends_it_without_new_harm() {
+fn following_advice_clears_warning_without_new_harm() {
     for (cause, advice, remedy) in CASES {
         for variant in ["", HOT_KEY].into_iter().filter(|variant| variant.is_empty() || !cause.contains(variant)) {
             let cause = format!("{cause} {variant}");
             let after = run(&format!("{cause} {remedy}"));
-            assert_cured(advice, &run(&cause), &after);
-            after.must_not_say(" ! ");
+            assert_advice_resolves(advice, &run(&cause), &after);
+            after.assert_does_not_print(" ! ");
         }
     }
 }
 
 #[test]
-fn a_remedy_that_may_fail_or_do_harm_is_not_advised() {
+fn unreliable_or_harmful_remedies_are_not_advised() {
     let cold_hedge = r#"cluster.reads={"ask":"needed","hedge":{"percentile":0.99,"of":"reads","warm":false}}"#;
     let rolling_kill = r#"script=[{"at":"100ms","for":"300ms","crash":"all","in_turn":{}}]"#;
     for (cause, fact, remedy) in [
@@ -65,47 +65,49 @@ fn a_remedy_that_may_fail_or_do_harm_is_not_advised() {
         (&format!("{CRASH} {cold_hedge}"), "before coordinators first compute", "warm up"),
         (&format!("{rolling_kill} {STRICT} w=3"), "Failures: ", "announced"),
     ] {
-        run(cause).must_say(fact).must_not_say(remedy);
+        run(cause).assert_prints(fact).assert_does_not_print(remedy);
     }
-    invoke("run x.json --axis network.within_region=1ms,60ms", "").must_say("default differs").must_not_say("set it");
+    invoke("run x.json --axis network.within_region=1ms,60ms", "")
+        .assert_prints("default differs")
+        .assert_does_not_print("set it");
 }
 
 #[test]
-fn a_sweep_over_idle_hints_warns_and_names_a_value_that_stores_some() {
+fn ineffective_hints_axis_suggests_effective_value() {
     for nodes in [5, 3] {
         let cause = format!("{CRASH} {STRICT} cluster.nodes={nodes}");
         let sweep = |value: &str| invoke(&format!("run x.json --axis cluster.hints=off,{value}"), &cause);
         let idle = sweep("on");
-        let value = between(&idle.must_say("! cluster.hints: has no effect").screen, "the value ", " ");
-        sweep(value).must_pass().must_not_say("no effect").must_not_say("changes no run");
+        let value = between(&idle.assert_prints("! cluster.hints: has no effect").output, "the value ", " ");
+        sweep(value).assert_success().assert_does_not_print("no effect").assert_does_not_print("changes no run");
 
         let after = run(&format!("{cause} cluster.hints={value}"));
-        assert_cured("no hints", &run(&format!("{cause} cluster.hints=on")), &after);
+        assert_advice_resolves("no hints", &run(&format!("{cause} cluster.hints=on")), &after);
         assert!(after.metric("hints.created") > 0.0);
     }
 }
 
 #[test]
-fn an_idle_field_is_a_warning_only_in_a_sweep_that_sets_it() {
+fn ineffective_field_warns_only_if_sweep_varies_it() {
     let warning = "! cluster.reads.hedge: has no effect";
     let points = r#"[{"label":"a","set":{}},{"label":"b","set":{"cluster.reads":{"hedge":"5ms"}}}]"#;
-    invoke("run x.json --axis cluster.reads.hedge=never,5ms", "").must_say(warning);
-    run(&format!(r#"sweep.axes=[{{"name":"reads","points":{points}}}]"#)).must_say(warning);
+    invoke("run x.json --axis cluster.reads.hedge=never,5ms", "").assert_prints(warning);
+    run(&format!(r#"sweep.axes=[{{"name":"reads","points":{points}}}]"#)).assert_prints(warning);
     invoke("run x.json --axis cluster.reads.ask=all,needed", "cluster.reads.hedge=5ms")
-        .must_pass()
-        .must_not_say(warning);
+        .assert_success()
+        .assert_does_not_print(warning);
 }
 
 #[test]
-fn a_skew_without_effect_says_whose_clocks_count() {
+fn ineffective_skew_notice_names_timestamp_source() {
     let skew = |versioning: &str, target: &str| -> Option<String> {
         let step = format!(r#"{{"at":"0s","skew":{{"nodes":"{target}","by":"50ms"}}}}"#);
         let overrides = format!("duration=500ms cluster.versioning={versioning} script=[{step}]");
         let sweep = invoke("sweep x.json --seeds 2 -o out", &overrides);
-        let summary = sweep.must_pass().summary();
-        assert!(summary["notice_kinds"]["few_ineffective_faults"].is_null(), "{}", sweep.screen);
+        let summary = sweep.assert_success().summary();
+        assert!(summary["notice_kinds"]["few_ineffective_faults"].is_null(), "{}", sweep.output);
         let notice = summary["notice_kinds"]["ineffective_faults"][0].as_str()?;
-        sweep.must_say(notice);
+        sweep.assert_prints(notice);
         Some(notice.to_string())
     };
     for (clock, idle, effective) in [("client", "n1", "client:app"), ("node", "client:app", "n1")] {
@@ -117,39 +119,39 @@ fn a_skew_without_effect_says_whose_clocks_count() {
 }
 
 #[test]
-fn a_nearer_coordinator_is_advised_with_its_price() {
+fn nearer_coordinator_advice_mentions_staleness_cost() {
     const FIELD: &str = "cluster.coordination.write_coordinator";
     let before = run(&format!("{REGIONS} w=1"));
     let summary = before.summary();
     let mut notices = summary["notices"].as_array().unwrap().iter().map(|notice| notice.as_str().unwrap());
     let notice = notices.find(|notice| notice.contains(FIELD)).expect("a notice");
     assert_has_all(notice, &["contacted", "stale"]);
-    before.must_say(notice);
+    before.assert_prints(notice);
 
     let after = run(&format!("{REGIONS} w=1 {FIELD}=contacted"));
-    after.must_pass().must_not_say(FIELD);
+    after.assert_success().assert_does_not_print(FIELD);
     assert!(after.metric("put.latency.mean_ms") < before.metric("put.latency.mean_ms"));
     assert_eq!((after.metric("ops.success"), after.metric("lost.writes")), (1.0, 0.0));
 }
 
 #[test]
-fn the_level_of_a_group_is_set_in_the_place_of_the_clusters() {
+fn advice_names_group_level_that_overrides_cluster_level() {
     let before = run("clients.app.r=2 r=3");
-    let path = between(&before.screen, "keeps it; set ", " ");
-    assert_cured("keeps it", &before, &run(&format!("{path}=3")));
+    let path = between(&before.output, "keeps it; set ", " ");
+    assert_advice_resolves("keeps it", &before, &run(&format!("{path}=3")));
 }
 
 #[test]
-fn choose_frees_the_levels_of_all_groups_at_once() {
+fn choose_advice_clears_levels_of_all_groups() {
     let groups = r#"n=2 duration=200ms clients=[{"name":"a","rate":"50/s","r":2},{"name":"b","rate":"50/s","r":2}]"#;
     let choose = "choose x.json --require get.latency.p50<20ms --budget 5";
     let before = invoke(choose, groups);
-    let overrides = between(&before.screen, "candidate; `", "`").replace("--set", "");
-    invoke(choose, &format!("{groups} {overrides}")).must_say("R=1").must_not_say("keep their own");
+    let overrides = between(&before.output, "candidate; `", "`").replace("--set", "");
+    invoke(choose, &format!("{groups} {overrides}")).assert_prints("R=1").assert_does_not_print("keep their own");
 }
 
 #[test]
-fn a_file_gets_its_own_values_back_from_the_sweep_of_its_base() {
+fn advice_restores_values_overridden_by_base_sweep() {
     let folder = project();
     let sweep = r#"{ "sweep": { "seeds": "1..2", "axes": { "r": [1, 2] } },"#;
     folder.write("base.json", SCENARIO.replacen('{', sweep, 1));
@@ -158,46 +160,48 @@ fn a_file_gets_its_own_values_back_from_the_sweep_of_its_base() {
         (r#""cluster": { "replication": { "r": 3 } }"#, "every run; ", " removes", "1 setting"),
     ] {
         folder.write("x.json", format!(r#"{{ "extends": "base.json", {field} }}"#));
-        let output = folder.exits("validate x.json", 0, &["no effect"]);
+        let output = folder.assert_exit("validate x.json", 0, &["no effect"]);
         folder.write("x.json", format!(r#"{{ "extends": "base.json", {field}, {} }}"#, between(&output, start, end)));
-        assert!(!folder.exits("validate x.json", 0, &[result]).contains("no effect"));
+        assert!(!folder.assert_exit("validate x.json", 0, &[result]).contains("no effect"));
     }
 }
 
 #[test]
 fn choose_decides_with_more_seeds() {
     let choose = "choose x.json --axis r=1,2 --require get.latency.p90<20ms";
-    invoke(&format!("{choose} --budget 5"), "duration=100ms").must_say("add seeds");
-    invoke(&format!("{choose} --budget 40"), "duration=100ms").must_pass();
+    invoke(&format!("{choose} --budget 5"), "duration=100ms").assert_prints("add seeds");
+    invoke(&format!("{choose} --budget 40"), "duration=100ms").assert_success();
 }
 
 #[test]
-fn the_advised_clients_make_a_load() {
+fn suggested_clients_section_generates_load() {
     let idle = run("clients=null");
-    let clients = between(&idle.screen, r#"add "clients": "#, ".").replace(' ', "");
-    assert_eq!(run(&format!("clients={clients}")).must_not_say("no operations").metric("ops.success"), 1.0);
+    let clients = between(&idle.output, r#"add "clients": "#, ".").replace(' ', "");
+    assert_eq!(run(&format!("clients={clients}")).assert_does_not_print("no operations").metric("ops.success"), 1.0);
 }
 
 #[test]
-fn lost_messages_are_not_blamed_for_the_failures_of_a_crash() {
+fn message_loss_is_not_blamed_for_crash_failures() {
     let crash = format!("{CRASH} {STRICT} w=3");
     let rare_loss = run(&format!("{crash} network.loss=0.000001"));
-    assert!(rare_loss.must_not_say("nothing resends").metric("ops.success") < 1.0);
-    run(&format!("{crash} duration=4s network.loss=0.02")).must_say("nothing resends");
+    assert!(rare_loss.assert_does_not_print("nothing resends").metric("ops.success") < 1.0);
+    run(&format!("{crash} duration=4s network.loss=0.02")).assert_prints("nothing resends");
 }
 
 #[test]
-fn values_with_commas_become_an_axis() {
-    run("network.within_region=1,5ms").must_say("`sweep --axis`");
-    invoke("sweep x.json --seeds 1 --axis network.within_region=1ms,5ms", "").must_pass().must_say("2 settings");
+fn comma_separated_value_suggests_axis() {
+    run("network.within_region=1,5ms").assert_prints("`sweep --axis`");
+    invoke("sweep x.json --seeds 1 --axis network.within_region=1ms,5ms", "")
+        .assert_success()
+        .assert_prints("2 settings");
 }
 
 #[test]
-fn a_point_takes_the_place_of_a_null_on_an_axis() {
+fn advice_replaces_null_axis_value_with_point() {
     let folder = project();
     let validate = |axes: &str| {
         folder.write("x.json", SCENARIO.replacen('{', &format!(r#"{{ "sweep": {{ "axes": {axes} }},"#), 1));
-        folder.exits("validate x.json", 0, &[])
+        folder.assert_exit("validate x.json", 0, &[])
     };
     let before = validate(r#"{ "chaos": [null, ["crash"]] }"#);
     let without = between(&before, "`points`, with ", " x.json").replace("PATH", r#""chaos""#);
@@ -207,7 +211,7 @@ fn a_point_takes_the_place_of_a_null_on_an_axis() {
 }
 
 #[test]
-fn a_named_field_closes_the_gap_to_a_store() {
+fn suggested_field_resolves_store_fidelity_notice() {
     for (cause, advice, remedy) in [
         (
             r#"store=cassandra-4.1 cluster.spares=1 cluster.membership.seeds=["n1","n6"] script=[{"at":"1s","join":"n6"}]"#,
@@ -223,16 +227,16 @@ fn a_named_field_closes_the_gap_to_a_store() {
         ("store=riak-3 duration=100ms clients.app.rate=7000/s", "set `cluster.cpu`", "cluster.cpu=10us"),
     ] {
         let details = |remedy| invoke("run x.json --details", &format!("cluster.versioning=null {cause} {remedy}"));
-        details("").must_say(advice);
-        details(remedy).must_pass().must_not_say(advice);
+        details("").assert_prints(advice);
+        details(remedy).assert_success().assert_does_not_print(advice);
     }
 }
 
 #[test]
-fn an_expectation_of_each_run_advises_only_longer_runs() {
+fn per_run_expectation_advises_longer_runs_not_more_seeds() {
     let scenario = r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }],
         "expect": ["get.latency.p90 < 1s"], "sweep": { "seeds": 2, "axes": { "clients.0.rate": ["100/s", "110/s"] } } }"#;
     let folder = crate::common::folder(&[("a.json", scenario)]);
-    assert!(!folder.exits("run a.json", 3, &["`duration`"]).contains("add seeds"));
-    folder.ok("run a.json --set duration=2s");
+    assert!(!folder.assert_exit("run a.json", 3, &["`duration`"]).contains("add seeds"));
+    folder.run_ok("run a.json --set duration=2s");
 }

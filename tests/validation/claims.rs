@@ -8,25 +8,25 @@ use std::process::Output;
 use dynamo_sim::report::run_dir::sorted_entries;
 use serde_json::Value as Json;
 
-use crate::common::{folder, printed, read, read_json, root, run};
+use crate::common::{combined_output, folder, read, read_json, root, run};
 
 /// Number of claims for each ID prefix.
-const CLAIMS: [(&str, usize); 8] =
+const CLAIM_COUNTS: [(&str, usize); 8] =
     [("A", 16), ("B", 18), ("C", 10), ("Q", 22), ("V", 14), ("H", 13), ("G", 10), ("M", 6)];
 
 /// Claims about terminology, which no run can decide.
-const WITHOUT_A_RUN: [&str; 1] = ["G8"];
+const UNTESTABLE_CLAIMS: [&str; 1] = ["G8"];
 
-fn text<'j>(row: &'j Json, field: &str) -> &'j str {
+fn string_field<'j>(row: &'j Json, field: &str) -> &'j str {
     row[field].as_str().unwrap_or_else(|| panic!("{field} of {row} is text"))
 }
 
-fn list(value: &Json) -> &[Json] {
+fn as_slice(value: &Json) -> &[Json] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn ledger() -> Vec<Json> {
-    list(&read_json("docs/claims.json")).to_vec()
+fn load_claims() -> Vec<Json> {
+    as_slice(&read_json("docs/claims.json")).to_vec()
 }
 
 /// Returns all scenarios with their paths relative to the repository root.
@@ -40,26 +40,29 @@ fn scenarios() -> Vec<(String, Json)> {
 }
 
 #[test]
-fn the_claims_table_has_one_complete_row_per_claim_in_order() {
-    let expected: Vec<String> =
-        CLAIMS.iter().flat_map(|(letter, count)| (1..=*count).map(move |number| format!("{letter}{number}"))).collect();
-    let ledger = ledger();
-    let ids: Vec<&str> = ledger.iter().map(|row| text(row, "id")).collect();
+fn ledger_has_one_complete_row_per_claim_in_order() {
+    let expected: Vec<String> = CLAIM_COUNTS
+        .iter()
+        .flat_map(|(letter, count)| (1..=*count).map(move |number| format!("{letter}{number}")))
+        .collect();
+    let ledger = load_claims();
+    let ids: Vec<&str> = ledger.iter().map(|row| string_field(row, "id")).collect();
     assert_eq!(ids, expected);
     for row in &ledger {
         for field in ["claim", "where", "because"] {
-            assert!(!text(row, field).is_empty(), "{field} of {} says something", text(row, "id"));
+            assert!(!string_field(row, field).is_empty(), "{field} of {} says something", string_field(row, "id"));
         }
-        let is_shown = !list(&row["by"]).is_empty();
-        assert_eq!(is_shown, !WITHOUT_A_RUN.contains(&text(row, "id")), "{row}");
+        let is_shown = !as_slice(&row["by"]).is_empty();
+        assert_eq!(is_shown, !UNTESTABLE_CLAIMS.contains(&string_field(row, "id")), "{row}");
     }
 }
 
 #[test]
-fn the_claims_table_and_the_scenarios_it_cites_give_the_same_verdicts() {
+fn ledger_verdicts_match_cited_scenarios() {
     let mut scenario_verdicts: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
     for (path, scenario) in scenarios() {
-        let decided: BTreeSet<&str> = list(&scenario["expect"]).iter().filter_map(|e| e["claim"].as_str()).collect();
+        let decided: BTreeSet<&str> =
+            as_slice(&scenario["expect"]).iter().filter_map(|e| e["claim"].as_str()).collect();
         let claimed = scenario["claims"].as_object().cloned().unwrap_or_default();
         for (id, verdict) in &claimed {
             assert!(decided.contains(id.as_str()), "an expectation of {path} decides {id}");
@@ -67,11 +70,11 @@ fn the_claims_table_and_the_scenarios_it_cites_give_the_same_verdicts() {
             scenario_verdicts.entry(id.clone()).or_default().insert(path.clone(), verdict);
         }
     }
-    for row in ledger() {
-        let (id, verdict) = (text(&row, "id"), text(&row, "verdict"));
+    for row in load_claims() {
+        let (id, verdict) = (string_field(&row, "id"), string_field(&row, "verdict"));
         assert!(["holds", "holds if", "fails"].contains(&verdict), "{id}: {verdict}");
         let mut cited = BTreeMap::new();
-        for citation in list(&row["by"]).iter().map(|citation| citation.as_str().expect("a path is text")) {
+        for citation in as_slice(&row["by"]).iter().map(|citation| citation.as_str().expect("a path is text")) {
             match citation.split_once("::") {
                 Some((file, test)) => {
                     assert!(read(file).contains(&format!("fn {test}(")), "{id}: {citation} is a test")
@@ -86,15 +89,15 @@ fn the_claims_table_and_the_scenarios_it_cites_give_the_same_verdicts() {
 
 #[test]
 #[ignore = "slow"]
-fn each_metric_in_the_claims_table_has_an_expectation_in_a_cited_scenario() {
-    for row in ledger() {
-        let paths = list(&row["by"]).iter().filter_map(Json::as_str).filter(|by| !by.contains("::"));
+fn each_ledger_metric_has_expectation_in_cited_scenario() {
+    for row in load_claims() {
+        let paths = as_slice(&row["by"]).iter().filter_map(Json::as_str).filter(|by| !by.contains("::"));
         let mut metrics = BTreeSet::new();
         for expectation in paths.flat_map(|path| crate::common::load_file(path, &[]).base.expect) {
             metrics.extend([expectation.metric, expectation.versus.and_then(|versus| versus.metric)]);
         }
-        for number in list(&row["numbers"]).iter().map(|number| number.as_str().expect("a metric is text")) {
-            assert!(metrics.contains(&Some(number.to_string())), "{}: {number}", text(&row, "id"));
+        for number in as_slice(&row["numbers"]).iter().map(|number| number.as_str().expect("a metric is text")) {
+            assert!(metrics.contains(&Some(number.to_string())), "{}: {number}", string_field(&row, "id"));
         }
     }
 }
@@ -105,7 +108,7 @@ fn simulate(path: &str, more: &[&str], out: &Path) -> Output {
 
 #[test]
 #[ignore = "slow"]
-fn the_scripted_scenarios_of_claims_meet_their_expectations() {
+fn scripted_claim_scenarios_meet_expectations() {
     let out = folder(&[]);
     let mut simulated = 0;
     for (path, scenario) in scenarios() {
@@ -115,14 +118,14 @@ fn the_scripted_scenarios_of_claims_meet_their_expectations() {
             continue;
         }
         let run = simulate(&path, &[], out.path());
-        assert_eq!(run.status.code(), Some(0), "{path}:\n{}", printed(&run));
+        assert_eq!(run.status.code(), Some(0), "{path}:\n{}", combined_output(&run));
         simulated += 1;
     }
     assert!(simulated >= 40, "only {simulated} scripts were played");
 }
 
 /// Scenarios, each with an override that falsifies its claim or makes a false claim true.
-const OTHERWISE: [(&str, &str); 30] = [
+const FALSIFYING_OVERRIDES: [(&str, &str); 30] = [
     ("a1-a2-list-and-context", "script.blind.put.context=with-context"),
     ("a5-q22-when-writes-fail", "cluster.replication.stand_in_acks=ignore"),
     ("b1-place-of-cart-123", "cluster.placement.hash=murmur3"),
@@ -157,11 +160,11 @@ const OTHERWISE: [(&str, &str); 30] = [
 
 #[test]
 #[ignore = "slow"]
-fn the_scenario_of_a_claim_fails_when_a_change_makes_the_claim_false() {
+fn claim_scenario_fails_with_falsifying_override() {
     let out = folder(&[]);
-    for (name, change) in OTHERWISE {
+    for (name, change) in FALSIFYING_OVERRIDES {
         let path = format!("scenarios/claims/{name}.json");
         let run = simulate(&path, &["--set", change], out.path());
-        assert_eq!(run.status.code(), Some(1), "{name} with {change}:\n{}", printed(&run));
+        assert_eq!(run.status.code(), Some(1), "{name} with {change}:\n{}", combined_output(&run));
     }
 }

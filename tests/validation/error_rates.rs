@@ -7,13 +7,13 @@
 use dynamo_sim::campaign::Campaign;
 use dynamo_sim::campaign::advice::axes::Contender;
 use dynamo_sim::campaign::advice::bounds::{Reading, Requirement};
-use dynamo_sim::campaign::advice::evidence::{Evidence, Sample};
+use dynamo_sim::campaign::advice::evidence::{Evidence, RunMeasurements};
 use dynamo_sim::campaign::advice::frontier::dominators;
-use dynamo_sim::campaign::advice::latency::{Estimator, Latency};
+use dynamo_sim::campaign::advice::latency::{Estimator, PooledLatency};
 use dynamo_sim::campaign::advice::sampling::Sampling;
-use dynamo_sim::campaign::advice::trial::Trial;
+use dynamo_sim::campaign::advice::trial::SequentialTest;
 use dynamo_sim::campaign::aggregate::{Aggregate, Distributions};
-use dynamo_sim::campaign::statistics::estimate::{Events, TAIL};
+use dynamo_sim::campaign::statistics::estimate::{EventCount, TAIL_95};
 use dynamo_sim::check::expectation::{BoundKind, Narrow, Query};
 use dynamo_sim::kernel::math::{exp, normal_quantile, sqrt};
 use dynamo_sim::kernel::rng::{Purpose, Stream};
@@ -21,54 +21,55 @@ use dynamo_sim::measure::Metric;
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind};
 use rayon::prelude::*;
 
-use crate::common::{Set, assert_golden, load_file};
+use crate::common::{OverrideList, assert_golden, load_file};
 
 /// A measured error rate and its upper limit.
-struct Rate {
-    what: String,
+struct ErrorRate {
+    description: String,
     rate: f64,
-    most: f64,
+    limit: f64,
 }
 
 /// Measures error rates, each over `sweeps` sampled sweeps.
 struct Study {
     sweeps: u64,
-    rates: Vec<Rate>,
+    rates: Vec<ErrorRate>,
 }
 
 impl Study {
     fn measure(&mut self, what: String, most: f64, is_wrong: impl Fn(&mut Stream) -> bool + Sync) {
         let stream = |sweep: u64| Stream::new(sweep, Purpose::Chaos, self.rates.len() as u64);
         let wrong = (0..self.sweeps).into_par_iter().filter(|sweep| is_wrong(&mut stream(*sweep))).count();
-        self.rates.push(Rate { what, rate: wrong as f64 / self.sweeps as f64, most });
+        self.rates.push(ErrorRate { description: what, rate: wrong as f64 / self.sweeps as f64, limit: most });
     }
 
     fn assert_within_limits(&self) {
-        for Rate { what, rate, most } in &self.rates {
+        for ErrorRate { description: what, rate, limit: most } in &self.rates {
             assert!(rate <= most, "{what}: {rate}, and at most {most} is allowed");
         }
     }
 
     /// Measures how often the 95 % interval of a harm misses the pool's true fraction.
-    fn harms(&mut self, name: &str, runs: &[Sample], kind: HarmKind, most: f64) {
+    fn measure_harm_intervals(&mut self, name: &str, runs: &[RunMeasurements], kind: HarmKind, most: f64) {
         let truth = Harm::of(0, kind, runs).expect("it was measured");
         assert!(truth.total > 0, "{name} has no {}", kind.words());
         for seeds in [3, 8, 30, 100] {
             let what = format!("the interval misses the {} of {name} ({}), {seeds} seeds", kind.words(), truth.text());
             self.measure(what, most, |rng| {
-                let harm = Harm::of(0, kind, &drawn(runs, seeds, rng)).expect("it was measured");
+                let harm = Harm::of(0, kind, &resample(runs, seeds, rng)).expect("it was measured");
                 !(harm.low..=harm.high).contains(&truth.fraction)
             });
         }
     }
 
     /// Measures how often any of `settings`, none of which is really worse, is reported as dominated.
-    fn dominance(&mut self, what: &str, pool: &Pool, settings: &[u32], seeds: usize, most: f64) {
+    fn measure_false_dominance(&mut self, what: &str, pool: &Pool, settings: &[u32], seeds: usize, most: f64) {
         self.measure(format!("{what}, {seeds} seeds"), most, |rng| {
             let mut indices: Vec<usize> = (0..pool.evidence.settings[0].len()).collect();
             rng.shuffle(&mut indices);
             indices[..seeds].sort_unstable();
-            let select = |runs: &Vec<Sample>| indices[..seeds].iter().map(|index| runs[*index].clone()).collect();
+            let select =
+                |runs: &Vec<RunMeasurements>| indices[..seeds].iter().map(|index| runs[*index].clone()).collect();
             let mut evidence = Evidence::new(0);
             evidence.settings = pool.evidence.settings.iter().map(select).collect();
             let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
@@ -77,7 +78,7 @@ impl Study {
     }
 
     /// Measures how often a setting whose true value lies exactly on the bound is reported to meet it, within 80 seeds.
-    fn verdicts(
+    fn measure_false_passes(
         &mut self,
         what: &str,
         bound: &Requirement,
@@ -85,9 +86,10 @@ impl Study {
         run: impl Fn(&mut Stream) -> Reading + Sync,
     ) {
         for (settings, most) in [1, 22].into_iter().zip(most) {
-            let trial = Trial::new(std::slice::from_ref(bound), settings, Sampling::Choice.analyses(80));
+            let trial =
+                SequentialTest::new(std::slice::from_ref(bound), settings, Sampling::Choice.analysis_schedule(80));
             self.measure(format!("a false \"meets\" among {settings}: {what}"), most, |rng| {
-                (0..settings).any(|_| meets(&trial, || run(rng)))
+                (0..settings).any(|_| meets_bound(&trial, || run(rng)))
             });
         }
     }
@@ -95,20 +97,26 @@ impl Study {
     /// Measures the rate of wrong verdicts for a percentile of real runs, with the bound set to the percentile of all
     /// their operations. Also measures how often the 95 % interval at the first interim analysis of `--precision`
     /// misses that value.
-    fn percentile(&mut self, what: &str, runs: &[Distributions], metric: (&str, Option<&str>), most: [f64; 3]) {
-        let truth = pooled(&below(metric, 1.0), runs.iter()).value;
-        let bound = below(metric, truth);
+    fn measure_percentile_errors(
+        &mut self,
+        what: &str,
+        runs: &[Distributions],
+        metric: (&str, Option<&str>),
+        most: [f64; 3],
+    ) {
+        let truth = pooled_percentile(&upper_bound(metric, 1.0), runs.iter()).value;
+        let bound = upper_bound(metric, truth);
         let readings: Vec<Reading> = runs.iter().map(|run| bound.read_latencies(run).expect("it has gets")).collect();
-        self.verdicts(what, &bound, [most[0], most[1]], |rng| *one_of(&readings, rng));
+        self.measure_false_passes(what, &bound, [most[0], most[1]], |rng| *pick(&readings, rng));
         self.measure(format!("the interval misses {what}, 40 seeds"), most[2], |rng| {
-            let sample: Vec<&Distributions> = (0..40).map(|_| one_of(runs, rng)).collect();
-            let (low, high) = pooled(&bound, sample.into_iter()).interval.expect("there are several runs");
+            let sample: Vec<&Distributions> = (0..40).map(|_| pick(runs, rng)).collect();
+            let (low, high) = pooled_percentile(&bound, sample.into_iter()).interval.expect("there are several runs");
             !(low..=high).contains(&truth)
         });
     }
 
     /// Measures the error rates that use synthetic distributions instead of a pool.
-    fn synthetic(&mut self) {
+    fn measure_synthetic(&mut self) {
         for seeds in [5, 12] {
             self.measure(format!("one of 8 equal log-normal settings is dominated, {seeds} seeds"), 0.07, |rng| {
                 let latencies = (0..8).map(|_| (0..seeds).map(|_| Some(log_normal(0.3, rng))).collect()).collect();
@@ -119,22 +127,22 @@ impl Study {
         let run = |rng: &mut Stream| {
             let mean = 100.0 * log_normal(0.3, rng) / exp(0.3 * 0.3 / 2.0);
             let count = (mean + sqrt(mean) * normal_quantile(rng.unit().max(1e-12))).round() as u64;
-            Reading::Events(Events { count, operations: 10_000 })
+            Reading::Events(EventCount { count, operations: 10_000 })
         };
-        self.verdicts(
+        self.measure_false_passes(
             "a P99 whose share of slow operations is log-normal",
-            &below(("get.latency.p99", None), 1.0),
+            &upper_bound(("get.latency.p99", None), 1.0),
             [0.05; 2],
             run,
         );
     }
 
-    fn losses(&mut self, name: &str, runs: &[Sample], most: [f64; 2]) {
+    fn measure_loss_verdicts(&mut self, name: &str, runs: &[RunMeasurements], most: [f64; 2]) {
         let truth = Harm::of(0, HarmKind::LostWrites, runs).expect("it was measured");
-        let run = |rng: &mut Stream| Reading::Events(one_of(runs, rng).harms[HarmKind::LostWrites as usize]);
-        self.verdicts(
+        let run = |rng: &mut Stream| Reading::Events(pick(runs, rng).harms[HarmKind::LostWrites as usize]);
+        self.measure_false_passes(
             &format!("the lost writes of {name}"),
-            &below(("lost.fraction", None), truth.fraction),
+            &upper_bound(("lost.fraction", None), truth.fraction),
             most,
             run,
         );
@@ -147,19 +155,19 @@ struct Pool {
     evidence: Evidence,
 }
 
-fn pool(name: &str, set: Set<'_>, seeds: u64) -> Pool {
+fn simulate_pool(name: &str, set: OverrideList<'_>, seeds: u64) -> Pool {
     let loaded = load_file(format!("tests/data/advice/{name}.json"), set);
     let campaign = Campaign::new(loaded, Some((1, seeds))).expect("it is valid");
     let jobs = campaign.jobs().into_par_iter();
     let runs: Vec<_> = jobs.map(|(setting, seed)| campaign.simulate_one(setting, seed).expect("it runs")).collect();
     let mut aggregate = Aggregate::default();
     runs.into_iter().for_each(|run| assert!(aggregate.add(run)));
-    let contenders = Contender::all(&campaign.loaded, 1).expect("it is valid");
+    let contenders = Contender::for_all_settings(&campaign.loaded, 1).expect("it is valid");
     Pool { contenders, evidence: campaign.evidence(&aggregate).expect("the runs are in memory") }
 }
 
 /// Returns the latencies of each run of a single-setting scenario in `tests/data`.
-fn latencies(name: &str, set: Set<'_>, seeds: u64) -> Vec<Distributions> {
+fn simulate_latencies(name: &str, set: OverrideList<'_>, seeds: u64) -> Vec<Distributions> {
     let campaign =
         Campaign::new(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds))).expect("it is valid");
     let run = |(setting, seed)| campaign.simulate_one(setting, seed).expect("it runs").distributions;
@@ -167,35 +175,35 @@ fn latencies(name: &str, set: Set<'_>, seeds: u64) -> Vec<Distributions> {
 }
 
 /// Estimates the percentile that `bound` refers to, pooled over `runs`.
-fn pooled<'a>(bound: &Requirement, runs: impl Iterator<Item = &'a Distributions> + Clone) -> Latency {
+fn pooled_percentile<'a>(bound: &Requirement, runs: impl Iterator<Item = &'a Distributions> + Clone) -> PooledLatency {
     let mut combined = Distributions::default();
     runs.clone().zip(0..).for_each(|(run, seed)| combined.add(run, seed));
     let mut estimator = Estimator::new(vec![bound.percentile().expect("it is one").clone()], &combined);
     runs.for_each(|run| estimator.add(run));
-    estimator.finish(TAIL).remove(0)
+    estimator.finish(TAIL_95).remove(0)
 }
 
-fn one_of<'a, T>(items: &'a [T], rng: &mut Stream) -> &'a T {
+fn pick<'a, T>(items: &'a [T], rng: &mut Stream) -> &'a T {
     &items[rng.below(items.len() as u64) as usize]
 }
 
-fn drawn(runs: &[Sample], seeds: usize, rng: &mut Stream) -> Vec<Sample> {
-    (0..seeds).map(|_| one_of(runs, rng).clone()).collect()
+fn resample(runs: &[RunMeasurements], seeds: usize, rng: &mut Stream) -> Vec<RunMeasurements> {
+    (0..seeds).map(|_| pick(runs, rng).clone()).collect()
 }
 
 /// Returns whether a setting meets its bound when seeds are added until the verdict is decided.
-fn meets(trial: &Trial<'_>, mut reading: impl FnMut() -> Reading) -> bool {
-    let mut runs: Vec<Sample> = Vec::new();
+fn meets_bound(trial: &SequentialTest<'_>, mut reading: impl FnMut() -> Reading) -> bool {
+    let mut runs: Vec<RunMeasurements> = Vec::new();
     let mut next_analysis = Some(5);
     while let Some(seeds) = next_analysis {
         runs.resize_with(seeds, || {
-            let mut run = Sample::default();
+            let mut run = RunMeasurements::default();
             run.readings.push(reading());
             run
         });
-        next_analysis = trial.judge(&runs).next_analysis;
+        next_analysis = trial.evaluate(&runs).next_analysis;
     }
-    trial.judge(&runs).fit == Fit::Meets
+    trial.evaluate(&runs).fit == Fit::Meets
 }
 
 /// Samples a log-normal value with geometric mean 1.
@@ -204,53 +212,75 @@ fn log_normal(sigma: f64, rng: &mut Stream) -> f64 {
 }
 
 /// Returns an upper bound on a metric, optionally restricted to a window.
-fn below((path, window): (&str, Option<&str>), limit: f64) -> Requirement {
+fn upper_bound((path, window): (&str, Option<&str>), limit: f64) -> Requirement {
     let narrow = Narrow { window: window.map(String::from), ..Narrow::default() };
     let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow };
     Requirement::new(0, &query, BoundKind::Below, limit).expect("it has a good side")
 }
 
-const EQUAL: [u32; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
-const ONE_TOKEN: Set<'_> = &[("sweep.axes", "[]")];
+const EQUAL_SETTINGS: [u32; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
+const ONE_TOKEN: OverrideList<'_> = &[("sweep.axes", "[]")];
 
 #[test]
 #[ignore = "slow"]
-fn statistical_verdicts_of_sweeps_stay_within_their_error_rate_limits() {
+fn sweep_verdicts_stay_within_error_rate_limits() {
     let mut study = Study { sweeps: 150, rates: Vec::new() };
-    study.synthetic();
-    let equal = pool("equal-settings", &[("duration", "250ms")], 60);
+    study.measure_synthetic();
+    let equal = simulate_pool("equal-settings", &[("duration", "250ms")], 60);
     for seeds in [5, 12, 20] {
-        study.dominance("one of 8 equal settings is dominated", &equal, &EQUAL, seeds, 0.05);
+        study.measure_false_dominance("one of 8 equal settings is dominated", &equal, &EQUAL_SETTINGS, seeds, 0.05);
     }
-    let copysets = &pool("copysets", ONE_TOKEN, 150).evidence.settings[0];
-    study.harms("copysets", copysets, HarmKind::LostWrites, 0.2);
+    let copysets = &simulate_pool("copysets", ONE_TOKEN, 150).evidence.settings[0];
+    study.measure_harm_intervals("copysets", copysets, HarmKind::LostWrites, 0.2);
     study.assert_within_limits();
 }
 
 #[test]
 #[ignore = "takes minutes: scripts/reference.sh error-rates"]
-fn the_page_of_error_rates_is_current() {
+fn error_rates_page_is_up_to_date() {
     let mut study = Study { sweeps: 1_000, rates: Vec::new() };
-    let (copies, stale) = (pool("one-copy-wins", &[], 300), pool("rare-stale", &[], 100));
-    let copysets = &pool("copysets", ONE_TOKEN, 1_000).evidence.settings[0];
-    study.harms("`one-copy-wins` with one copy", &copies.evidence.settings[0], HarmKind::LostWrites, 0.07);
-    study.harms("`rare-stale` with R=W=1", &stale.evidence.settings[0], HarmKind::StaleReads, 0.07);
-    study.harms("`copysets` with one token", copysets, HarmKind::LostWrites, 0.15);
-    let equal = pool("equal-settings", &[], 600);
+    let (copies, stale) = (simulate_pool("one-copy-wins", &[], 300), simulate_pool("rare-stale", &[], 100));
+    let copysets = &simulate_pool("copysets", ONE_TOKEN, 1_000).evidence.settings[0];
+    study.measure_harm_intervals(
+        "`one-copy-wins` with one copy",
+        &copies.evidence.settings[0],
+        HarmKind::LostWrites,
+        0.07,
+    );
+    study.measure_harm_intervals("`rare-stale` with R=W=1", &stale.evidence.settings[0], HarmKind::StaleReads, 0.07);
+    study.measure_harm_intervals("`copysets` with one token", copysets, HarmKind::LostWrites, 0.15);
+    let equal = simulate_pool("equal-settings", &[], 600);
     for seeds in [5, 8, 12, 20, 30] {
-        study.dominance("one of the 8 settings of `equal-settings` is dominated", &equal, &EQUAL, seeds, 0.05);
+        study.measure_false_dominance(
+            "one of the 8 settings of `equal-settings` is dominated",
+            &equal,
+            &EQUAL_SETTINGS,
+            seeds,
+            0.05,
+        );
     }
-    study.dominance("N=3 W=2 of `one-copy-wins` is dominated", &copies, &[1], 8, 0.0);
-    study.dominance("R=W=2 of `rare-stale` is dominated", &stale, &[3], 8, 0.0);
-    study.dominance("W=2 of `durability` is dominated", &pool("durability", &[], 16), &[1], 8, 0.0);
-    study.synthetic();
+    study.measure_false_dominance("N=3 W=2 of `one-copy-wins` is dominated", &copies, &[1], 8, 0.0);
+    study.measure_false_dominance("R=W=2 of `rare-stale` is dominated", &stale, &[3], 8, 0.0);
+    study.measure_false_dominance(
+        "W=2 of `durability` is dominated",
+        &simulate_pool("durability", &[], 16),
+        &[1],
+        8,
+        0.0,
+    );
+    study.measure_synthetic();
     let (p99, p999) = (("get.latency.p99", None), ("get.latency.p999", None));
-    study.percentile("the P99 of `no-queue`", &latencies("bounds/no-queue", &[], 800), p99, [0.025, 0.025, 0.06]);
-    let busy = latencies("bounds/busy-queue", &[], 800);
-    study.percentile("the P99 of `busy-queue`", &busy, p99, [0.025, 0.05, 0.12]);
-    study.percentile("the P99.9 of `busy-queue`", &busy, p999, [0.025, 0.05, 0.4]);
-    study.losses("`one-copy-wins` with one copy", &copies.evidence.settings[0], [0.05; 2]);
-    study.losses("`copysets` with one token", copysets, [0.06, 0.3]);
+    study.measure_percentile_errors(
+        "the P99 of `no-queue`",
+        &simulate_latencies("bounds/no-queue", &[], 800),
+        p99,
+        [0.025, 0.025, 0.06],
+    );
+    let busy = simulate_latencies("bounds/busy-queue", &[], 800);
+    study.measure_percentile_errors("the P99 of `busy-queue`", &busy, p99, [0.025, 0.05, 0.12]);
+    study.measure_percentile_errors("the P99.9 of `busy-queue`", &busy, p999, [0.025, 0.05, 0.4]);
+    study.measure_loss_verdicts("`one-copy-wins` with one copy", &copies.evidence.settings[0], [0.05; 2]);
+    study.measure_loss_verdicts("`copysets` with one token", copysets, [0.06, 0.3]);
     let mut page = String::from(
         "# How often advice is wrong\n\n\
          Written by `scripts/reference.sh error-rates`. Each rate is of 1,000 sweeps, drawn from a pool of runs of a scenario in\n\
@@ -259,7 +289,12 @@ fn the_page_of_error_rates_is_current() {
          A false \"meets\" is counted in the worst case: the truth of 1 or of 22 settings lies exactly on the bound. The budget is 80 seeds.\n\n\
          | error | sweeps |\n|---|---|\n",
     );
-    page.extend(study.rates.iter().map(|Rate { what, rate, .. }| format!("| {what} | {:.1} % |\n", 100.0 * rate)));
+    page.extend(
+        study
+            .rates
+            .iter()
+            .map(|ErrorRate { description: what, rate, .. }| format!("| {what} | {:.1} % |\n", 100.0 * rate)),
+    );
     assert_golden("results/reference/error-rates.md", &page, "scripts/reference.sh error-rates");
     study.assert_within_limits();
 }

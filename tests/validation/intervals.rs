@@ -83,19 +83,19 @@ fn median_of_quantile(n: u32, w: u32, q: f64) -> f64 {
 /// A statistic, and how often its interval covered the true value.
 struct Row {
     seeds: u32,
-    what: &'static str,
+    statistic: &'static str,
     truth: f64,
     covered: usize,
     groups: usize,
 }
 
 impl Row {
-    fn share(&self) -> f64 {
+    fn coverage(&self) -> f64 {
         self.covered as f64 / self.groups as f64
     }
 
     /// Returns three binomial standard errors of the printed confidence level.
-    fn allowed(&self) -> f64 {
+    fn tolerance(&self) -> f64 {
         let level = level(self.seeds as usize);
         3.0 * (level * (1.0 - level) / self.groups as f64).sqrt()
     }
@@ -103,7 +103,7 @@ impl Row {
 
 /// Measures coverage over `groups` groups of 8 seeds with 8 replicas, and of 16 seeds with 16 replicas. Each pair runs
 /// W = 1 and W = N/2 with the same seed.
-fn measure(groups: usize) -> Vec<Row> {
+fn measure_coverage(groups: usize) -> Vec<Row> {
     let mut rows = Vec::new();
     for n in REPLICAS {
         let (low, high) = (scenario(n, 1), scenario(n, n / 2));
@@ -130,7 +130,7 @@ fn measure(groups: usize) -> Vec<Row> {
             paired(&a, &b).expect("there are runs")
         };
         let mut row = |what, truth: f64, interval: &dyn Fn(&[Pair]) -> MedianInterval| {
-            rows.push(Row { seeds: n, what, truth, covered: count(truth, interval), groups });
+            rows.push(Row { seeds: n, statistic: what, truth, covered: count(truth, interval), groups });
         };
         row("mean", median_of_mean(moments(n - w + 1..=n)), &interval_for(0));
         row("p50", median_of_quantile(n, w, 0.5), &interval_for(1));
@@ -141,11 +141,11 @@ fn measure(groups: usize) -> Vec<Row> {
     rows
 }
 
-fn check(rows: &[Row]) {
+fn assert_coverage(rows: &[Row]) {
     let level = |row: &Row| level(row.seeds as usize);
-    let is_off = |row: &&Row| (row.share() - level(row)).abs() > row.allowed();
+    let is_off = |row: &&Row| (row.coverage() - level(row)).abs() > row.tolerance();
     let describe = |row: &Row| {
-        let Row { seeds, what, truth, covered, groups } = row;
+        let Row { seeds, statistic: what, truth, covered, groups } = row;
         format!("{what} over {seeds} seeds: {covered} of {groups} intervals cover {truth}, the level is {}", level(row))
     };
     let failures: Vec<String> = rows.iter().filter(is_off).map(describe).collect();
@@ -154,8 +154,8 @@ fn check(rows: &[Row]) {
 
 #[test]
 #[ignore = "slow: a search"]
-fn confidence_intervals_over_seeds_have_their_stated_coverage() {
-    check(&measure(search_size(10, 30)));
+fn confidence_intervals_have_stated_coverage() {
+    assert_coverage(&measure_coverage(search_size(10, 30)));
 }
 
 const PAGE: &str = "results/reference/intervals.md";
@@ -182,18 +182,18 @@ clusters of reads that share a fate.
 
 #[test]
 #[ignore = "plays 96 000 runs of a thousand writes: minutes, and only with all optimisation; see scripts/reference.sh"]
-fn confidence_intervals_have_their_stated_coverage_over_two_thousand_groups() {
-    let rows = measure(2_000);
+fn confidence_intervals_have_stated_coverage_over_2000_groups() {
+    let rows = measure_coverage(2_000);
     let mut page = String::from(PREFACE);
     for row in &rows {
         let (seeds, level) = (row.seeds, percent(level(row.seeds as usize)));
-        let (covered, allowed) = (100.0 * row.share(), 100.0 * row.allowed());
+        let (covered, allowed) = (100.0 * row.coverage(), 100.0 * row.tolerance());
         let _ = writeln!(
             page,
             "| {seeds} | {seeds} | {} | {:.4} | {} | {level} | {covered:.2} % | ± {allowed:.2} |",
-            row.what, row.truth, row.groups
+            row.statistic, row.truth, row.groups
         );
     }
-    check(&rows);
+    assert_coverage(&rows);
     assert_golden(PAGE, &page, "scripts/reference.sh intervals");
 }

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
-use crate::common::{assert_golden, folder, is_renewing, read, search_size, tested_program, text};
+use crate::common::{assert_golden, folder, is_updating_golden, read, search_size, tested_program, text};
 
 const PAGE: &str = "results/reference/ledger.md";
 
@@ -22,7 +22,7 @@ const FEWER_SEEDS: [(&str, &str); 5] = [
 ];
 
 fn shortened_scenarios() -> &'static [(&'static str, &'static str)] {
-    if is_renewing() { &[] } else { search_size(&FEWER_SEEDS[..], &[]) }
+    if is_updating_golden() { &[] } else { search_size(&FEWER_SEEDS[..], &[]) }
 }
 
 /// Returns the lines of the page, without the results of the shortened scenarios.
@@ -54,26 +54,31 @@ const SECTIONS: [(&str, &str); 8] = [
 ];
 
 /// One entry of `docs/claims.json`.
-struct Row {
+struct Claim {
     id: String,
     claim: String,
-    place: String,
+    source: String,
     verdict: String,
-    because: String,
-    by: Vec<String>,
+    reason: String,
+    evidence: Vec<String>,
 }
 
-fn ledger() -> Vec<Row> {
+fn load_claims() -> Vec<Claim> {
     let ledger: Json = serde_json::from_str(include_str!("../../docs/claims.json")).expect("it is JSON");
     let text = |row: &Json, field: &str| row[field].as_str().expect("a text").to_string();
     let rows = ledger.as_array().expect("a list of claims").iter();
-    rows.map(|row| Row {
+    rows.map(|row| Claim {
         id: text(row, "id"),
         claim: text(row, "claim"),
-        place: text(row, "where"),
+        source: text(row, "where"),
         verdict: text(row, "verdict"),
-        because: text(row, "because"),
-        by: row["by"].as_array().into_iter().flatten().map(|by| by.as_str().expect("a path").to_string()).collect(),
+        reason: text(row, "because"),
+        evidence: row["by"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|by| by.as_str().expect("a path").to_string())
+            .collect(),
     })
     .collect()
 }
@@ -95,15 +100,15 @@ fn program() -> Command {
 }
 
 /// Returns the file name of a scenario's diagram, which is stored next to the page.
-fn picture(path: &str) -> String {
+fn diagram_file_name(path: &str) -> String {
     let file = path.rsplit('/').next().unwrap_or(path);
     file.replace(".json", ".svg")
 }
 
-fn drawn(path: &str) -> Option<Vec<u8>> {
+fn render_diagram(path: &str) -> Option<Vec<u8>> {
     let arguments = ["trace", path, "--setting", "0", "--format", "svg", "--no-title"];
     let draw = || program().args(arguments).output().expect("the program can be started");
-    let drawn = picture(path).starts_with("ce-").then(draw)?;
+    let drawn = diagram_file_name(path).starts_with("ce-").then(draw)?;
     drawn.status.success().then_some(drawn.stdout)
 }
 
@@ -123,12 +128,12 @@ fn simulate(path: &str) -> SimulatedRun {
         expect: list("expect"),
         settings: list("settings"),
         steps: list("steps").iter().filter(|step| step["held"] == true).count(),
-        diagram: drawn(path),
+        diagram: render_diagram(path),
     }
 }
 
 /// Formats a number for display, with fewer decimals for larger values.
-fn shown(value: &Json) -> String {
+fn format_number(value: &Json) -> String {
     match value.as_f64() {
         None => String::new(),
         Some(value) if value == value.trunc() && value.abs() < 1e15 => format!("{value}"),
@@ -140,19 +145,20 @@ fn shown(value: &Json) -> String {
 }
 
 /// Returns the axis values of a sweep's setting, such as `w=2`, or an empty string for a single run.
-fn described(simulated: &SimulatedRun, number: &Json) -> String {
+fn setting_label(simulated: &SimulatedRun, number: &Json) -> String {
     let setting = simulated.settings.iter().find(|setting| setting["setting"] == *number);
     let values = setting.and_then(|setting| setting["values"].as_object()).into_iter().flatten();
     values.map(|(axis, value)| format!("{axis}={}", value.as_str().unwrap_or_default())).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns one line for each distinct expectation of a claim, with its value in each setting.
-fn numbers(id: &str, simulated: &SimulatedRun) -> Vec<String> {
+fn expectation_lines(id: &str, simulated: &SimulatedRun) -> Vec<String> {
     const SHOWN: usize = 8;
     let mut texts: Vec<(String, Vec<String>)> = Vec::new();
     for expectation in simulated.expect.iter().filter(|expectation| expectation["claim"] == id) {
         let text = expectation["text"].as_str().unwrap_or_default().to_string();
-        let (value, setting) = (shown(&expectation["value"]), described(simulated, &expectation["setting"]));
+        let (value, setting) =
+            (format_number(&expectation["value"]), setting_label(simulated, &expectation["setting"]));
         let value = if value.is_empty() || setting.is_empty() { value } else { format!("{value} ({setting})") };
         match texts.iter_mut().find(|(known, _)| *known == text) {
             Some((_, values)) => values.push(value),
@@ -190,11 +196,11 @@ This page is written by `scripts/reference.sh ledger` from runs. A claim whose s
 
 #[test]
 #[ignore = "plays every scenario of the ledger: minutes, and only with a release build; see scripts/reference.sh"]
-fn the_page_of_claims_matches_fresh_runs() {
-    let rows = ledger();
+fn claims_page_matches_fresh_runs() {
+    let rows = load_claims();
     let is_scenario = |by: &&String| by.ends_with(".json");
     let mut simulated: BTreeMap<&str, SimulatedRun> = BTreeMap::new();
-    for by in rows.iter().flat_map(|row| &row.by).filter(is_scenario) {
+    for by in rows.iter().flat_map(|row| &row.evidence).filter(is_scenario) {
         simulated.entry(by).or_insert_with(|| simulate(by));
     }
     // Also run the scenarios in this folder that no claim cites.
@@ -207,8 +213,8 @@ fn the_page_of_claims_matches_fresh_runs() {
     let broken = simulated.iter().filter(|(_, run)| run.status != Some(0));
     let broken: Vec<String> = broken.map(|(path, run)| format!("{path}: exit status {:?}", run.status)).collect();
     assert!(broken.is_empty(), "the ledger does not hold:\n{}", broken.join("\n"));
-    let page = page(&rows, &simulated);
-    let diagrams = simulated.iter().filter_map(|(path, run)| Some((picture(path), run.diagram.as_ref()?)));
+    let page = render_page(&rows, &simulated);
+    let diagrams = simulated.iter().filter_map(|(path, run)| Some((diagram_file_name(path), run.diagram.as_ref()?)));
     let diagrams = diagrams.map(|(name, svg)| (format!("results/reference/{name}"), svg));
     for (path, svg) in diagrams {
         assert_golden(&path, &text(svg), "scripts/reference.sh ledger");
@@ -220,7 +226,7 @@ fn the_page_of_claims_matches_fresh_runs() {
     }
 }
 
-fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
+fn render_page(rows: &[Claim], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
     let mut page = String::from(PREFACE);
     let count = |verdict: &str| rows.iter().filter(|row| row.verdict == verdict).count();
     let [holds, holds_if, fails] = ["holds", "holds if", "fails"].map(count);
@@ -230,17 +236,17 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
         let _ = writeln!(page, "- [{letter}: {title}](#{})", anchor(letter, title));
     }
     for (letter, title) in SECTIONS {
-        let section_rows: Vec<&Row> = rows.iter().filter(|row| row.id.starts_with(letter)).collect();
+        let section_rows: Vec<&Claim> = rows.iter().filter(|row| row.id.starts_with(letter)).collect();
         let _ = write!(page, "\n## {letter}: {title}\n\n| | claim | where | verdict |\n|---|---|---|---|\n");
         for row in &section_rows {
-            let _ = writeln!(page, "| {} | {} | {} | **{}** |", row.id, row.claim, row.place, row.verdict);
+            let _ = writeln!(page, "| {} | {} | {} | **{}** |", row.id, row.claim, row.source, row.verdict);
         }
         for row in section_rows {
-            let _ = write!(page, "\n### {} {}\n\n{}\n", row.id, row.verdict, row.because);
-            if !row.by.is_empty() {
+            let _ = write!(page, "\n### {} {}\n\n{}\n", row.id, row.verdict, row.reason);
+            if !row.evidence.is_empty() {
                 page.push('\n');
             }
-            for evidence in &row.by {
+            for evidence in &row.evidence {
                 let Some(run) = simulated.get(evidence.as_str()) else {
                     let (file, test) = evidence.split_once("::").unwrap_or((evidence, ""));
                     let _ = writeln!(page, "- test `{test}` in `{file}`");
@@ -251,12 +257,12 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
                     let steps = if run.steps == 1 { "step" } else { "steps" };
                     let _ = writeln!(page, "  - {} {steps} of the script came out as it says", run.steps);
                 }
-                for number in numbers(&row.id, run) {
+                for number in expectation_lines(&row.id, run) {
                     let number = if number.len() > 290 { number.replace("), ", "),\n    ") } else { number };
                     let _ = writeln!(page, "  - {number}");
                 }
                 if run.diagram.is_some() {
-                    let _ = writeln!(page, "  - ![its messages]({})", picture(evidence));
+                    let _ = writeln!(page, "  - ![its messages]({})", diagram_file_name(evidence));
                 }
             }
         }

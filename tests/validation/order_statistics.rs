@@ -14,7 +14,7 @@ use crate::common::config;
 #[derive(Default)]
 struct Latencies {
     ok: Vec<f64>,
-    all: u64,
+    total: u64,
 }
 
 impl Observer for Latencies {
@@ -25,7 +25,7 @@ impl Observer for Latencies {
         if let Observation::Finished(finished) = observation
             && matches!(finished.kind, OpKind::Get | OpKind::Put)
         {
-            self.all += 1;
+            self.total += 1;
             if finished.outcome == Outcome::Ok {
                 self.ok.push(finished.ended_at.since(finished.intended_at).as_ms());
             }
@@ -62,7 +62,7 @@ fn mean_and_error(values: &[f64]) -> (f64, f64) {
     (mean, (variance / m).sqrt())
 }
 
-fn agrees(label: &str, values: &[f64], expected: f64) {
+fn assert_mean_near(label: &str, values: &[f64], expected: f64) {
     let (mean, error) = mean_and_error(values);
     assert!(values.len() > 50_000, "{label}: {} samples", values.len());
     assert!((mean - expected).abs() <= 4.5 * error, "{label}: mean {mean} ± {error}, the closed form says {expected}");
@@ -75,43 +75,43 @@ fn quantile(values: &[f64], q: f64) -> f64 {
 }
 
 /// Returns the mean of the k-th smallest of n exponential delays of mean 1: the sum of 1/i for i from n−k+1 to n.
-fn kth_of_n(n: u32, k: u32) -> f64 {
+fn kth_smallest_mean(n: u32, k: u32) -> f64 {
     (n - k + 1..=n).map(|i| 1.0 / f64::from(i)).sum()
 }
 
-const REQUEST: &str = r#""write_request": { "exponential": { "mean": "1ms" } }"#;
+const WRITE_REQUEST_DELAY: &str = r#""write_request": { "exponential": { "mean": "1ms" } }"#;
 
 #[test]
 #[ignore = "slow"]
-fn a_write_takes_the_kth_smallest_of_n_delays() {
+fn write_latency_is_kth_smallest_of_n_delays() {
     for (n, k, p99) in [(3, 1, 1.5351), (3, 2, 2.8319), (3, 3, 5.7004), (5, 3, 2.2477), (5, 5, 6.2106)] {
-        let latencies = simulate(n, k, "put", REQUEST, "");
-        agrees(&format!("{k} of {n}"), &latencies.ok, kth_of_n(n, k));
+        let latencies = simulate(n, k, "put", WRITE_REQUEST_DELAY, "");
+        assert_mean_near(&format!("{k} of {n}"), &latencies.ok, kth_smallest_mean(n, k));
         let measured = quantile(&latencies.ok, 0.99);
         assert!((measured / p99 - 1.0).abs() < 0.06, "{k} of {n}: P99 {measured}, exact {p99}");
     }
 }
 
 #[test]
-fn a_read_takes_the_kth_smallest_of_n_round_trips() {
+fn read_latency_is_kth_smallest_of_n_round_trips() {
     // Request and response have mean 1 each, so a round trip is Erlang-2. The second of three has mean 1.82407 and P99
     // 4.5448.
     let legs = r#""read_request": { "exponential": { "mean": "1ms" } }, "read_response": { "exponential": { "mean": "1ms" } }"#;
     let latencies = simulate(3, 2, "get", legs, "");
-    agrees("2 of 3 round trips", &latencies.ok, 1.82407);
+    assert_mean_near("2 of 3 round trips", &latencies.ok, 1.82407);
     let p99 = quantile(&latencies.ok, 0.99);
     assert!((p99 / 4.5448 - 1.0).abs() < 0.06, "P99 {p99}");
 }
 
 #[test]
-fn losses_fail_requests_as_often_as_the_binomial_says() {
+fn success_rate_under_packet_loss_is_binomial() {
     // The client's own two messages can be lost too. A round trip survives with probability s = (1-p)^2.
     let p: f64 = 0.1;
     let s = (1.0 - p) * (1.0 - p);
     let enough = 3.0 * s * s * (1.0 - s) + s * s * s;
     let expected = s * enough;
-    let latencies = simulate(3, 2, "put", REQUEST, r#", "loss": 0.1"#);
-    let share = latencies.ok.len() as f64 / latencies.all as f64;
-    let error = (expected * (1.0 - expected) / latencies.all as f64).sqrt();
+    let latencies = simulate(3, 2, "put", WRITE_REQUEST_DELAY, r#", "loss": 0.1"#);
+    let share = latencies.ok.len() as f64 / latencies.total as f64;
+    let error = (expected * (1.0 - expected) / latencies.total as f64).sqrt();
     assert!((share - expected).abs() < 4.5 * error, "{share} succeeded, the closed form says {expected} ± {error}");
 }

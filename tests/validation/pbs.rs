@@ -22,14 +22,14 @@ const SCENARIO: &str = "scenarios/pbs-lnkd-disk.json";
 
 /// The results of a setting's write-read pairs, pooled over all seeds.
 #[derive(Default)]
-struct Simulated {
+struct PooledRuns {
     freshness: Freshness,
     read: DurationStats,
     write: DurationStats,
     stale: u64,
 }
 
-impl Simulated {
+impl PooledRuns {
     fn pairs(&self) -> f64 {
         self.freshness.pairs() as f64
     }
@@ -45,7 +45,7 @@ impl Simulated {
 }
 
 /// Runs the scenario with the given delays and quorums, for `seconds` at 10,000 pairs per second with each of `seeds`.
-fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated {
+fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> PooledRuns {
     let set = |path: &str, value: String| (path.to_string(), value);
     let overrides = [
         set("sweep", "null".into()),
@@ -57,14 +57,14 @@ fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated
     ];
     let source = Disk::open(SCENARIO).expect("it is part of the repository");
     let loaded = load(&source, &overrides).unwrap_or_else(|errors| panic!("{errors}"));
-    let runs: Vec<Simulated> = (1..=seeds)
+    let runs: Vec<PooledRuns> = (1..=seeds)
         .into_par_iter()
         .map(|seed| {
             let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("the scenario makes a run");
             let simulated = campaign::simulate(&built.config, 0, &Checks::default(), true);
             let measured = simulated.measured.expect("all numbers are kept");
             let tally = measured.tally(0, None);
-            Simulated {
+            PooledRuns {
                 freshness: tally.freshness.clone(),
                 read: tally.latency(0, Some(0), false).into_owned(),
                 write: tally.latency(1, Some(0), false).into_owned(),
@@ -72,7 +72,7 @@ fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated
             }
         })
         .collect();
-    let mut pooled = Simulated::default();
+    let mut pooled = PooledRuns::default();
     for run in runs {
         pooled.freshness.add(&run.freshness);
         pooled.read.add(&run.read);
@@ -82,11 +82,11 @@ fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated
     pooled
 }
 
-fn fit(name: &str) -> String {
+fn published_delays(name: &str) -> String {
     format!(r#"{{ "published": {{ "fit": "{name}" }} }}"#)
 }
 
-fn exponential(rate: &str) -> String {
+fn exponential_delays(rate: &str) -> String {
     format!(
         r#"{{ "by_leg": {{ "write_request": {{ "exponential": {{ "mean": "{}ns" }} }},
         "write_ack": {{ "exponential": {{ "mean": "1ms" }} }}, "read_request": {{ "exponential": {{ "mean": "1ms" }} }},
@@ -105,58 +105,62 @@ fn number(json: &Json) -> f64 {
 
 /// A simulated value, its standard error and the exact value.
 #[derive(Clone, Copy, Debug)]
-struct Compared {
+struct Comparison {
     exact: f64,
     simulated: f64,
     error: f64,
     /// The precision to which the simulated value can be measured.
-    grain: f64,
+    resolution: f64,
 }
 
 /// Returns the measurement precision at `ms`: histograms have three significant digits, and the clock 1 ns.
-fn grain(ms: f64) -> f64 {
+fn resolution(ms: f64) -> f64 {
     0.0005 * ms + 1e-6
 }
 
-impl Compared {
+impl Comparison {
     /// Returns the deviation from the exact value beyond the resolution, in standard errors.
-    fn off(self) -> f64 {
-        let beyond = ((self.simulated - self.exact).abs() - self.grain).max(0.0);
+    fn z_score(self) -> f64 {
+        let beyond = ((self.simulated - self.exact).abs() - self.resolution).max(0.0);
         if beyond == 0.0 { 0.0 } else { beyond / self.error }
     }
 }
 
-fn share(exact: f64, simulated: f64, pairs: f64) -> Compared {
-    Compared { exact, simulated, error: (exact * (1.0 - exact) / pairs).sqrt(), grain: 0.0 }
+fn compare_fraction(exact: f64, simulated: f64, pairs: f64) -> Comparison {
+    Comparison { exact, simulated, error: (exact * (1.0 - exact) / pairs).sqrt(), resolution: 0.0 }
 }
 
 /// Compares P(fresh at 0) and t-visibility at 99 % and 99.9 % with the reference values.
-fn freshness(reference: &Json, simulated: &Simulated) -> [Compared; 3] {
+fn compare_freshness(reference: &Json, simulated: &PooledRuns) -> [Comparison; 3] {
     let pairs = simulated.pairs();
-    let time = |name: &str, chance: f64, index: usize| Compared {
+    let time = |name: &str, chance: f64, index: usize| Comparison {
         exact: number(&reference[name]),
         simulated: simulated.visibility(chance),
         error: number(&reference["se"][index]) / pairs.sqrt(),
-        grain: grain(number(&reference[name])),
+        resolution: resolution(number(&reference[name])),
     };
     let p0 = number(&reference["p0"]);
-    [share(p0, simulated.fresh_at(0.0), pairs), time("t99", 0.99, 1), time("t999", 0.999, 2)]
+    [compare_fraction(p0, simulated.fresh_at(0.0), pairs), time("t99", 0.99, 1), time("t999", 0.999, 2)]
 }
 
 /// Compares the P50, P99 and P99.9 of a latency with the reference values.
-fn quantiles(reference: &Json, latencies: &DurationStats) -> [Compared; 3] {
-    let compare = |name: &str, q: f64, index: usize| Compared {
+fn compare_quantiles(reference: &Json, latencies: &DurationStats) -> [Comparison; 3] {
+    let compare = |name: &str, q: f64, index: usize| Comparison {
         exact: number(&reference[name]),
         simulated: latencies.quantile(q) as f64 / 1e6,
         error: number(&reference["se"][index]) / (latencies.count() as f64).sqrt(),
-        grain: grain(number(&reference[name])),
+        resolution: resolution(number(&reference[name])),
     };
     [compare("p50", 0.5, 0), compare("p99", 0.99, 1), compare("p999", 0.999, 2)]
 }
 
-fn assert_near(label: &str, compared: &[Compared]) {
+fn assert_near(label: &str, compared: &[Comparison]) {
     for comparison in compared {
-        assert!(comparison.off() <= 4.0, "{label}: {comparison:?} is {:.1} standard errors off", comparison.off());
+        assert!(
+            comparison.z_score() <= 4.0,
+            "{label}: {comparison:?} is {:.1} standard errors off",
+            comparison.z_score()
+        );
     }
 }
 
@@ -166,46 +170,52 @@ const QUORUMS: [(u32, u32); 9] = [(1, 1), (1, 2), (1, 3), (2, 1), (2, 2), (2, 3)
 
 #[test]
 #[ignore = "slow"]
-fn staleness_and_latency_match_the_pbs_model_for_every_published_environment() {
+fn staleness_and_latency_match_pbs_model() {
     let reference = reference();
     for (environment, name) in ENVIRONMENTS {
         let exact = &reference["environments"][environment];
         for (r, w) in QUORUMS {
             let label = format!("{environment} R={r} W={w}");
-            let simulated = simulate(&fit(name), r, w, 1, 2);
+            let simulated = simulate(&published_delays(name), r, w, 1, 2);
             assert!(simulated.pairs() > 18_000.0, "{label}: {} pairs", simulated.pairs());
             if r + w > 3 {
                 assert_eq!((simulated.stale, simulated.visibility(1.0)), (0, 0.0), "{label}: quorums overlap");
             } else {
                 // Too few pairs for the 99.9 % tail, which the long test checks.
-                assert_near(&label, &freshness(&exact["fresh"][format!("{r},{w}")], &simulated)[..2]);
+                assert_near(&label, &compare_freshness(&exact["fresh"][format!("{r},{w}")], &simulated)[..2]);
             }
-            assert_near(&format!("{label}, reads"), &quantiles(&exact["read"][r.to_string()], &simulated.read)[..2]);
-            assert_near(&format!("{label}, writes"), &quantiles(&exact["write"][w.to_string()], &simulated.write)[..2]);
+            assert_near(
+                &format!("{label}, reads"),
+                &compare_quantiles(&exact["read"][r.to_string()], &simulated.read)[..2],
+            );
+            assert_near(
+                &format!("{label}, writes"),
+                &compare_quantiles(&exact["write"][w.to_string()], &simulated.write)[..2],
+            );
         }
     }
 }
 
 /// Compares P(fresh at 0) and t-visibility at 99.9 % with the closed form, in which staleness decays at R times the
 /// rate of the write request delay.
-fn exponentials(quorum: &str, rate: &str, exact: &Json, simulated: &Simulated) -> [Compared; 2] {
+fn compare_exponential(quorum: &str, rate: &str, exact: &Json, simulated: &PooledRuns) -> [Comparison; 2] {
     let r = if quorum == "2,1" { 2.0 } else { 1.0 };
     let density = 0.001 * r * rate.parse::<f64>().expect("a rate");
     let error = (0.999 * 0.001 / simulated.pairs()).sqrt() / density;
     let t999 = number(&exact["t999"]);
-    let t999 = Compared { exact: t999, simulated: simulated.visibility(0.999), error, grain: grain(t999) };
-    [share(number(&exact["p0"]), simulated.fresh_at(0.0), simulated.pairs()), t999]
+    let t999 = Comparison { exact: t999, simulated: simulated.visibility(0.999), error, resolution: resolution(t999) };
+    [compare_fraction(number(&exact["p0"]), simulated.fresh_at(0.0), simulated.pairs()), t999]
 }
 
 #[test]
 #[ignore = "slow"]
-fn exponential_delays_give_the_closed_forms() {
+fn exponential_delays_match_closed_forms() {
     let reference = reference();
     for (quorum, r, w) in [("1,1", 1, 1), ("1,2", 1, 2), ("2,1", 2, 1)] {
         for (rate, exact) in reference["exponential"][quorum].as_object().expect("an object by rate") {
-            let simulated = simulate(&exponential(rate), r, w, 1, 1);
+            let simulated = simulate(&exponential_delays(rate), r, w, 1, 1);
             let label = format!("rate {rate}, R,W={quorum}");
-            assert_near(&label, &exponentials(quorum, rate, exact, &simulated));
+            assert_near(&label, &compare_exponential(quorum, rate, exact, &simulated));
             // Each read's staleness verdict agrees with its pair's freshness threshold.
             assert_eq!(
                 simulated.stale as f64,
@@ -216,7 +226,7 @@ fn exponential_delays_give_the_closed_forms() {
 }
 
 /// P(fresh at 0) for R,W = 1,1; 1,2; 2,1 in incorrect simulators, from 5 million trials each.
-const MISWIRED: [(&str, &str, [f64; 3]); 5] = [
+const FAULTY_MODELS: [(&str, &str, [f64; 3]); 5] = [
     ("LNKD-SSD", "the coordinator is a replica whose own legs cost nothing", [0.3332, 0.9739, 0.7973]),
     ("LNKD-DISK", "the coordinator is a replica whose own legs cost nothing", [0.3333, 0.6956, 0.6759]),
     ("LNKD-SSD", "reads go to R replicas only", [0.9752, 0.9796, 0.9995]),
@@ -225,15 +235,16 @@ const MISWIRED: [(&str, &str, [f64; 3]); 5] = [
 ];
 
 #[test]
-fn the_tolerance_rejects_a_wrong_value_and_accepts_noise() {
-    let wrong = Compared { exact: 0.43683, simulated: 0.4448, error: (0.43683f64 * 0.56317 / 1e6).sqrt(), grain: 0.0 };
-    assert!(wrong.off() > 15.0, "{}", wrong.off());
-    let right = Compared { simulated: 0.43783, ..wrong };
-    assert!(right.off() > 1.0 && right.off() < 4.0, "{}", right.off());
+fn tolerance_rejects_wrong_value_and_accepts_noise() {
+    let wrong =
+        Comparison { exact: 0.43683, simulated: 0.4448, error: (0.43683f64 * 0.56317 / 1e6).sqrt(), resolution: 0.0 };
+    assert!(wrong.z_score() > 15.0, "{}", wrong.z_score());
+    let right = Comparison { simulated: 0.43783, ..wrong };
+    assert!(right.z_score() > 1.0 && right.z_score() < 4.0, "{}", right.z_score());
 }
 
 /// Formats a number for the page, with about four significant digits.
-fn shown(value: f64) -> String {
+fn format_number(value: f64) -> String {
     match value {
         _ if value == 0.0 => "0".into(),
         _ if value >= 100.0 => format!("{value:.1}"),
@@ -242,11 +253,11 @@ fn shown(value: f64) -> String {
     }
 }
 
-fn cells(compared: Compared) -> String {
-    format!("{} | {} | {:.1}", shown(compared.exact), shown(compared.simulated), compared.off())
+fn format_cells(compared: Comparison) -> String {
+    format!("{} | {} | {:.1}", format_number(compared.exact), format_number(compared.simulated), compared.z_score())
 }
 
-fn published(json: &Json) -> String {
+fn format_published(json: &Json) -> String {
     json.as_f64().map_or("–".into(), |value| if value == 0.0 { "0".into() } else { format!("{value}") })
 }
 
@@ -254,47 +265,47 @@ const SECONDS: u32 = 10;
 const SEEDS: u64 = 10;
 
 /// Formats the table row of a quorum that allows stale reads.
-fn freshness_row(exact: &Json, (r, w): (u32, u32), simulated: &Simulated) -> String {
+fn freshness_row(exact: &Json, (r, w): (u32, u32), simulated: &PooledRuns) -> String {
     let quorum = format!("{r},{w}");
-    let [p0, t99, t999] = freshness(&exact["fresh"][&quorum], simulated).map(cells);
-    let seen = published(&exact["published"][&quorum]["t999"]);
+    let [p0, t99, t999] = compare_freshness(&exact["fresh"][&quorum], simulated).map(format_cells);
+    let seen = format_published(&exact["published"][&quorum]["t999"]);
     format!("| {r}, {w} | {} | {p0} | {t99} | {seen} | {t999} |\n", simulated.pairs())
 }
 
 #[test]
 #[ignore = "slow"]
-fn one_row_of_the_pbs_reference_page_matches_fresh_runs() {
-    let simulated = simulate(&fit("lnkd_disk"), 1, 2, SECONDS, SEEDS);
+fn one_reference_page_row_matches_fresh_runs() {
+    let simulated = simulate(&published_delays("lnkd_disk"), 1, 2, SECONDS, SEEDS);
     let row = freshness_row(&reference()["environments"]["LNKD-DISK"], (1, 2), &simulated);
     let page = include_str!("../../results/reference/pbs.md");
     assert!(page.contains(&row), "scripts/reference.sh pbs writes the page anew; runs give\n{row}");
 }
 
-fn page() -> String {
+fn render_page() -> String {
     let reference = reference();
     let mut page = String::from(PREFACE);
-    let mut fresh_at_zero: Vec<(&str, Vec<Compared>)> = Vec::new();
+    let mut fresh_at_zero: Vec<(&str, Vec<Comparison>)> = Vec::new();
     for (environment, name) in ENVIRONMENTS {
         let exact = &reference["environments"][environment];
-        let results: Vec<(u32, u32, Simulated)> =
-            QUORUMS.iter().map(|&(r, w)| (r, w, simulate(&fit(name), r, w, SECONDS, SEEDS))).collect();
-        let _ = write!(page, "\n## {environment}\n{FRESHNESS}");
+        let results: Vec<(u32, u32, PooledRuns)> =
+            QUORUMS.iter().map(|&(r, w)| (r, w, simulate(&published_delays(name), r, w, SECONDS, SEEDS))).collect();
+        let _ = write!(page, "\n## {environment}\n{FRESHNESS_HEADER}");
         let mut zeros = Vec::new();
         for (r, w, simulated) in &results {
             let quorum = format!("{r},{w}");
             if r + w > 3 {
                 assert_eq!((simulated.stale, simulated.visibility(1.0)), (0, 0.0), "{quorum}: quorums overlap");
-                let (pairs, seen) = (simulated.pairs(), published(&exact["published"][&quorum]["t999"]));
+                let (pairs, seen) = (simulated.pairs(), format_published(&exact["published"][&quorum]["t999"]));
                 let _ = writeln!(page, "| {r}, {w} | {pairs} | 1 | 1 | 0.0 | 0 | 0 | 0.0 | {seen} | 0 | 0 | 0.0 |");
                 continue;
             }
-            let compared = freshness(&exact["fresh"][&quorum], simulated);
+            let compared = compare_freshness(&exact["fresh"][&quorum], simulated);
             assert_near(&format!("{environment} {quorum}"), &compared);
             zeros.push(compared[0]);
             page.push_str(&freshness_row(exact, (*r, *w), simulated));
         }
         fresh_at_zero.push((environment, zeros));
-        let _ = write!(page, "{LATENCY}");
+        let _ = write!(page, "{LATENCY_HEADER}");
         for (kind, other) in [("read", "write"), ("write", "read")] {
             for waits_for in 1..=3 {
                 let mut latencies = DurationStats::default();
@@ -302,7 +313,7 @@ fn page() -> String {
                 for (r, w, simulated) in &results {
                     if (kind == "read" && *r == waits_for) || (kind == "write" && *w == waits_for) {
                         latencies.add(if kind == "read" { &simulated.read } else { &simulated.write });
-                        let value = published(&exact["published"][format!("{r},{w}")][format!("{kind}_p999")]);
+                        let value = format_published(&exact["published"][format!("{r},{w}")][format!("{kind}_p999")]);
                         if value != "–" && !seen.contains(&value) {
                             seen.push(value);
                         }
@@ -310,28 +321,28 @@ fn page() -> String {
                 }
                 // The three settings of the other quorum share their random samples, so together they carry no more
                 // information than one.
-                let mut compared = quantiles(&exact[kind][waits_for.to_string()], &latencies);
+                let mut compared = compare_quantiles(&exact[kind][waits_for.to_string()], &latencies);
                 compared.iter_mut().for_each(|comparison| comparison.error *= 3f64.sqrt());
                 assert_near(&format!("{environment}, {kind}s that wait for {waits_for}"), &compared);
-                let [p50, p99, p999] = compared.map(cells);
+                let [p50, p99, p999] = compared.map(format_cells);
                 let letter = if other == "write" { "R" } else { "W" };
                 let _ =
                     writeln!(page, "| {kind}, {letter}={waits_for} | {p50} | {p99} | {} | {p999} |", seen.join(", "));
             }
         }
     }
-    page.push_str(EXPONENTIAL);
+    page.push_str(EXPONENTIAL_HEADER);
     for (quorum, r, w) in [("1,1", 1, 1), ("1,2", 1, 2), ("2,1", 2, 1)] {
         for (rate, exact) in reference["exponential"][quorum].as_object().expect("an object by rate") {
-            let simulated = simulate(&exponential(rate), r, w, SECONDS, SEEDS);
-            let compared = exponentials(quorum, rate, exact, &simulated);
+            let simulated = simulate(&exponential_delays(rate), r, w, SECONDS, SEEDS);
+            let compared = compare_exponential(quorum, rate, exact, &simulated);
             assert_near(&format!("rate {rate}, R,W={quorum}"), &compared);
-            let [p0, t999] = compared.map(cells);
+            let [p0, t999] = compared.map(format_cells);
             let _ = writeln!(page, "| {r}, {w} | {rate} | {p0} | {t999} |");
         }
     }
-    page.push_str(SIGNATURES);
-    for (environment, mistake, wrong) in MISWIRED {
+    page.push_str(FAULTY_MODELS_HEADER);
+    for (environment, mistake, wrong) in FAULTY_MODELS {
         let (_, zeros) = fresh_at_zero.iter().find(|(name, _)| *name == environment).expect("it was simulated");
         let off: Vec<f64> =
             zeros.iter().zip(wrong).map(|(zero, wrong)| (zero.simulated - wrong).abs() / zero.error).collect();
@@ -361,7 +372,7 @@ This page is written by `scripts/reference.sh` from runs of `scenarios/pbs-lnkd-
 to be written where a value is too far off.
 ";
 
-const FRESHNESS: &str = "
+const FRESHNESS_HEADER: &str = "
 How likely a read sent at the acknowledgement is fresh, and after how long 99 % and 99.9 % are. Where R + W > 3 no read was
 stale in any pair.
 
@@ -369,14 +380,14 @@ stale in any pair.
 |---|---|---|---|---|---|---|---|---|---|---|---|
 ";
 
-const LATENCY: &str = "
+const LATENCY_HEADER: &str = "
 Latency: a read depends on R alone, a write on W alone.
 
 | | P50 exact | simulated | off | P99 exact | simulated | off | P99.9 published | exact | simulated | off |
 |---|---|---|---|---|---|---|---|---|---|---|
 ";
 
-const EXPONENTIAL: &str = "
+const EXPONENTIAL_HEADER: &str = "
 ## Exponential delays
 
 Acknowledgements, read requests and read responses have a mean of 1 ms, write requests the rate of the row (per ms). The paper
@@ -386,7 +397,7 @@ says of rate 4 that 94 % are fresh at once and 99.9 % after 1 ms, of rate 0.1 th
 |---|---|---|---|---|---|---|---|
 ";
 
-const SIGNATURES: &str = "
+const FAULTY_MODELS_HEADER: &str = "
 ## What a simulator that is wired wrongly would show
 
 How many standard errors P(fresh at 0) lies from what each mistake would give; where all were small, the mistake would be made
@@ -398,6 +409,6 @@ here.
 
 #[test]
 #[ignore = "a million pairs for each of 36 settings: minutes, and only with all optimisation; see scripts/reference.sh"]
-fn the_whole_pbs_reference_page_matches_fresh_runs() {
-    assert_golden("results/reference/pbs.md", &page(), "scripts/reference.sh pbs");
+fn whole_reference_page_matches_fresh_runs() {
+    assert_golden("results/reference/pbs.md", &render_page(), "scripts/reference.sh pbs");
 }

@@ -27,7 +27,7 @@ fn build(config: Config) -> (Layout, Ring) {
 }
 
 /// Builds a ring with tokens given in whole degrees. Node 0 is A.
-fn degrees(tokens: &[&[u64]], boundary: Boundary) -> (Layout, Ring) {
+fn ring_from_degrees(tokens: &[&[u64]], boundary: Boundary) -> (Layout, Ring) {
     let map: BTreeMap<NodeId, Vec<u128>> = tokens
         .iter()
         .enumerate()
@@ -43,7 +43,7 @@ fn list_at((layout, ring): &(Layout, Ring), degrees: u64, n: usize) -> String {
 }
 
 /// Returns the IDs of the first `n` nodes in a segment's preference list.
-fn first(ring: &Ring, segment: u32, n: u32) -> Vec<u32> {
+fn first_replicas(ring: &Ring, segment: u32, n: u32) -> Vec<u32> {
     ring.replicas_of(SegmentId(segment), n).iter().map(|node| node.0).collect()
 }
 
@@ -51,7 +51,7 @@ fn owners(list: &[u32]) -> RingKind {
     RingKind::Owners(list.iter().map(|&node| NodeId(node)).collect())
 }
 
-fn mean(values: impl Iterator<Item = f64>) -> (f64, f64) {
+fn mean_and_error(values: impl Iterator<Item = f64>) -> (f64, f64) {
     let values: Vec<f64> = values.collect();
     let n = values.len() as f64;
     let mean = values.iter().sum::<f64>() / n;
@@ -59,11 +59,11 @@ fn mean(values: impl Iterator<Item = f64>) -> (f64, f64) {
     (mean, (variance / n).sqrt())
 }
 
-const WORKED: [&[u64]; 3] = [&[40, 120, 280], &[80, 200, 340], &[20, 160, 320]];
+const EXAMPLE_TOKENS: [&[u64]; 3] = [&[40, 120, 280], &[80, 200, 340], &[20, 160, 320]];
 
 #[test]
-fn worked_ring_of_three_servers_gives_the_lists_of_the_clockwise_rule() {
-    let ring = degrees(&WORKED, Boundary::AtOrAfter);
+fn example_ring_lists_follow_clockwise_rule() {
+    let ring = ring_from_degrees(&EXAMPLE_TOKENS, Boundary::AtOrAfter);
     assert_eq!(list_at(&ring, 95, 3), "ACB");
     assert_eq!(list_at(&ring, 145, 3), "CBA");
     assert_eq!(list_at(&ring, 350, 3), "CAB", "350 degrees wraps to the token at 20");
@@ -74,20 +74,20 @@ fn worked_ring_of_three_servers_gives_the_lists_of_the_clockwise_rule() {
 }
 
 #[test]
-fn a_key_that_equals_a_token_belongs_to_it_or_to_the_next_as_configured() {
-    assert_eq!(list_at(&degrees(&WORKED, Boundary::AtOrAfter), 120, 3), "ACB");
-    assert_eq!(list_at(&degrees(&WORKED, Boundary::After), 120, 3), "CBA");
+fn key_on_token_follows_boundary_setting() {
+    assert_eq!(list_at(&ring_from_degrees(&EXAMPLE_TOKENS, Boundary::AtOrAfter), 120, 3), "ACB");
+    assert_eq!(list_at(&ring_from_degrees(&EXAMPLE_TOKENS, Boundary::After), 120, 3), "CBA");
 }
 
 #[test]
-fn two_tokens_of_one_server_make_one_replica() {
+fn two_tokens_of_one_node_count_as_one_replica() {
     // The token order is B1, C1, B2, A, and the walk skips B2.
-    let ring = degrees(&[&[200, 300], &[100, 140], &[120]], Boundary::AtOrAfter);
+    let ring = ring_from_degrees(&[&[200, 300], &[100, 140], &[120]], Boundary::AtOrAfter);
     assert_eq!(list_at(&ring, 90, 3), "BCA");
 }
 
 #[test]
-fn a_single_node_owns_the_whole_ring() {
+fn single_node_owns_whole_ring() {
     for kind in
         [RingKind::RandomTokens { per_node: 1 }, RingKind::RandomTokens { per_node: 8 }, owners(&[0]), RingKind::Modulo]
     {
@@ -100,16 +100,16 @@ fn a_single_node_owns_the_whole_ring() {
 }
 
 #[test]
-fn voldemort_consistent_routing_holds() {
+fn matches_voldemort_consistent_routing() {
     let ring = build(config(6, owners(&[3, 1, 0, 2, 5, 2, 4, 0, 5, 4, 1, 3, 5, 1, 0, 4, 3, 2]))).1;
     for (partition, nodes) in [(0, [3, 1, 0]), (14, [0, 4, 3]), (4, [5, 2, 4]), (16, [3, 2, 1])] {
-        assert_eq!(first(&ring, partition, 3), nodes, "list of partition {partition}");
-        assert_eq!(first(&ring, partition, 1), nodes[..1], "first of partition {partition}");
+        assert_eq!(first_replicas(&ring, partition, 3), nodes, "list of partition {partition}");
+        assert_eq!(first_replicas(&ring, partition, 1), nodes[..1], "first of partition {partition}");
     }
 }
 
 #[test]
-fn voldemort_zone_routing_with_one_copy_a_zone_holds() {
+fn matches_voldemort_zone_routing_with_one_replica_per_zone() {
     // The number of consecutive partitions of each node, and the nodes' zones.
     let runs = [3, 3, 2, 3, 3, 2, 3, 3, 4, 3, 2, 1, 1];
     let zones = [0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3];
@@ -122,23 +122,23 @@ fn voldemort_zone_routing_with_one_copy_a_zone_holds() {
         }
         let ring = build(config).1;
         // Partitions 0, 11, 22 and 31 belong to nodes 0, 4, 8 and 11.
-        assert_eq!(first(&ring, 0, n), [0, 4, 8, 11][..n as usize]);
+        assert_eq!(first_replicas(&ring, 0, n), [0, 4, 8, 11][..n as usize]);
     }
 }
 
 #[test]
-fn preference_lists_and_fallbacks_match_the_examples_of_riak() {
+fn preference_lists_and_fallbacks_match_riak_examples() {
     // Riak's partition i ends at i/8 of the circle, so our index is one less.
     let (layout, ring) = build(config(4, owners(&[1, 2, 3, 0, 1, 2, 3, 0])));
-    assert_eq!(first(&ring, layout.segment_of(u128::MAX).0, 4), [0, 1, 2, 3], "a, b, c; d stands in");
+    assert_eq!(first_replicas(&ring, layout.segment_of(u128::MAX).0, 4), [0, 1, 2, 3], "a, b, c; d stands in");
     let devices: Vec<u32> = (0..64).map(|i| (i + 1) % 64 % 6).collect();
     let ring = build(config(6, owners(&devices))).1;
-    assert_eq!(first(&ring, 18, 6), [1, 2, 3, 4, 5, 0], "dev2 dev3 dev4, then dev5 dev6 dev1 stand in");
-    assert_eq!(first(&ring, 33, 6), [4, 5, 0, 1, 2, 3], "dev5 dev6 dev1, then dev2 dev3 dev4 stand in");
+    assert_eq!(first_replicas(&ring, 18, 6), [1, 2, 3, 4, 5, 0], "dev2 dev3 dev4, then dev5 dev6 dev1 stand in");
+    assert_eq!(first_replicas(&ring, 33, 6), [4, 5, 0, 1, 2, 3], "dev5 dev6 dev1, then dev2 dev3 dev4 stand in");
 }
 
 #[test]
-fn five_nodes_striped_over_sixteen_partitions_never_share_a_list() {
+fn striped_partitions_have_no_spread_violations() {
     let striped = RingKind::EqualPartitions { by: PartitionCount::Partitions(16), assignment: Assignment::Striped };
     let (layout, ring) = build(config(5, striped));
     assert_eq!(spread_violations(&layout, &ring, 3), 0);
@@ -149,7 +149,7 @@ fn five_nodes_striped_over_sixteen_partitions_never_share_a_list() {
 
 #[test]
 #[ignore = "slow"]
-fn the_three_partitioning_strategies_reproduce_figure_8_of_the_dynamo_paper() {
+fn partitioning_strategies_reproduce_dynamo_figure_8() {
     // Digitised from the image (±0.005), T = 2, 4 … 1024; a curve hidden by another takes its values
     // from a recomputation over many rings.
     let strategy_1 = [0.52, 0.610, 0.692, 0.762, 0.82, 0.87, 0.91, 0.93, 0.95, 0.96];
@@ -167,7 +167,7 @@ fn the_three_partitioning_strategies_reproduce_figure_8_of_the_dynamo_paper() {
             ),
         ];
         for (figure, kind) in curves {
-            let (got, _) = mean((0..u64::from(rings)).map(|seed| {
+            let (got, _) = mean_and_error((0..u64::from(rings)).map(|seed| {
                 let (layout, ring) = build(Config { seed, ..config(30, kind.clone()) });
                 efficiency(&shares_any(&layout, &ring, 3))
             }));
@@ -177,20 +177,20 @@ fn the_three_partitioning_strategies_reproduce_figure_8_of_the_dynamo_paper() {
 }
 
 #[test]
-fn one_token_per_node_gives_the_expected_load_imbalance() {
+fn one_token_per_node_gives_expected_load_imbalance() {
     let (any, primary): (Vec<f64>, Vec<f64>) = (0..300)
         .map(|seed| {
             let (layout, ring) = build(Config { seed, ..config(30, RingKind::RandomTokens { per_node: 1 }) });
             (efficiency(&shares_any(&layout, &ring, 3)), efficiency(&shares_primary(&layout, &ring)))
         })
         .unzip();
-    let ((any, _), (primary, _)) = (mean(any.into_iter()), mean(primary.into_iter()));
+    let ((any, _), (primary, _)) = (mean_and_error(any.into_iter()), mean_and_error(primary.into_iter()));
     assert!((any - 0.455).abs() < 0.02, "any of three: {any}");
     assert!((primary - 0.270).abs() < 0.02, "first only: {primary}");
 }
 
 #[test]
-fn shares_of_random_tokens_vary_as_a_dirichlet_distribution() {
+fn random_token_ownership_follows_dirichlet_distribution() {
     for (nodes, per_node) in [(10u32, 1u32), (10, 16), (50, 16), (100, 1), (20, 128)] {
         let shares: Vec<Vec<f64>> = (0..200)
             .map(|seed| {
@@ -199,7 +199,7 @@ fn shares_of_random_tokens_vary_as_a_dirichlet_distribution() {
             })
             .collect();
         let expected = f64::from(nodes - 1) / f64::from(nodes * per_node + 1);
-        let (got, error) = mean(shares.iter().map(|s| cv(s) * cv(s)));
+        let (got, error) = mean_and_error(shares.iter().map(|s| cv(s) * cv(s)));
         assert!(
             (got - expected).abs() < 4.5 * error,
             "{nodes} nodes of {per_node}: squared CV {got} ± {error}, not {expected}"
@@ -207,7 +207,7 @@ fn shares_of_random_tokens_vary_as_a_dirichlet_distribution() {
         if per_node == 1 {
             // The longest of n random arcs is H_n / n of the circle.
             let harmonic: f64 = (1..=nodes).map(|k| 1.0 / f64::from(k)).sum();
-            let (got, error) = mean(shares.iter().map(|s| max_over_mean(s)));
+            let (got, error) = mean_and_error(shares.iter().map(|s| max_over_mean(s)));
             assert!(
                 (got - harmonic).abs() < 4.5 * error,
                 "{nodes} nodes: max over mean {got} ± {error}, not {harmonic}"
@@ -217,7 +217,7 @@ fn shares_of_random_tokens_vary_as_a_dirichlet_distribution() {
 }
 
 /// Returns the layout and the rings before and after a spare joins ten members.
-fn join_of_an_eleventh(kind: RingKind, seed: u64) -> (Layout, Ring, Ring) {
+fn join_eleventh_node(kind: RingKind, seed: u64) -> (Layout, Ring, Ring) {
     let mut config = Config { seed, ..config(11, kind) };
     config.initial_members.pop();
     let (layout, ring) = build(config);
@@ -226,19 +226,19 @@ fn join_of_an_eleventh(kind: RingKind, seed: u64) -> (Layout, Ring, Ring) {
 }
 
 /// Returns the fraction of all replicas that move to a new node.
-fn moved(layout: &Layout, old: &Ring, new: &Ring, n: u32) -> f64 {
+fn moved_fraction(layout: &Layout, old: &Ring, new: &Ring, n: u32) -> f64 {
     movement(old, new, n).iter().map(|m| m.gainers.len() as f64 * layout.share_of(m.segment)).sum::<f64>()
         / f64::from(n)
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_join_moves_about_one_part_in_eleven_and_modulo_moves_most() {
+fn join_moves_one_eleventh_of_replicas_except_with_modulo() {
     for n in [1, 3] {
         let share = |kind: RingKind| {
-            mean((0..40).map(|seed| {
-                let (layout, old, new) = join_of_an_eleventh(kind.clone(), seed);
-                moved(&layout, &old, &new, n)
+            mean_and_error((0..40).map(|seed| {
+                let (layout, old, new) = join_eleventh_node(kind.clone(), seed);
+                moved_fraction(&layout, &old, &new, n)
             }))
         };
         let (tokens, error) = share(RingKind::RandomTokens { per_node: 128 });
@@ -255,22 +255,22 @@ fn a_join_moves_about_one_part_in_eleven_and_modulo_moves_most() {
 }
 
 #[test]
-fn a_join_rebuilds_trees_of_tokens_but_not_of_partitions() {
-    let (layout, old, new) = join_of_an_eleventh(RingKind::RandomTokens { per_node: 16 }, 1);
+fn join_rebuilds_merkle_trees_for_tokens_but_not_partitions() {
+    let (layout, old, new) = join_eleventh_node(RingKind::RandomTokens { per_node: 16 }, 1);
     let rebuilt: u32 = (0..11).map(|node| trees_rebuilt(&layout, &old, &new, NodeId(node), 3)).sum();
     // Sixteen new tokens split ranges in two; each part is held by three nodes.
     assert!((80..=96).contains(&rebuilt), "{rebuilt} trees");
     assert_eq!(new.range_ends().len(), 176);
     let (layout, old, new) =
-        join_of_an_eleventh(RingKind::RandomTokensOverPartitions { per_node: 16, partitions: 256 }, 1);
+        join_eleventh_node(RingKind::RandomTokensOverPartitions { per_node: 16, partitions: 256 }, 1);
     assert!(!movement(&old, &new, 3).is_empty());
     assert_eq!((0..11).map(|node| trees_rebuilt(&layout, &old, &new, NodeId(node), 3)).sum::<u32>(), 0);
 }
 
 #[test]
-fn with_one_token_a_join_concerns_immediate_neighbours_only() {
+fn single_token_join_affects_only_neighbours() {
     for seed in 0..50 {
-        let (_, old, new) = join_of_an_eleventh(RingKind::RandomTokens { per_node: 1 }, seed);
+        let (_, old, new) = join_eleventh_node(RingKind::RandomTokens { per_node: 1 }, seed);
         let mut nodes: Vec<NodeId> = movement(&old, &new, 3).iter().flat_map(|m| m.losers.to_vec()).collect();
         nodes.sort_unstable();
         nodes.dedup();
@@ -279,7 +279,7 @@ fn with_one_token_a_join_concerns_immediate_neighbours_only() {
 }
 
 #[test]
-fn racks_fewer_than_copies_are_reported() {
+fn fewer_racks_than_replicas_violates_spread() {
     let equal = RingKind::EqualPartitions { by: PartitionCount::PerNode(8), assignment: Assignment::Random };
     let ring = |racks: u32, spread: Spread| {
         let mut config = Config { spread, ..config(9, equal.clone()) };
@@ -293,13 +293,14 @@ fn racks_fewer_than_copies_are_reported() {
     assert_eq!(violations(ring(2, Spread::Racks)), 72, "two racks cannot hold three copies apart");
     assert_eq!(violations(ring(1, Spread::Racks)), 0, "one rack means that no racks are told apart");
     let (layout, blind) = ring(3, Spread::Nodes);
-    let together =
-        |segment: u32| first(&blind, segment, 3).iter().all(|node| node % 3 == first(&blind, segment, 1)[0] % 3);
+    let together = |segment: u32| {
+        first_replicas(&blind, segment, 3).iter().all(|node| node % 3 == first_replicas(&blind, segment, 1)[0] % 3)
+    };
     assert!((0..layout.segments()).any(together), "without rack awareness some list lies in one rack");
 }
 
 #[test]
-fn tokens_and_partitions_go_by_capacity() {
+fn ownership_is_proportional_to_capacity() {
     for kind in [
         RingKind::RandomTokens { per_node: 256 },
         RingKind::RandomTokensOverPartitions { per_node: 256, partitions: 8192 },
@@ -321,7 +322,7 @@ fn tokens_and_partitions_go_by_capacity() {
 }
 
 #[test]
-fn a_key_can_be_placed_so_that_a_given_node_is_its_primary() {
+fn key_can_be_placed_on_given_primary() {
     for boundary in [Boundary::AtOrAfter, Boundary::After] {
         for kind in [owners(&[2, 0, 1]), RingKind::RandomTokens { per_node: 4 }, RingKind::Modulo] {
             let (layout, ring) = build(Config { boundary, ..config(3, kind) });
@@ -333,7 +334,7 @@ fn a_key_can_be_placed_so_that_a_given_node_is_its_primary() {
     }
 }
 #[test]
-fn equal_partitions_move_no_copies_but_those_of_the_node_that_comes_or_goes() {
+fn equal_partitions_move_only_replicas_of_changed_node() {
     for racks in [1, 2, 3, 5, 11] {
         let (mut lists, mut too_much) = (0, 0);
         for seed in 0..20 {

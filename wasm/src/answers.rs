@@ -11,12 +11,12 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// The memory limit per run, in bytes. A module can address at most 4 GiB, which the page shares with others.
-const MEMORY: u64 = 1 << 30;
+const MEMORY_LIMIT: u64 = 1 << 30;
 /// The maximum number of settings whose runs are animated side by side.
-const PLAYBACK_SETTINGS: usize = 6;
+const MAX_PLAYBACK_SETTINGS: usize = 6;
 
 /// A scenario that was entered in the page.
-struct TypedScenario {
+struct PageSource {
     name: String,
     text: String,
     /// The files opened with the scenario, by file name. A browser does not reveal their directories.
@@ -28,7 +28,7 @@ struct TypedScenario {
     has_old_axes: bool,
 }
 
-impl Source for TypedScenario {
+impl Source for PageSource {
     fn name(&self) -> &str {
         &self.name
     }
@@ -55,13 +55,13 @@ impl Source for TypedScenario {
 }
 
 /// A single-threaded `Host` that reports the progress of all runs as one fraction.
-struct Page {
-    report: fn(f64),
+struct PageHost {
+    on_progress: fn(f64),
     done: AtomicUsize,
     total: AtomicUsize,
 }
 
-impl Host for Page {
+impl Host for PageHost {
     fn threads(&self) -> usize {
         1
     }
@@ -73,7 +73,7 @@ impl Host for Page {
                 self.total.store(total, Relaxed);
             }
             Progress::Time(fraction) => {
-                (self.report)((self.done.load(Relaxed) as f64 + fraction) / self.total.load(Relaxed) as f64)
+                (self.on_progress)((self.done.load(Relaxed) as f64 + fraction) / self.total.load(Relaxed) as f64)
             }
             _ => {}
         }
@@ -85,20 +85,21 @@ impl Host for Page {
 ///
 /// # Panics
 /// Panics if the request is malformed.
-pub fn answer(request: &[u8], progress: fn(f64)) -> String {
+pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
     let request: Json = serde_json::from_slice(request).expect("a request is JSON");
-    let scenario = || scenario(&request).host(Arc::new(Page { report: progress, done: 0.into(), total: 1.into() }));
+    let scenario =
+        || scenario(&request).host(Arc::new(PageHost { on_progress: progress, done: 0.into(), total: 1.into() }));
     let response = match request["do"].as_str() {
-        Some("begin") => Ok(begin()),
+        Some("begin") => Ok(startup_data()),
         Some("check") => scenario().validate().map(|plan| {
-            json!({ "notices": plan.notices(), "seeds": seeds(&plan), "drawsFaults": scenario().check_draws_faults() })
+            json!({ "notices": plan.notices(), "seeds": seed_range(&plan), "drawsFaults": scenario().check_draws_faults() })
         }),
         Some("write_out") => scenario().run_of_check().map(|text| json!({ "text": text })),
-        Some("run") => with_results(&request, scenario, results),
-        Some("save") => with_results(&request, scenario, |_, results| saved(results, &request)),
-        Some("properties") => properties(&scenario()),
+        Some("run") => with_results(&request, scenario, results_to_json),
+        Some("save") => with_results(&request, scenario, |_, results| export_figure(results, &request)),
+        Some("properties") => check_properties(&scenario()),
         Some("play") => {
-            let (first, max_settings) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
+            let (first, max_settings) = request["setting"].as_u64().map_or((0, MAX_PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
             let playback = scenario().playback_from(first, max_settings);
             playback.map(|(page, settings)| json!({ "page": page, "settings": settings }))
         }
@@ -106,11 +107,11 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
         Some("record_mechanisms") => record(&scenario(), Scenario::mechanism_data),
         other => panic!("there is no request {other:?}"),
     };
-    response.unwrap_or_else(|error| json!({ "errors": errors(&error, &request["name"]) })).to_string()
+    response.unwrap_or_else(|error| json!({ "errors": errors_to_json(&error, &request["name"]) })).to_string()
 }
 
 /// Returns the data that the page needs at startup: the version, the schema and the examples.
-fn begin() -> Json {
+fn startup_data() -> Json {
     let example = |name| {
         let example = Scenario::example(name).ok()?;
         let source = example.source();
@@ -146,14 +147,14 @@ fn scenario(request: &Json) -> Scenario {
     let files =
         request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content)));
     let has_old_axes = request["hasOldAxes"] == true;
-    let scenario = Scenario::from_source(TypedScenario {
+    let scenario = Scenario::from_source(PageSource {
         name,
         text,
         files: files.collect(),
         paths: Default::default(),
         has_old_axes,
     })
-    .max_memory(MEMORY);
+    .max_memory(MEMORY_LIMIT);
     match (seed(0), seed(1)) {
         (Some(first), Some(last)) => scenario.seeds(first..=last),
         _ => scenario,
@@ -162,7 +163,7 @@ fn scenario(request: &Json) -> Scenario {
 
 /// Converts an error to a list of problems with their positions. The first also carries the text of all of them, as the
 /// command line prints it.
-fn errors(error: &Error, name: &Json) -> Json {
+fn errors_to_json(error: &Error, name: &Json) -> Json {
     let mut entries = Vec::new();
     for Problem { file, position, path, message, .. } in error.problems() {
         let location = if *name == file { position } else { None };
@@ -180,12 +181,12 @@ fn errors(error: &Error, name: &Json) -> Json {
     json!(entries)
 }
 
-fn seeds(plan: &Plan) -> [String; 2] {
+fn seed_range(plan: &Plan) -> [String; 2] {
     [plan.seeds().start(), plan.seeds().end()].map(u64::to_string)
 }
 
 /// The request fields that identify a simulation, with its plan and results.
-type Kept = ([Json; 5], Plan, Box<dyn Deref<Target = Results>>);
+type CachedResults = ([Json; 5], Plan, Box<dyn Deref<Target = Results>>);
 
 /// Calls `respond` with the results of a scenario. The latest results are cached, so that saving a figure does not
 /// simulate them again.
@@ -195,7 +196,7 @@ fn with_results(
     respond: impl Fn(&Plan, &Results) -> Result<Json, Error>,
 ) -> Result<Json, Error> {
     thread_local! {
-        static LAST: Cell<Option<Kept>> = const { Cell::new(None) };
+        static LAST: Cell<Option<CachedResults>> = const { Cell::new(None) };
     }
     let key = ["name", "text", "files", "seeds", "hasOldAxes"].map(|field| request[field].clone());
     let cached = LAST.take().filter(|(cached_key, ..)| *cached_key == key && request["do"] != "run");
@@ -214,7 +215,7 @@ fn with_results(
 }
 
 /// Exports the named figure, or the table if none is named, in the format of the requested file extension.
-fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
+fn export_figure(results: &Results, request: &Json) -> Result<Json, Error> {
     let mut scope = FigureScope::default();
     let layout = Layout::default();
     let choice = request["figure"].as_str().map_or(FigureChoice::All, |name| FigureChoice::Named(vec![name.into()]));
@@ -233,10 +234,10 @@ fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
 }
 
 /// Checks the properties under random faults, like `check`.
-fn properties(scenario: &Scenario) -> Result<Json, Error> {
+fn check_properties(scenario: &Scenario) -> Result<Json, Error> {
     let check = scenario.check()?;
     let failing: Vec<_> = check.failing().iter().map(|run| run.seed.to_string()).collect();
-    let text = without_styles(&check.text());
+    let text = strip_ansi_styles(&check.text());
     Ok(json!({
         "digest": format!("{:032x}", xxh3_128(format!("{} {failing:?}", check.status()).as_bytes())), "text": text,
         "status": check.status().to_string(), "failing": failing, "markdown": check.markdown(),
@@ -245,12 +246,12 @@ fn properties(scenario: &Scenario) -> Result<Json, Error> {
 }
 
 /// Removes the ANSI color codes from terminal output.
-fn without_styles(text: &str) -> String {
+fn strip_ansi_styles(text: &str) -> String {
     let mut parts = text.split('\u{1b}');
     parts.next().into_iter().chain(parts.filter_map(|part| Some(part.split_once('m')?.1))).collect()
 }
 
-fn results(plan: &Plan, results: &Results) -> Result<Json, Error> {
+fn results_to_json(plan: &Plan, results: &Results) -> Result<Json, Error> {
     let digest = match results.digests().as_slice() {
         [only] => only.clone(),
         many => format!("{:032x}", xxh3_128(many.concat().as_bytes())),
@@ -258,7 +259,7 @@ fn results(plan: &Plan, results: &Results) -> Result<Json, Error> {
     let manifest: Json = serde_json::from_slice(&results.file("manifest.json")?).expect("a manifest is JSON");
     Ok(json!({
         "digest": digest, "summary": String::from_utf8_lossy(&results.file("summary.json")?), "page": results.report()?,
-        "seeds": seeds(plan),
+        "seeds": seed_range(plan),
         "hasClients": plan.has_clients(), "manifest": manifest,
     }))
 }

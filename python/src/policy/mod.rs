@@ -16,11 +16,11 @@ use dynamo_sim::{
     RequestKind, RequestResult, Response, fail_policy,
 };
 
-const HELPERS: &str = "dynamo_sim._policies";
+const HELPER_MODULE: &str = "dynamo_sim._policies";
 
 /// The source code of policies. Mirrors `_policies.Code`.
 #[derive(FromPyObject, Clone)]
-pub struct Code {
+pub struct PolicyCode {
     directory: OsString,
     sources: Vec<(String, String)>,
     program: String,
@@ -28,11 +28,11 @@ pub struct Code {
     selections: Vec<String>,
 }
 
-impl Code {
+impl PolicyCode {
     /// Reads the file given to `--policies`.
-    pub fn read(path: &std::path::Path) -> Result<Code, String> {
+    pub fn read(path: &std::path::Path) -> Result<PolicyCode, String> {
         Python::attach(|py| {
-            let code = py.import(HELPERS).and_then(|helpers| helpers.call_method1("read", (path,))?.extract());
+            let code = py.import(HELPER_MODULE).and_then(|helpers| helpers.call_method1("read", (path,))?.extract());
             code.map_err(|error: PyErr| error.value(py).to_string())
         })
     }
@@ -42,7 +42,7 @@ impl Code {
         let constructor = |class: &String| {
             let code = Arc::clone(&code);
             let class = class.clone();
-            move |parameters: &mut Parameters| Instance::new(&code, &class, parameters)
+            move |parameters: &mut Parameters| PolicyInstance::new(&code, &class, parameters)
         };
         let texts: Vec<_> = self.sources.iter().map(|(_, text)| text.as_str()).collect();
         let policies = Policies::new(&self.program, &texts.join("\0"));
@@ -51,11 +51,11 @@ impl Code {
     }
 
     /// Calls `work` with the GIL held. An exception fails the run.
-    fn attempt<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
+    fn call_or_fail<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
         let result = Python::attach(|py| {
             work(py).map_err(|error| {
                 let arguments = (&self.sources, error.value(py), error.traceback(py));
-                let text = py.import(HELPERS).and_then(|helpers| helpers.call_method1("described", arguments));
+                let text = py.import(HELPER_MODULE).and_then(|helpers| helpers.call_method1("described", arguments));
                 text.map_or_else(|_| error.to_string(), |text| text.to_string())
             })
         });
@@ -66,68 +66,68 @@ impl Code {
 thread_local! {
     /// The policy module of the run on this thread. It is dropped with the run's last instance, so no Python global
     /// outlives a run.
-    static MODULE: RefCell<Weak<Module>> = const { RefCell::new(Weak::new()) };
+    static MODULE: RefCell<Weak<PolicyModule>> = const { RefCell::new(Weak::new()) };
 }
 
-struct Module {
+struct PolicyModule {
     object: Py<PyAny>,
-    _turn: Turn,
+    _guard: PolicyLockGuard,
 }
 
 /// Holds `policy_lock` until dropped. In Python code, the asynchronous exception that stops a thread could arrive
 /// between two statements and leak the lock.
-struct Turn(Py<PyAny>);
+struct PolicyLockGuard(Py<PyAny>);
 
-impl Turn {
-    fn wait(helpers: &Bound<'_, PyModule>) -> PyResult<Turn> {
+impl PolicyLockGuard {
+    fn acquire(helpers: &Bound<'_, PyModule>) -> PyResult<PolicyLockGuard> {
         // Polling lets that exception be delivered, and picks up a lock that has been replaced.
         loop {
             let lock = helpers.call_method0("policy_lock")?;
             if lock.call_method1("acquire", (true, 0.1))?.is_truthy()? {
-                return Ok(Turn(lock.unbind()));
+                return Ok(PolicyLockGuard(lock.unbind()));
             }
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for PolicyLockGuard {
     fn drop(&mut self) {
         Python::attach(|py| drop(self.0.call_method0(py, "release")));
     }
 }
 
 /// An instance of a user's policy class.
-struct Instance {
-    code: Arc<Code>,
-    _module: Rc<Module>,
+struct PolicyInstance {
+    code: Arc<PolicyCode>,
+    _module: Rc<PolicyModule>,
     object: Py<PyAny>,
     context: OnceCell<Py<arguments::PolicyContext>>,
     /// The cached candidate levels for reads and for writes.
-    among: [OnceCell<Py<PyTuple>>; 2],
+    candidate_levels: [OnceCell<Py<PyTuple>>; 2],
     has_on_result: bool,
     has_on_sent: bool,
     has_on_response: bool,
 }
 
-impl Instance {
-    fn new(code: &Arc<Code>, class: &str, parameters: &mut Parameters) -> Instance {
-        code.attempt(|py| {
-            let helpers = py.import(HELPERS)?;
+impl PolicyInstance {
+    fn new(code: &Arc<PolicyCode>, class: &str, parameters: &mut Parameters) -> PolicyInstance {
+        code.call_or_fail(|py| {
+            let helpers = py.import(HELPER_MODULE)?;
             let module = match MODULE.with_borrow(Weak::upgrade) {
                 Some(module) => module,
                 None => {
-                    let guard = Turn::wait(&helpers)?;
+                    let guard = PolicyLockGuard::acquire(&helpers)?;
                     let object = helpers.call_method1("executed", (&code.directory, &code.sources))?.unbind();
-                    Rc::new(Module { object, _turn: guard })
+                    Rc::new(PolicyModule { object, _guard: guard })
                 }
             };
             MODULE.set(Rc::downgrade(&module));
             let object = helpers.call_method1("constructed", (&module.object, class, parameters.json()))?;
-            Ok(Instance {
+            Ok(PolicyInstance {
                 code: Arc::clone(code),
                 _module: module,
                 context: OnceCell::new(),
-                among: Default::default(),
+                candidate_levels: Default::default(),
                 has_on_result: object.hasattr("on_result")?,
                 has_on_sent: object.hasattr("on_sent")?,
                 has_on_response: object.hasattr("on_response")?,
@@ -143,7 +143,7 @@ impl Instance {
         argument: impl IntoPyObject<'py>,
     ) -> PyResult<Bound<'py, PyAny>> {
         let py = method.py();
-        let context = cached(&self.context, || Py::new(py, arguments::PolicyContext(cx.clone())))?;
+        let context = get_or_try_init(&self.context, || Py::new(py, arguments::PolicyContext(cx.clone())))?;
         // Python cannot hold a borrow, so the context is swapped into its object for the duration of the call.
         std::mem::swap(cx, &mut context.borrow_mut(py).0);
         let returned = self.object.bind(py).call_method1(method, (context, argument));
@@ -152,16 +152,16 @@ impl Instance {
     }
 
     /// Returns the error for a method whose return value is invalid.
-    fn wrong(&self, method: &str, returned: &Bound<'_, PyAny>, expected: &str) -> PyErr {
+    fn invalid_return_error(&self, method: &str, returned: &Bound<'_, PyAny>, expected: &str) -> PyErr {
         let arguments = (&self.object, method, returned, expected);
         let exception =
-            returned.py().import(HELPERS).and_then(|helpers| helpers.call_method1("WrongResult", arguments));
+            returned.py().import(HELPER_MODULE).and_then(|helpers| helpers.call_method1("WrongResult", arguments));
         exception.map_or_else(|error| error, PyErr::from_value)
     }
 
-    fn request(&self, py: Python<'_>, request: &Request<'_>) -> PyResult<Py<arguments::Request>> {
+    fn request_to_py(&self, py: Python<'_>, request: &Request<'_>) -> PyResult<Py<arguments::Request>> {
         let Request { op, key, session, attempt, among, .. } = *request;
-        let among = cached(&self.among[usize::from(op != RequestKind::Get)], || {
+        let among = get_or_try_init(&self.candidate_levels[usize::from(op != RequestKind::Get)], || {
             let levels = among.iter().map(|choice| level(py, *choice)).collect::<PyResult<Vec<_>>>()?;
             Ok(PyTuple::new(py, levels)?.unbind())
         })?;
@@ -169,7 +169,7 @@ impl Instance {
     }
 }
 
-fn cached<T>(cell: &OnceCell<T>, init: impl FnOnce() -> PyResult<T>) -> PyResult<&T> {
+fn get_or_try_init<T>(cell: &OnceCell<T>, init: impl FnOnce() -> PyResult<T>) -> PyResult<&T> {
     cell.get().map_or_else(|| init().map(|value| cell.get_or_init(|| value)), Ok)
 }
 
@@ -180,21 +180,22 @@ fn level(py: Python<'_>, level: ConsistencyLevel) -> PyResult<Py<PyAny>> {
     }
 }
 
-impl Levels for Instance {
+impl Levels for PolicyInstance {
     fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
-        self.code.attempt(|py| {
-            let argument = self.request(py, request)?;
+        self.code.call_or_fail(|py| {
+            let argument = self.request_to_py(py, request)?;
             let chosen = self.call(intern!(py, "level"), cx, &argument)?;
             let among = argument.get().among.bind(py);
-            let unlisted = |_| self.wrong("level", &chosen, &format!("one of {among} for a {}", request.op.name()));
+            let unlisted =
+                |_| self.invalid_return_error("level", &chosen, &format!("one of {among} for a {}", request.op.name()));
             Ok(request.among[among.index(&chosen).map_err(unlisted)?])
         })
     }
 
     fn on_result(&mut self, cx: &mut PolicyContext, result: &RequestResult<'_>) {
         if self.has_on_result {
-            self.code.attempt(|py| {
-                let request = self.request(py, &result.request)?;
+            self.code.call_or_fail(|py| {
+                let request = self.request_to_py(py, &result.request)?;
                 let level = level(py, result.level)?;
                 let result =
                     arguments::RequestResult { request, level, ok: result.ok, latency: result.latency.as_secs_f64() };
@@ -204,12 +205,13 @@ impl Levels for Instance {
     }
 }
 
-impl ReplicaSelection for Instance {
+impl ReplicaSelection for PolicyInstance {
     fn rank(&mut self, cx: &mut PolicyContext, replicas: &mut [Replica]) {
-        self.code.attempt(|py| {
+        self.code.call_or_fail(|py| {
             let candidates = PyList::new(py, replicas.iter().copied().map(arguments::Replica))?;
             let returned = self.call(intern!(py, "rank"), cx, candidates)?;
-            let invalid_result = || self.wrong("rank", &returned, "a list with each of its replicas once");
+            let invalid_result =
+                || self.invalid_return_error("rank", &returned, "a list with each of its replicas once");
             let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| invalid_result())?;
             let is_ranked = |replica: &Replica| ranked.iter().any(|other| other.get().0.node == replica.node);
             if ranked.len() != replicas.len() || !replicas.iter().all(is_ranked) {
@@ -224,13 +226,13 @@ impl ReplicaSelection for Instance {
 
     fn on_sent(&mut self, cx: &mut PolicyContext, node: NodeId) {
         if self.has_on_sent {
-            self.code.attempt(|py| self.call(intern!(py, "on_sent"), cx, node.index()).map(drop));
+            self.code.call_or_fail(|py| self.call(intern!(py, "on_sent"), cx, node.index()).map(drop));
         }
     }
 
     fn on_response(&mut self, cx: &mut PolicyContext, Response { node, latency, load, timed_out, .. }: Response) {
         if self.has_on_response {
-            self.code.attempt(|py| {
+            self.code.call_or_fail(|py| {
                 let load = load.map(|load| arguments::Load {
                     queue_length: load.queue_length,
                     service_time: load.service_time.as_secs_f64(),

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::{Error, Goal, Loaded, Nines, Scenario, view};
+use super::{EpisodeOptions, Error, Loaded, Nines, Scenario, view};
 use crate::api::{Existing, Layout, OutputError};
-use crate::results::files::{failed, is_negligible, remove, replace, sorted_entries};
+use crate::results::files::{is_ignorable, output_error, remove, replace, sorted_entries};
 use crate::results::folders::names::default_folder;
 use crate::results::folders::replacement::replacement_note;
-use crate::results::untrusted::read_description;
+use crate::results::untrusted::read_metadata_file;
 
 const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
@@ -41,20 +41,27 @@ impl Scenario {
         let path = path.map_or_else(|| default_folder(&loaded.name).join("nines"), Path::to_path_buf);
         for name in sorted_entries(&path).unwrap_or_default() {
             if name == SUMMARY || name == TABLE || is_generated_file(&name) {
-                self.protect_from(&path.join(name))?;
+                self.check_output(&path.join(name))?;
             }
         }
 
-        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal, notify))?;
+        let nines =
+            self.estimate_nines(loaded, goal, |loaded, goal| prepare_directory(&path, existing, loaded, goal, notify))?;
         nines.write(&path, self)?;
         Ok((nines, path))
     }
 }
 
 /// Creates the directory. Fails if it has other content that may not be overwritten.
-fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, notify: &dyn Fn(&str)) -> Result<(), Error> {
-    std::fs::create_dir_all(path).map_err(failed(path))?;
-    let bytes = read_description(&path.join(SUMMARY)).unwrap_or_default();
+fn prepare_directory(
+    path: &Path,
+    existing: Existing,
+    loaded: &Loaded,
+    goal: &EpisodeOptions,
+    notify: &dyn Fn(&str),
+) -> Result<(), Error> {
+    std::fs::create_dir_all(path).map_err(output_error(path))?;
+    let bytes = read_metadata_file(&path.join(SUMMARY)).unwrap_or_default();
     let earlier: Json = serde_json::from_slice(&bytes).unwrap_or_default();
     let earlier_hash = earlier["scenario_hash"].as_str().and_then(|hash| u128::from_str_radix(hash, 16).ok());
     if earlier_hash.is_some_and(|hash| loaded.has_hash(hash)) && earlier["seed"] == goal.seed {
@@ -67,7 +74,7 @@ fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, notify
         }
         return Ok(());
     }
-    if sorted_entries(path).map_err(failed(path))?.iter().all(|name| is_negligible(name)) {
+    if sorted_entries(path).map_err(output_error(path))?.iter().all(|name| is_ignorable(name)) {
         return Ok(());
     }
     let reason =
@@ -86,15 +93,17 @@ impl Nines {
     /// Writes the estimates into the directory `path`.
     fn write(&self, path: &Path, scenario: &Scenario) -> Result<(), Error> {
         if path.join(SUMMARY).exists() {
-            for name in sorted_entries(path).map_err(failed(path))?.iter().filter(|name| is_generated_file(name)) {
-                remove(&path.join(name)).map_err(failed(&path.join(name)))?;
+            for name in sorted_entries(path).map_err(output_error(path))?.iter().filter(|name| is_generated_file(name))
+            {
+                remove(&path.join(name)).map_err(output_error(&path.join(name)))?;
             }
         }
         replace(&path.join(SUMMARY), self.json().as_ref())?;
         replace(&path.join(TABLE), self.csv().as_ref())?;
         for row in &self.rows {
-            if let Some(loss) = &row.story {
-                let files = scenario.derived_files(&path.join(view::nines::story_file(row)), &loss.to_string());
+            if let Some(loss) = &row.loss_scenario {
+                let files =
+                    scenario.derived_files(&path.join(view::nines::loss_scenario_file_name(row)), &loss.to_string());
                 files.iter().try_for_each(|file| replace(&file.path, &file.bytes))?;
             }
         }

@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 
 use super::axes::Contender;
 pub use super::bounds::{Bound, BoundFit, Fit};
-use super::bounds::{Reading, are_guaranteed_zeros, subject};
+use super::bounds::{Reading, format_query, is_guaranteed_zero};
 use super::cases;
-use super::cases::candidates;
+use super::cases::group_by_candidate;
 use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
-use super::trial::Trial;
-use crate::campaign::harms::total::few_seeds;
+use super::trial::SequentialTest;
+use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::runs::status::Status;
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::record;
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
@@ -40,10 +40,10 @@ record! {
         /// Notes on the confidence of the verdicts.
         pub notes: Vec<String>,
         /// In a sweep over load, the loads between which the bounds start to fail.
-        pub load_limits: Vec<LoadLimit> [Later],
+        pub load_limits: Vec<LoadLimit> [Defaulted],
         /// Reasons why the answer may be too optimistic, such as few seeds, or runs that end before recovery from a
         /// fault.
-        pub warnings: Vec<String> [Later],
+        pub warnings: Vec<String> [Defaulted],
         /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
         pub(crate) needs_more_seeds: bool [Sparse],
         /// The setting that the statement names if none meets the bounds yet. Since format 15.
@@ -103,7 +103,7 @@ impl Answer {
         !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
     }
 
-    pub(crate) fn is_missed(&self, expectation: usize, setting: usize) -> bool {
+    pub(crate) fn is_violated(&self, expectation: usize, setting: usize) -> bool {
         self.fits(expectation, setting).contains(&Fit::Fails)
     }
 
@@ -122,7 +122,7 @@ impl Answer {
     pub(crate) fn has_too_few_seeds(&self) -> bool {
         self.status() == Status::Inconclusive
             && self.load_limits.is_empty()
-            && self.settings.iter().all(|setting| setting.seeds < SEEDS_MIN)
+            && self.settings.iter().all(|setting| setting.seeds < MIN_SEEDS)
     }
 
     /// Returns the recommended setting: the first of [`Answer::best`].
@@ -132,8 +132,8 @@ impl Answer {
 }
 
 /// Evaluates and ranks all settings, using all their runs.
-pub(in crate::campaign) fn answer(
-    test: &Trial<'_>,
+pub(in crate::campaign) fn build_answer(
+    test: &SequentialTest<'_>,
     contenders: &[Contender],
     evidence: &Evidence,
     rank_by: Option<&RankBy>,
@@ -146,7 +146,8 @@ pub(in crate::campaign) fn answer(
         let seeds = runs.len();
         let verdict = test.verdict(&analyses, seeds);
         let (text, first_reason) = test.reasons(verdict, &analyses, runs);
-        lacks_only_seeds.push(analyses.iter().all(|analysis| !analysis.is_stuck || analysis.lacks_pooled_samples));
+        lacks_only_seeds
+            .push(analyses.iter().all(|analysis| !analysis.is_undecidable || analysis.lacks_pooled_samples));
         let bounds = analyses.into_iter().map(|analysis| analysis.verdict).collect();
         settings.push(SettingFit {
             setting,
@@ -159,13 +160,14 @@ pub(in crate::campaign) fn answer(
             unconfirmed: verdict.next_analysis.is_some(),
         });
     }
-    share_verdicts(contenders, &mut settings);
-    let first_cases: BTreeSet<usize> = cases::candidates(contenders).iter().map(|settings| settings[0]).collect();
+    propagate_worst_case(contenders, &mut settings);
+    let first_cases: BTreeSet<usize> =
+        cases::group_by_candidate(contenders).iter().map(|settings| settings[0]).collect();
     sort::by(&mut settings, |a, b| {
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
     });
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
-    let undersampled_query = if lacks_samples(&settings, contenders, &first_cases, &ranking) {
+    let undersampled_query = if lacks_samples_to_rank(&settings, contenders, &first_cases, &ranking) {
         rank_by.and_then(RankBy::query)
     } else {
         None
@@ -184,16 +186,16 @@ pub(in crate::campaign) fn answer(
 
     let confidence_note = "95 % confidence; a failed operation counts as slow";
     let unranked = if ranking.by.is_none() { rank_by.and_then(RankBy::query) } else { None };
-    let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", subject(query)));
+    let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", format_query(query)));
     let mut answer = Answer {
         statement: String::new(),
         best,
-        order: if undersampled_query.is_some() { String::new() } else { ranking.order() },
+        order: if undersampled_query.is_some() { String::new() } else { ranking.describe_order() },
         bounds: test.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
         settings,
         notes: std::iter::once(confidence_note.to_string()).chain(unranked).collect(),
         load_limits: Vec::new(),
-        warnings: super::evidence::warnings(evidence),
+        warnings: super::evidence::recovery_warnings(evidence),
         needs_more_seeds: false,
         best_so_far: None,
     };
@@ -203,7 +205,7 @@ pub(in crate::campaign) fn answer(
     }
     answer.needs_more_seeds = answer.status() == Status::Inconclusive
         && answer.with(Fit::Undecided).any(|entry| lacks_only_seeds[entry.setting]);
-    answer.warnings.extend(failing_groups(&answer, test, contenders, evidence));
+    answer.warnings.extend(failing_group_warnings(&answer, test, contenders, evidence));
     // With cases, a load limit would describe only one case, so none is reported.
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
@@ -213,7 +215,7 @@ pub(in crate::campaign) fn answer(
     per_candidate.settings.retain(|entry| first_cases.contains(&entry.setting));
     answer.statement = match answer.load_limits.first() {
         Some(lowest) if only_load_varies && contenders.iter().all(Contender::has_only_load_axis) => lowest.text.clone(),
-        _ => statement(
+        _ => format_statement(
             &per_candidate,
             test,
             &ranking,
@@ -223,18 +225,18 @@ pub(in crate::campaign) fn answer(
     };
     if let Some(query) = undersampled_query {
         let needed = with_commas(query.metric.samples_needed());
-        answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", subject(query));
+        answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", format_query(query));
     }
-    answer.warnings.extend(fewest_measured_runs(&answer, test, evidence).and_then(few_seeds));
+    answer.warnings.extend(fewest_measured_runs(&answer, test, evidence).and_then(few_seeds_warning));
     answer
 }
 
 /// Returns the fewest runs in which any bound of a passing setting had anything to measure. This may be less than the
 /// number of seeds.
-fn fewest_measured_runs(answer: &Answer, test: &Trial<'_>, evidence: &Evidence) -> Option<usize> {
+fn fewest_measured_runs(answer: &Answer, test: &SequentialTest<'_>, evidence: &Evidence) -> Option<usize> {
     let mut run_counts = Vec::new();
     for entry in answer.with(Fit::Meets) {
-        for bound in (0..answer.bounds.len()).filter(|bound| !test.requirements[*bound].is_about_nines()) {
+        for bound in (0..answer.bounds.len()).filter(|bound| !test.requirements[*bound].is_nines_bound()) {
             let readings = evidence.settings[entry.setting].iter().map(|run| run.readings[bound]);
             let needs_no_runs =
                 readings.clone().any(|reading| matches!(reading, Reading::Exempt | Reading::GuaranteedZero));
@@ -247,7 +249,7 @@ fn fewest_measured_runs(answer: &Answer, test: &Trial<'_>, evidence: &Evidence) 
 }
 
 /// Returns whether a setting that may meet the bounds has a competitor, but too few samples to be ranked against it.
-fn lacks_samples(
+fn lacks_samples_to_rank(
     settings: &[SettingFit],
     contenders: &[Contender],
     first_cases: &BTreeSet<usize>,
@@ -267,14 +269,19 @@ fn is_met_by_guarantees(answer: &Answer, evidence: &Evidence) -> bool {
     let is_guaranteed = |entry: &SettingFit| {
         let readings =
             |bound: usize| evidence.settings[entry.setting].iter().map(|run| run.readings[bound]).collect::<Vec<_>>();
-        (0..answer.bounds.len()).all(|bound| are_guaranteed_zeros(&readings(bound)))
+        (0..answer.bounds.len()).all(|bound| is_guaranteed_zero(&readings(bound)))
     };
     !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_guaranteed)
 }
 
 /// Warns about each recommended setting that meets the bounds overall although one client group fails them.
-fn failing_groups(answer: &Answer, test: &Trial<'_>, contenders: &[Contender], evidence: &Evidence) -> Vec<String> {
-    let best = cases::candidates(contenders).into_iter().filter(|cases| answer.best.contains(&cases[0]));
+fn failing_group_warnings(
+    answer: &Answer,
+    test: &SequentialTest<'_>,
+    contenders: &[Contender],
+    evidence: &Evidence,
+) -> Vec<String> {
+    let best = cases::group_by_candidate(contenders).into_iter().filter(|cases| answer.best.contains(&cases[0]));
     let warning = |setting: usize| {
         let groups = test.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
         if groups.is_empty() {
@@ -289,7 +296,7 @@ fn failing_groups(answer: &Answer, test: &Trial<'_>, contenders: &[Contender], e
 }
 
 /// Returns the first undecided setting whose values are within all bounds, and which more seeds may confirm.
-fn best_so_far(answer: &Answer, test: &Trial<'_>) -> Option<usize> {
+fn best_so_far(answer: &Answer, test: &SequentialTest<'_>) -> Option<usize> {
     let is_within = |entry: &&SettingFit| {
         let mut bounds = entry.bounds.iter().zip(test.requirements);
         // A note on an undecided bound says why more seeds would not help.
@@ -299,9 +306,9 @@ fn best_so_far(answer: &Answer, test: &Trial<'_>) -> Option<usize> {
     answer.with(Fit::Undecided).find(is_within).map(|entry| entry.setting)
 }
 
-fn statement(
+fn format_statement(
     answer: &Answer,
-    test: &Trial<'_>,
+    test: &SequentialTest<'_>,
     ranking: &Ranking<'_>,
     is_guaranteed: bool,
     (load_varies, cases): (bool, usize),
@@ -323,7 +330,7 @@ fn statement(
     if let Some(best) = answer.choice()
         && (has_order || test.is_choice())
     {
-        return choice_statement(answer, best, ranking, &bounds, test.is_choice());
+        return format_recommendation(answer, best, ranking, &bounds, test.is_choice());
     }
     let total = pluralize(answer.settings.len(), "setting");
     let seeds = answer.settings.iter().map(|entry| entry.seeds).max().unwrap_or(0);
@@ -331,8 +338,8 @@ fn statement(
     let so_far = so_far.map_or(String::new(), |entry| format!("; best so far: {}", entry.name));
     match (passing, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
-        (0, _) if seeds < SEEDS_MIN => {
-            format!("No recommendation from {}, {SEEDS_MIN} are needed{so_far}", pluralize(seeds, "seed"))
+        (0, _) if seeds < MIN_SEEDS => {
+            format!("No recommendation from {}, {MIN_SEEDS} are needed{so_far}", pluralize(seeds, "seed"))
         }
         (0, _) => {
             format!("Undecided: {} of {total} may meet {bounds}{so_far}", with_commas(undecided as u64))
@@ -343,7 +350,7 @@ fn statement(
 }
 
 /// Formats the sentence that names the recommended setting, and the settings that tie with it or may rank higher.
-fn choice_statement(
+fn format_recommendation(
     answer: &Answer,
     best: &SettingFit,
     ranking: &Ranking<'_>,
@@ -357,8 +364,8 @@ fn choice_statement(
         if names.is_empty() { names } else { format!("; {label}: {names}") }
     };
     let (claim, tied, ahead) = match ranking.by {
-        Some(by) if by.counts_things() => (by.claim(best.setting, &best.name), "as few", "fewer"),
-        Some(by) => (by.claim(best.setting, &best.name), "as good", "better"),
+        Some(by) if by.is_count_axis() => (by.winner_phrase(best.setting, &best.name), "as few", "fewer"),
+        Some(by) => (by.winner_phrase(best.setting, &best.name), "as good", "better"),
         None if answer.order.is_empty() => (format!("{} meets", best.name), "as cheap", ""),
         None => (format!("{} is the cheapest setting that meets", best.name), "as cheap", "cheaper"),
     };
@@ -370,8 +377,8 @@ fn choice_statement(
 
 /// Gives each setting the name of its candidate and the verdict of the candidate's worst case. `fits` is indexed by
 /// setting.
-fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) {
-    for settings in candidates(contenders) {
+fn propagate_worst_case(contenders: &[Contender], fits: &mut [SettingFit]) {
+    for settings in group_by_candidate(contenders) {
         let Some(first_case) = &contenders[settings[0]].case else { continue };
         let severity = |setting: &&usize| {
             let fit = &fits[**setting];

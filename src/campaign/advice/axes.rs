@@ -1,26 +1,26 @@
 //! Classifies the axes of a sweep to determine which settings compete, and names the settings.
 
 use super::load_axis::{LoadPoint, load_axis};
-use super::promise::Promise;
+use super::promise::QuorumGuarantees;
 use super::replication::{ClientLevels, Replication};
 use crate::cluster::config::RunConfig;
-use crate::scenario::effects::own_quorums;
+use crate::scenario::effects::quorum_overrides;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Axis, Spec};
-use crate::scenario::sweep::written_name;
+use crate::scenario::sweep::original_axis_name;
 use crate::scenario::{Loaded, build};
 
 /// The name of the axis that `choose` adds to a scenario without any.
-pub const CANDIDATES: &str = "nrw";
+pub const CANDIDATES_AXIS: &str = "nrw";
 
 /// The name of the axis that `fit` writes, and the label of its first point.
-pub(crate) const FITS: &str = "fit";
-pub(crate) const BEST_FIT: &str = "best";
+pub(crate) const FIT_AXIS: &str = "fit";
+pub(crate) const BEST_FIT_LABEL: &str = "best";
 
 /// Returns whether the axis lists the equally good fits that `fit` wrote. As with load, the user cannot choose among
 /// them.
-pub(crate) fn is_of_fits(axis: &Axis) -> bool {
-    axis.name.0 == FITS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT)
+pub(crate) fn is_fit_axis(axis: &Axis) -> bool {
+    axis.name.0 == FIT_AXIS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT_LABEL)
 }
 
 /// The fields that [`CANDIDATES_AXIS`] sets.
@@ -39,14 +39,14 @@ pub enum Role {
 
 impl Role {
     /// Classifies an axis by the scenario fields that it sets.
-    pub fn of(axis: &Axis) -> Role {
+    pub fn from_axis(axis: &Axis) -> Role {
         let paths =
             || axis.path.as_deref().into_iter().chain(axis.points.iter().flatten().flat_map(|point| point.set.names()));
         if axis.cases {
             Role::Other
-        } else if paths().any(is_replication) {
+        } else if paths().any(is_replication_path) {
             Role::Replication
-        } else if paths().any(is_load) {
+        } else if paths().any(is_load_path) {
             Role::Load
         } else {
             Role::Other
@@ -56,28 +56,28 @@ impl Role {
 
 /// Facts about an axis, computed once. Computing them per setting would take time quadratic in the number of points.
 #[derive(Clone, Debug)]
-pub struct AxisRole {
+pub struct AxisInfo {
     name: String,
     role: Role,
     sets_only_quorums: bool,
     /// Whether the axis is a given condition, such as load, rather than something to choose.
-    is_given: bool,
+    is_condition: bool,
     has_cases: bool,
 }
 
-impl AxisRole {
+impl AxisInfo {
     /// Classifies each axis.
-    pub fn all(axes: &[Axis]) -> Vec<AxisRole> {
-        axes.iter().map(axis_role).collect()
+    pub fn from_axes(axes: &[Axis]) -> Vec<AxisInfo> {
+        axes.iter().map(axis_info).collect()
     }
 }
 
-fn axis_role(axis: &Axis) -> AxisRole {
-    AxisRole {
-        name: written_name(&axis.name).into(),
-        role: Role::of(axis),
+fn axis_info(axis: &Axis) -> AxisInfo {
+    AxisInfo {
+        name: original_axis_name(&axis.name).into(),
+        role: Role::from_axis(axis),
         sets_only_quorums: sets_only_quorums(axis) && !axis.cases,
-        is_given: Role::of(axis) == Role::Load || is_of_fits(axis),
+        is_condition: Role::from_axis(axis) == Role::Load || is_fit_axis(axis),
         has_cases: axis.cases,
     }
 }
@@ -93,7 +93,7 @@ pub struct Contender {
     /// R or W, the values of all remaining axes.
     pub conditions: String,
     /// The guarantees of each client group.
-    pub promises: Vec<Promise>,
+    pub guarantees: Vec<QuorumGuarantees>,
     /// The setting's position on the numeric load axis, if there is one.
     pub load_point: Option<LoadPoint>,
     /// The test case that the setting represents, if any axis has cases.
@@ -107,25 +107,30 @@ pub struct RequiredCase {
     /// The setting's labels on the axes that have cases.
     pub label: String,
     /// The setting's values on the remaining axes, which identify the candidate.
-    pub choice: String,
+    pub candidate_key: String,
     /// The candidate's name.
     pub name: String,
 }
 
 impl Contender {
     /// Creates the contender for the setting with these labels, one per axis.
-    pub fn new(axes: &[AxisRole], labels: &[String], replication: Replication, guarantees: Vec<Promise>) -> Contender {
+    pub fn new(
+        axes: &[AxisInfo],
+        labels: &[String],
+        replication: Replication,
+        guarantees: Vec<QuorumGuarantees>,
+    ) -> Contender {
         let [r, w] = replication.labels();
         Contender::with_quorum(axes, labels, [replication.n.to_string(), r, w], guarantees)
     }
 
     fn with_quorum(
-        axes: &[AxisRole],
+        axes: &[AxisInfo],
         labels: &[String],
         [n, r, w]: [String; 3],
-        guarantees: Vec<Promise>,
+        guarantees: Vec<QuorumGuarantees>,
     ) -> Contender {
-        let describe = |is_wanted: &dyn Fn(&AxisRole) -> bool| {
+        let describe = |is_wanted: &dyn Fn(&AxisInfo) -> bool| {
             let values = axes.iter().zip(labels).filter(|(axis, _)| is_wanted(axis));
             values.map(|(axis, label)| format!("{}={label}", axis.name)).collect::<Vec<_>>().join(" ")
         };
@@ -137,7 +142,7 @@ impl Contender {
         let case = if axes.iter().any(|axis| axis.has_cases) {
             Some(RequiredCase {
                 label: cases.collect::<Vec<_>>().join(" "),
-                choice: describe(&|axis| !axis.has_cases),
+                candidate_key: describe(&|axis| !axis.has_cases),
                 name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },
             })
         } else {
@@ -146,13 +151,13 @@ impl Contender {
         let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
-            load: describe(&|axis| axis.is_given),
+            load: describe(&|axis| axis.is_condition),
             conditions: describe(&|axis| match axis.role {
                 Role::Replication => false,
                 Role::Load => true,
-                Role::Other => varies_replication || axis.is_given,
+                Role::Other => varies_replication || axis.is_condition,
             }),
-            promises: guarantees,
+            guarantees,
             load_point: None,
             case,
         }
@@ -162,56 +167,57 @@ impl Contender {
     ///
     /// # Errors
     /// Fails if a setting passes validation but cannot be turned into a run configuration.
-    pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, InputError> {
+    pub fn for_all_settings(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, InputError> {
         let axes = &loaded.base.sweep.axes;
-        let mut roles = AxisRole::all(axes);
+        let mut roles = AxisInfo::from_axes(axes);
         let load = load_axis(axes);
         // If all clients override the value that an axis sets, their N, R and W are equal at all its points, so name
         // the settings by the axis instead.
         for (index, path) in QUORUM_PATHS.into_iter().enumerate() {
             if let Some(axis) = axes.iter().position(|axis| axis.path.as_deref() == Some(path))
-                && loaded.settings.iter().any(|setting| own_quorums(&setting.spec)[index].1)
+                && loaded.settings.iter().any(|setting| quorum_overrides(&setting.spec)[index].1)
             {
                 roles[axis].name = path.into();
                 roles[axis].sets_only_quorums = false;
             }
         }
-        let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES);
+        let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES_AXIS);
         let settings = loaded.settings.iter().map(|setting| {
             let config = build::run_config(&setting.spec, seed, &loaded.files)
                 .map_err(|errors| InputError::new(errors.join("\n")))?
                 .config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
             let quorum = if is_choice {
-                recommended(&setting.spec, &config)
+                recommended_labels(&setting.spec, &config)
             } else {
                 ClientLevels::from_spec(&setting.spec).labels()
             };
-            let contender = Contender::with_quorum(&roles, &labels, quorum, Promise::of_clients(&config));
+            let contender =
+                Contender::with_quorum(&roles, &labels, quorum, QuorumGuarantees::for_client_groups(&config));
             Ok(Contender { load_point: load.and_then(|load| LoadPoint::from_labels(axes, &labels, load)), ..contender })
         });
         settings.collect()
     }
 
     /// Describes the first guarantee in which this setting is weaker than `other`, if any.
-    pub fn shortfall(&self, other: &Contender) -> Option<&'static str> {
-        self.promises.iter().zip(&other.promises).find_map(|(guarantees, other)| guarantees.shortfall(*other))
+    pub fn first_weakness(&self, other: &Contender) -> Option<&'static str> {
+        self.guarantees.iter().zip(&other.guarantees).find_map(|(guarantees, other)| guarantees.first_weakness(*other))
     }
 
     /// Returns the largest N of any client group, and the sum of R + W over all groups.
     pub fn cost(&self) -> (u32, u32) {
-        let costs = self.promises.iter().map(|guarantees| guarantees.cost());
+        let costs = self.guarantees.iter().map(|guarantees| guarantees.cost());
         costs.fold((0, 0), |(replicas, responses), cost| (replicas.max(cost.0), responses + cost.1))
     }
 }
 
 /// Returns the cluster's N, R and W as `choose` recommends them. A value that all clients override is shown as `own`,
 /// because it was never tested.
-fn recommended(spec: &Spec, config: &RunConfig) -> [String; 3] {
-    let replication = Replication::of_cluster(spec, config);
+fn recommended_labels(spec: &Spec, config: &RunConfig) -> [String; 3] {
+    let replication = Replication::cluster_defaults(spec, config);
     let [r, w] = replication.labels();
     let mut quorum = [replication.n.to_string(), r, w];
-    let unused = quorum.iter_mut().zip(own_quorums(spec)).filter(|(_, (_, is_unused))| *is_unused);
+    let unused = quorum.iter_mut().zip(quorum_overrides(spec)).filter(|(_, (_, is_unused))| *is_unused);
     for (label, _) in unused {
         *label = "own".into();
     }
@@ -223,16 +229,16 @@ fn sets_only_quorums(axis: &Axis) -> bool {
     let mut set = axis.points.iter().flatten().flat_map(|point| point.set.names());
     match &axis.path {
         Some(path) => QUORUM_PATHS.contains(&path.as_str()),
-        None => axis.name.0 == CANDIDATES && set.all(|path| QUORUM_PATHS.contains(&path)),
+        None => axis.name.0 == CANDIDATES_AXIS && set.all(|path| QUORUM_PATHS.contains(&path)),
     }
 }
 
-fn is_replication(path: &str) -> bool {
+fn is_replication_path(path: &str) -> bool {
     let parts: Vec<&str> = path.split('.').collect();
     matches!(parts[..], [.., "replication"] | [.., "replication", "n" | "r" | "w"] | ["clients", _, "n" | "r" | "w"])
 }
 
-fn is_load(path: &str) -> bool {
+fn is_load_path(path: &str) -> bool {
     let parts: Vec<&str> = path.split('.').collect();
     matches!(parts[..], ["clients", _, "arrival" | "count" | "operations" | "fan_out", ..])
 }

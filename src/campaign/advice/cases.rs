@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use super::axes::Contender;
 
 /// Groups the setting numbers by candidate, in order. Without cases, each setting is its own candidate.
-pub(crate) fn candidates(contenders: &[Contender]) -> Vec<Vec<usize>> {
+pub(crate) fn group_by_candidate(contenders: &[Contender]) -> Vec<Vec<usize>> {
     let mut candidates = Vec::<Vec<usize>>::new();
     let mut indices = BTreeMap::new();
     for (setting, contender) in contenders.iter().enumerate() {
         let index = contender
             .case
             .as_ref()
-            .map_or(candidates.len(), |case| *indices.entry(&case.choice).or_insert(candidates.len()));
+            .map_or(candidates.len(), |case| *indices.entry(&case.candidate_key).or_insert(candidates.len()));
         if index == candidates.len() {
             candidates.push(Vec::new());
         }

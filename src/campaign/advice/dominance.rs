@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use crate::campaign::aggregate::Numbers;
-use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
+use crate::campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
 use crate::kernel::math::ln;
 use crate::measure::share::student_t_critical;
 
@@ -15,7 +15,7 @@ use crate::measure::share::student_t_critical;
 pub const MARGIN: f64 = 1.05;
 
 /// The probability that any setting of a group is wrongly declared better than another.
-const ERROR: f64 = 0.05;
+const SIGNIFICANCE_LEVEL: f64 = 0.05;
 
 /// A per-run measurement by which settings are compared. Lower is better.
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ impl Criterion {
 
 /// Pairwise statistical comparisons among a group of competing settings.
 #[derive(Debug)]
-pub struct Contest {
+pub struct PairwiseComparison {
     criteria: Vec<Criterion>,
     tail: f64,
     /// Cached critical values of Student's t for "not worse" and "better", by number of seeds.
@@ -60,18 +60,22 @@ pub struct Contest {
 
 /// A criterion in which one setting is shown to be better than another.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Lead {
+pub struct Advantage {
     /// The index of the criterion.
     pub criterion: usize,
     /// The mean over seeds of ln(worse setting's value / better setting's value).
     pub log_ratio: f64,
 }
 
-impl Contest {
+impl PairwiseComparison {
     /// Prepares the comparisons. `settings` is the number of competing settings.
-    pub fn new(criteria: Vec<Criterion>, settings: usize) -> Contest {
+    pub fn new(criteria: Vec<Criterion>, settings: usize) -> PairwiseComparison {
         let comparisons = settings * settings.saturating_sub(1) * criteria.len();
-        Contest { criteria, tail: ERROR / comparisons.max(1) as f64, thresholds: RefCell::default() }
+        PairwiseComparison {
+            criteria,
+            tail: SIGNIFICANCE_LEVEL / comparisons.max(1) as f64,
+            thresholds: RefCell::default(),
+        }
     }
 
     /// Returns the sum of a setting's mean logarithms. Settings with a low score are the most likely to dominate.
@@ -81,7 +85,7 @@ impl Contest {
 
     /// Returns the criteria in which `leader` is significantly better than `other`. Empty unless all latencies of
     /// `leader` are shown not to be worse.
-    pub fn leads(&self, leader: usize, other: usize) -> Vec<Lead> {
+    pub fn advantages(&self, leader: usize, other: usize) -> Vec<Advantage> {
         let margin = ln(MARGIN);
         // The means rule out most pairs of a large sweep without examining individual seeds.
         let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[leader];
@@ -95,7 +99,7 @@ impl Contest {
             let ratios =
                 criterion.logs[other].iter().zip(&criterion.logs[leader]).map(|(other, leader_log)| other - leader_log);
             let ratios: Vec<f64> = ratios.filter(|ratio| !ratio.is_nan()).collect();
-            let paired = if ratios.len() >= SEEDS_MIN {
+            let paired = if ratios.len() >= MIN_SEEDS {
                 Some((mean_and_error(&ratios), self.thresholds(ratios.len())))
             } else {
                 None
@@ -105,7 +109,7 @@ impl Contest {
                 return Vec::new();
             }
             let better = paired.filter(|((mean, error), [_, t])| *mean > margin && *mean > t * error);
-            advantages.extend(better.map(|((log_ratio, _), _)| Lead { criterion: index, log_ratio }));
+            advantages.extend(better.map(|((log_ratio, _), _)| Advantage { criterion: index, log_ratio }));
         }
         advantages
     }
@@ -115,7 +119,7 @@ impl Contest {
             .thresholds
             .borrow_mut()
             .entry(seeds)
-            .or_insert_with(|| [ERROR, self.tail].map(|tail| student_t_critical(tail, seeds - 1)))
+            .or_insert_with(|| [SIGNIFICANCE_LEVEL, self.tail].map(|tail| student_t_critical(tail, seeds - 1)))
     }
 }
 
@@ -123,25 +127,25 @@ impl Contest {
 /// criterion that contains a zero is treated as a harm, and any other as a latency.
 pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
     let (harms, latencies): (Vec<&Numbers>, Vec<&Numbers>) =
-        criteria.iter().partition(|numbers| values(numbers).contains(&0.0));
-    let comparison = Contest::new(
+        criteria.iter().partition(|numbers| present_values(numbers).contains(&0.0));
+    let comparison = PairwiseComparison::new(
         latencies.into_iter().map(Criterion::latency).chain(harms.iter().copied().map(harm_criterion)).collect(),
         settings,
     );
     let dominates = |leader: usize, other: usize| {
         harms.iter().all(|fractions| total(fractions, leader) <= MARGIN * total(fractions, other))
-            && !comparison.leads(leader, other).is_empty()
+            && !comparison.advantages(leader, other).is_empty()
     };
     (0..settings).map(|other| (0..settings).filter(|leader| dominates(*leader, other)).collect()).collect()
 }
 
 /// Treats the smallest nonzero fraction as one event, because the operation counts are unknown.
 fn harm_criterion(fractions: &Numbers) -> Criterion {
-    let smallest = values(fractions).into_iter().filter(|fraction| *fraction > 0.0).fold(1.0, f64::min);
+    let smallest = present_values(fractions).into_iter().filter(|fraction| *fraction > 0.0).fold(1.0, f64::min);
     Criterion::harm(fractions, &vec![(1.0 / smallest) as u64; fractions.iter().map(Vec::len).max().unwrap_or(0)])
 }
 
-fn values(numbers: &Numbers) -> Vec<f64> {
+fn present_values(numbers: &Numbers) -> Vec<f64> {
     numbers.iter().flatten().flatten().copied().collect::<Vec<f64>>()
 }
 
@@ -161,7 +165,7 @@ mod tests {
     const NONE: [Vec<usize>; 2] = [Vec::new(), Vec::new()];
 
     #[test]
-    fn a_setting_that_is_clearly_faster_dominates() {
+    fn clearly_faster_setting_dominates() {
         let slow = [1.5, 1.7, 1.4, 1.7, 1.5, 2.0];
         assert_eq!(dominators(&[numbers(&[FAST, slow])], 2), [vec![], vec![0]]);
         let four_seeds = numbers(&[[1.0; 4], [2.0; 4]]);
@@ -169,20 +173,20 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_within_the_margin_or_the_noise_is_none() {
+    fn difference_within_margin_or_noise_is_ignored() {
         assert_eq!(dominators(&[numbers(&[FAST, FAST.map(|time| time * 1.04)])], 2), NONE);
         assert_eq!(dominators(&[numbers(&[FAST, [1.01, 1.21, 0.91, 1.11, 1.01, 9.0]])], 2), NONE);
     }
 
     #[test]
-    fn a_harm_in_one_run_is_not_averaged_away() {
+    fn harm_in_one_run_is_not_averaged_away() {
         let latency = numbers(&[FAST, FAST.map(|time| time * 2.0)]);
         let lost = numbers(&[[0.0, 0.0, 0.0, 0.001, 0.0, 0.0], [0.0; 6]]);
         assert_eq!(dominators(&[latency, lost], 2), NONE);
     }
 
     #[test]
-    fn a_latency_that_may_be_worse_prevents_dominance() {
+    fn possibly_worse_latency_prevents_dominance() {
         let reads = numbers(&[FAST, FAST.map(|time| time * 2.0)]);
         assert_eq!(dominators(&[reads.clone(), numbers(&[FAST, FAST])], 2), [vec![], vec![0]]);
         assert_eq!(dominators(&[reads, numbers(&[FAST, [1.5, 0.8, 1.3, 0.7, 1.4, 0.9]])], 2), NONE);

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::bounds::{Reading, Requirement};
-use super::latency::{self, Latency, OPS, STATS};
+use super::latency::{self, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
 use super::ranking::RankBy;
 use super::saturation::CapacityUse;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
@@ -11,10 +11,10 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::campaign::runs::notices::recovery;
 use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
-use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
+use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
@@ -27,75 +27,77 @@ pub const BEFORE: &str = "before";
 pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
 /// The measurements of one run that the advice uses.
 #[derive(Clone, Debug, Default)]
-pub struct Sample {
+pub struct RunMeasurements {
     /// The run's seed.
     pub seed: u64,
     /// Whether the simulator failed in this run.
     pub failed: bool,
     /// The harm counts, in the order of [`HarmKind::ALL`].
-    pub harms: [Events; 3],
+    pub harms: [EventCount; 3],
     /// The number of occurrences of permanent harms other than those in `harms`.
-    pub(super) other_damage: u64,
+    pub(super) other_permanent_harm: u64,
     /// The failure rate in the worst fault, as in [`Row`].
     pub unavailability: Option<f64>,
     /// The run's measurement for each requirement.
     pub readings: Vec<Reading>,
     /// The run's reading for each client subset (region or group) of each requirement.
-    pub(super) parts: Vec<Vec<Reading>>,
+    pub(super) subset_readings: Vec<Vec<Reading>>,
     /// The weights and samples that some readings need for pooling, keyed by requirement and subset index.
-    pooling: Vec<((usize, Option<usize>), RunPart)>,
-    pub(super) strain: CapacityUse,
+    pooling: Vec<((usize, Option<usize>), RunContribution)>,
+    pub(super) capacity_use: CapacityUse,
     /// The metric that settings are ranked by.
-    rank: Option<Box<RunPart>>,
+    rank: Option<Box<RunContribution>>,
     /// The name of a fault that outlasted the load, as in [`Row`].
     pub unrecovered: Option<String>,
     /// The number of real operations that each simulated operation represents.
-    pub(super) sample: u64,
+    pub(super) sample_factor: u64,
     latencies: Percentiles,
 }
 
 /// Latencies by window, operation and percentile. Missing values are NaN, which takes half the memory of an `Option`.
 #[derive(Clone, Copy, Debug)]
-struct Percentiles([[[f64; 3]; OPS.len()]; 2]);
+struct Percentiles([[[f64; 3]; COMPARED_OPS.len()]; 2]);
 
 impl Default for Percentiles {
     fn default() -> Percentiles {
-        Percentiles([[[f64::NAN; 3]; OPS.len()]; 2])
+        Percentiles([[[f64::NAN; 3]; COMPARED_OPS.len()]; 2])
     }
 }
 
-impl Sample {
-    fn from_run(run: &RunSummary, row: &Row) -> Sample {
+impl RunMeasurements {
+    fn from_run(run: &RunSummary, row: &Row) -> RunMeasurements {
         // Skip the window before the first fault if there is no fault. With only a membership change, settings differ
         // in the latency during the change.
         let has_faults = row.number(&Metric::FaultsHits).is_some();
-        let latency = |window, op: OpClass, stat| match row.number_during(Some(window), &op.latency_metric(stat)) {
+        let latency = |window, op: OpClass, stat| match row.number_in_window(Some(window), &op.latency_metric(stat)) {
             Some(ms) if has_faults || window == ALL => ms,
             _ => f64::NAN,
         };
-        Sample {
+        RunMeasurements {
             seed: run.seed,
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| row.events(kind).unwrap_or_default()),
-            other_damage: CheckHarmKind::others()
+            other_permanent_harm: CheckHarmKind::non_headline()
                 .filter(|kind| kind.declaration().is_permanent)
                 .filter_map(|kind| Some(kind.events(&|metric| row.number(metric))?.count))
                 .sum(),
             unavailability: row.unavailability,
             unrecovered: row.unrecovered.clone(),
-            sample: row.sample(),
-            latencies: Percentiles(WINDOWS.map(|window| OPS.map(|op| STATS.map(|stat| latency(window, op, stat))))),
-            ..Sample::default()
+            sample_factor: row.sample_factor(),
+            latencies: Percentiles(
+                WINDOWS.map(|window| COMPARED_OPS.map(|op| COMPARED_PERCENTILES.map(|stat| latency(window, op, stat)))),
+            ),
+            ..RunMeasurements::default()
         }
     }
 
-    pub(super) fn pooling(&self, bound: usize, subset: Option<usize>) -> Option<&RunPart> {
+    pub(super) fn pooling(&self, bound: usize, subset: Option<usize>) -> Option<&RunContribution> {
         self.pooling.iter().find(|(key, _)| *key == (bound, subset)).map(|(_, input)| input)
     }
 
     /// Returns the counts of one harm, or `None` if the run did not measure it or had no operation that it could
     /// affect.
-    pub fn harm(&self, kind: HarmKind) -> Option<Events> {
+    pub fn harm(&self, kind: HarmKind) -> Option<EventCount> {
         Some(self.harms[kind as usize]).filter(|events| events.operations > 0)
     }
 
@@ -103,8 +105,8 @@ impl Sample {
     pub fn latency(&self, window: &str, metric: &Metric) -> Option<f64> {
         let (op, stat) = &OpClass::from_latency_metric(metric)?;
         let by_op = &self.latencies.0[WINDOWS.iter().position(|other| *other == window)?];
-        let by_percentile = &by_op[OPS.iter().position(|other| other == op)?];
-        Some(by_percentile[STATS.iter().position(|other| other == stat)?]).filter(|time| !time.is_nan())
+        let by_percentile = &by_op[COMPARED_OPS.iter().position(|other| other == op)?];
+        Some(by_percentile[COMPARED_PERCENTILES.iter().position(|other| other == stat)?]).filter(|time| !time.is_nan())
     }
 }
 
@@ -112,27 +114,27 @@ impl Sample {
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
     /// The runs, indexed by setting number and sorted by seed.
-    pub settings: Vec<Vec<Sample>>,
+    pub settings: Vec<Vec<RunMeasurements>>,
     /// The pooled percentiles, by setting.
-    pub latencies: Vec<Vec<Latency>>,
+    pub latencies: Vec<Vec<PooledLatency>>,
     /// The metric that settings are ranked by, by setting.
     pub(super) ranks: Vec<Cell>,
 }
 
 /// Specifies what to extract from each run besides its harms and latencies.
 #[derive(Clone, Copy, Debug)]
-pub struct Questions<'a> {
+pub struct AdviceRequest<'a> {
     /// The bounds.
     pub requirements: &'a [Requirement],
     /// The metric or axis that ranks the settings; `None` to rank by cost.
     pub rank_by: Option<&'a RankBy>,
 }
 
-impl Questions<'_> {
+impl AdviceRequest<'_> {
     /// Returns the distinct percentiles that have a bound.
     fn percentiles(&self) -> Vec<Percentile> {
         let mut percentiles = Vec::new();
-        let subsets = self.requirements.iter().flat_map(|requirement| &requirement.parts).map(|(_, subset)| subset);
+        let subsets = self.requirements.iter().flat_map(|requirement| &requirement.subsets).map(|(_, subset)| subset);
         for percentile in self.requirements.iter().chain(subsets).filter_map(Requirement::percentile) {
             if !percentiles.contains(percentile) {
                 percentiles.push(percentile.clone());
@@ -146,12 +148,12 @@ impl Evidence {
     /// Creates empty evidence. `settings` is the number of settings.
     pub fn new(settings: usize) -> Evidence {
         let latencies = vec![Vec::new(); settings];
-        let ranks = vec![Cell::gap(Gap::NoData, Statistic::Median); settings];
+        let ranks = vec![Cell::missing(MissingReason::NoData, Statistic::Median); settings];
         Evidence { settings: vec![Vec::new(); settings], latencies, ranks }
     }
 
     /// Reads the runs of `aggregate` that are not yet in the evidence. Returns the settings that gained runs.
-    pub(crate) fn catch_up(&mut self, aggregate: &Aggregate, request: Questions<'_>) -> io::Result<Vec<usize>> {
+    pub(crate) fn add_new_runs(&mut self, aggregate: &Aggregate, request: AdviceRequest<'_>) -> io::Result<Vec<usize>> {
         let rank = request.rank_by.and_then(RankBy::query);
         let mut queries = request.requirements.iter().filter_map(Requirement::query).chain(rank);
         let needs_latencies = queries.any(|query| query.metric.pooled_from().is_some());
@@ -160,7 +162,7 @@ impl Evidence {
         let mut changed = Vec::new();
         for setting in 0..self.settings.len() {
             let previous_count = self.settings[setting].len();
-            for run in aggregate.runs_of(setting as u32) {
+            for run in aggregate.setting_runs(setting as u32) {
                 if self.settings[setting].binary_search_by_key(&run.seed, |sample| sample.seed).is_err() {
                     let latencies = needs_latencies.then(|| aggregate.latencies(run)).transpose()?;
                     let row = if needs_whole_row { aggregate.whole_row(run) } else { aggregate.row(run) }?;
@@ -168,7 +170,7 @@ impl Evidence {
                 }
             }
             if self.settings[setting].len() > previous_count {
-                self.rank(setting, aggregate.distributions(setting as u32), request);
+                self.update_rank(setting, aggregate.distributions(setting as u32), request);
                 changed.push(setting);
             }
         }
@@ -176,14 +178,15 @@ impl Evidence {
     }
 
     /// Estimates the pooled percentiles of a setting. `tail` is the one-sided error probability of a verdict.
-    pub(crate) fn pool(
+    pub(crate) fn pool_latencies(
         &mut self,
         aggregate: &Aggregate,
         setting: usize,
-        request: Questions<'_>,
+        request: AdviceRequest<'_>,
         tail: f64,
     ) -> io::Result<()> {
-        self.latencies[setting] = latency::of_setting(aggregate, setting as u32, &request.percentiles(), tail)?;
+        self.latencies[setting] =
+            latency::estimate_for_setting(aggregate, setting as u32, &request.percentiles(), tail)?;
         Ok(())
     }
 
@@ -191,26 +194,26 @@ impl Evidence {
     pub(crate) fn from_aggregate(
         aggregate: &Aggregate,
         settings: usize,
-        request: Questions<'_>,
+        request: AdviceRequest<'_>,
         tail: f64,
     ) -> io::Result<Evidence> {
         let mut evidence = Evidence::new(settings);
-        for setting in evidence.catch_up(aggregate, request)? {
-            evidence.pool(aggregate, setting, request, tail)?;
+        for setting in evidence.add_new_runs(aggregate, request)? {
+            evidence.pool_latencies(aggregate, setting, request, tail)?;
         }
         Ok(evidence)
     }
 
     /// Adds a run, unless its setting is out of range.
-    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: Questions<'_>) {
+    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: AdviceRequest<'_>) {
         let Some(runs) = self.settings.get_mut(run.setting as usize) else { return };
-        let Questions { requirements, rank_by } = request;
+        let AdviceRequest { requirements, rank_by } = request;
         let read = |requirement: &Requirement| requirement.read(run, row, latencies);
         let mut rank = None;
         if let Some(query) = rank_by.and_then(RankBy::query)
             && run.failed.is_none()
         {
-            let mut part = RunPart::of_row(query, run.seed, row, latencies);
+            let mut part = RunContribution::from_row(query, run.seed, row, latencies);
             // A latency percentile is pooled from the setting's distributions instead.
             if Percentile::from_query(query).is_some() {
                 part.samples = None;
@@ -218,56 +221,61 @@ impl Evidence {
             rank = Some(Box::new(part));
         }
 
-        let mut measurements = Sample {
+        let mut measurements = RunMeasurements {
             readings: requirements.iter().map(read).collect(),
-            parts: requirements
+            subset_readings: requirements
                 .iter()
-                .map(|overall| overall.parts.iter().map(|(_, part)| read(part)).collect())
+                .map(|overall| overall.subsets.iter().map(|(_, part)| read(part)).collect())
                 .collect(),
-            strain: CapacityUse::from_run(run, row),
+            capacity_use: CapacityUse::from_run(run, row),
             rank,
-            ..Sample::from_run(run, row)
+            ..RunMeasurements::from_run(run, row)
         };
         for (bound, overall) in requirements.iter().enumerate() {
             let subsets = overall
-                .parts
+                .subsets
                 .iter()
                 .enumerate()
-                .map(|(index, (_, part))| (Some(index), part, measurements.parts[bound][index]));
+                .map(|(index, (_, part))| (Some(index), part, measurements.subset_readings[bound][index]));
             for (index, requirement, reading) in
                 [(None, overall, measurements.readings[bound])].into_iter().chain(subsets)
             {
-                measurements
-                    .pooling
-                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|part| ((bound, index), part)));
+                measurements.pooling.extend(
+                    requirement.pooling_input(reading, run.seed, row, latencies).map(|part| ((bound, index), part)),
+                );
             }
         }
         runs.insert(runs.partition_point(|other| other.seed < run.seed), measurements);
     }
 
-    fn rank(&mut self, setting: usize, merged: Option<&Distributions>, request: Questions<'_>) {
+    fn update_rank(&mut self, setting: usize, merged: Option<&Distributions>, request: AdviceRequest<'_>) {
         let Some(query) = request.rank_by.and_then(RankBy::query) else { return };
         let pooled = Percentile::from_query(query)
             .zip(merged)
-            .and_then(|(percentile, merged)| Latency::cell_of(&percentile, merged));
+            .and_then(|(percentile, merged)| PooledLatency::point_estimate(&percentile, merged));
         let runs: Vec<_> = self.settings[setting].iter().filter_map(|run| run.rank.as_deref().cloned()).collect();
-        self.ranks[setting] =
-            pooled.unwrap_or_else(|| reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }));
+        self.ranks[setting] = pooled.unwrap_or_else(|| {
+            reduce(&query.metric, &runs, ReduceOptions { skip_intervals: true, ..ReduceOptions::default() })
+        });
     }
 }
 
 /// Returns the pooled percentile of all clients in a window, if it was estimated and has enough operations.
-pub(crate) fn pooled_in<'a>(latencies: &'a [Latency], window: &str, metric: &Metric) -> Option<&'a Latency> {
+pub(crate) fn find_pooled<'a>(
+    latencies: &'a [PooledLatency],
+    window: &str,
+    metric: &Metric,
+) -> Option<&'a PooledLatency> {
     latencies.iter().find(|latency| {
         let Percentile { population, metric: measured, .. } = &latency.percentile;
         let is_match = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();
-        measured == metric && is_match && latency.has_samples()
+        measured == metric && is_match && latency.has_enough_samples()
     })
 }
 
 /// The latencies by which runs are compared: for reads and for writes, the highest percentile that all runs have.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Latencies {
+pub struct ComparedLatencies {
     /// [`BEFORE`] if that window has enough operations, since timeouts during a fault would hide the normal latency.
     /// Otherwise [`ALL`].
     pub window: &'static str,
@@ -277,9 +285,9 @@ pub struct Latencies {
     pub notes: Vec<String>,
 }
 
-impl Latencies {
+impl ComparedLatencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
-    pub fn common_to(settings: &[impl AsRef<[Sample]>]) -> Latencies {
+    pub fn common_to(settings: &[impl AsRef<[RunMeasurements]>]) -> ComparedLatencies {
         let runs: Vec<_> = settings.iter().flat_map(AsRef::as_ref).filter(|run| !run.failed).collect();
         let has_any = |op: OpClass| runs.iter().any(|run| run.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
@@ -288,7 +296,7 @@ impl Latencies {
         let comparable_count =
             |window: &str| ops.iter().filter(|op| highest_common_percentile(&runs, window, **op).is_some()).count();
         let window = if comparable_count(BEFORE) >= comparable_count(ALL).max(1) { BEFORE } else { ALL };
-        let mut compared = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
+        let mut compared = ComparedLatencies { window, metrics: Vec::new(), notes: Vec::new() };
         for op in ops.iter().copied() {
             let stat = highest_common_percentile(&runs, window, op);
             let op_name = op.as_str();
@@ -297,7 +305,7 @@ impl Latencies {
                 Some(Stat::P999) => None,
                 Some(stat) => Some(format!(
                     "{} of {op_name}s is used: single runs have too few samples for P99.9",
-                    percentile(stat)
+                    percentile_label(stat)
                 )),
                 None => Some(format!("the latency of {op_name}s is not compared: too few samples in some runs")),
             });
@@ -312,7 +320,7 @@ impl Latencies {
 }
 
 /// Returns the label of one of the percentiles in [`ComparedLatencies`].
-pub(super) fn percentile(stat: Stat) -> &'static str {
+pub(super) fn percentile_label(stat: Stat) -> &'static str {
     match stat {
         Stat::P999 => "P99.9",
         Stat::P99 => "P99",
@@ -321,7 +329,7 @@ pub(super) fn percentile(stat: Stat) -> &'static str {
 }
 
 /// Returns a warning that the sweep's metrics may be too optimistic, if runs ended before recovery from a fault.
-pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
+pub(crate) fn recovery_warnings(evidence: &Evidence) -> Vec<String> {
     let runs = || evidence.settings.iter().flatten();
     let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
     let prefix = if faults.len() == runs().count() {
@@ -335,18 +343,20 @@ pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
 impl Harm {
     /// Sums one kind of harm over the runs of a setting. Returns `None` if no run had operations that it could affect.
     #[doc(hidden)]
-    pub fn of(setting: usize, kind: HarmKind, measurements: &[Sample]) -> Option<Harm> {
-        let runs: Vec<Events> = measurements.iter().filter_map(|run| run.harm(kind)).collect();
-        Harm::of_runs(setting, kind, &runs, measurements.first()?.sample)
+    pub fn of(setting: usize, kind: HarmKind, measurements: &[RunMeasurements]) -> Option<Harm> {
+        let runs: Vec<EventCount> = measurements.iter().filter_map(|run| run.harm(kind)).collect();
+        Harm::from_runs(setting, kind, &runs, measurements.first()?.sample_factor)
     }
 }
 
 /// Returns the total harms of a sweep, ordered by setting and then by kind.
-pub fn harms(evidence: &Evidence) -> Vec<Harm> {
+pub fn total_harms(evidence: &Evidence) -> Vec<Harm> {
     let settings = evidence.settings.iter().enumerate();
     settings.flat_map(|(setting, runs)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, runs))).flatten().collect()
 }
 
-fn highest_common_percentile(runs: &[&Sample], window: &str, op: OpClass) -> Option<Stat> {
-    STATS.into_iter().find(|stat| runs.iter().all(|run| run.latency(window, &op.latency_metric(*stat)).is_some()))
+fn highest_common_percentile(runs: &[&RunMeasurements], window: &str, op: OpClass) -> Option<Stat> {
+    COMPARED_PERCENTILES
+        .into_iter()
+        .find(|stat| runs.iter().all(|run| run.latency(window, &op.latency_metric(*stat)).is_some()))
 }

@@ -7,12 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::axes::Contender;
 pub use super::dominance::dominators;
-use super::dominance::{Contest, Criterion, Lead, MARGIN};
-use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile, pooled_in};
+use super::dominance::{Advantage, Criterion, MARGIN, PairwiseComparison};
+use super::evidence::{
+    AdviceRequest, ComparedLatencies, Evidence, RunMeasurements, WINDOWS, find_pooled, percentile_label,
+};
 use super::ranking::{RankBy, Ranking};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, TAIL};
+use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
 use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
 use crate::kernel::sort;
@@ -22,7 +24,7 @@ use crate::measure::metrics::OpClass;
 use crate::scenario::Loaded;
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.
-const DOMINATORS_MAX: usize = 10;
+const MAX_DOMINATORS: usize = 10;
 
 const UNAVAILABILITY: &str = "unavailability";
 
@@ -67,13 +69,13 @@ record! {
         /// The settings that are not on the frontier.
         pub dominated: Vec<DominatedSetting>,
         /// False if there are too few seeds or no latency, so that nothing could be compared.
-        pub conclusive: bool [Later],
+        pub conclusive: bool [Defaulted],
         /// The reasons why slower settings are on the frontier.
-        pub trade_offs: Vec<TradeOff> [Later],
+        pub trade_offs: Vec<TradeOff> [Defaulted],
         /// For each group of competing settings, a sentence that lists those on the frontier.
-        pub statements: Vec<String> [Later],
+        pub statements: Vec<String> [Defaulted],
         /// Notes on how the settings were compared.
-        pub notes: Vec<String> [Later],
+        pub notes: Vec<String> [Defaulted],
     }
 }
 
@@ -85,11 +87,11 @@ keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 /// # Errors
 /// Fails if a row cannot be read.
 pub fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
-    let request = Questions { requirements: &[], rank_by: None };
-    let evidence =
-        Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL).map_err(|error| error.to_string())?;
+    let request = AdviceRequest { requirements: &[], rank_by: None };
+    let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL_95)
+        .map_err(|error| error.to_string())?;
     let seed = aggregate.seeds().first().copied().unwrap_or(loaded.base.seed.0);
-    Ok(Frontier::of(&Contender::all(loaded, seed)?, &evidence))
+    Ok(Frontier::of(&Contender::for_all_settings(loaded, seed)?, &evidence))
 }
 
 impl Frontier {
@@ -97,15 +99,15 @@ impl Frontier {
     /// measured.
     #[doc(hidden)]
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
-        Frontier::ranked(contenders, evidence, None)
+        Frontier::with_ranking(contenders, evidence, None)
     }
 
     /// Computes the frontier, where a setting cannot dominate another that ranks better according to `by`.
-    pub(crate) fn ranked(contenders: &[Contender], evidence: &Evidence, by: Option<&RankBy>) -> Option<Frontier> {
+    pub(crate) fn with_ranking(contenders: &[Contender], evidence: &Evidence, by: Option<&RankBy>) -> Option<Frontier> {
         let ranking = by.map(|_| Ranking::new(contenders, evidence, by));
-        let groups = groups(contenders);
-        let latencies = Latencies::common_to(&evidence.settings);
-        let measures = Measure::all(&latencies, evidence);
+        let groups = competing_groups(contenders);
+        let latencies = ComparedLatencies::common_to(&evidence.settings);
+        let measures = ComparisonMetric::select(&latencies, evidence);
         // The best setting in one case says nothing about the other cases.
         let has_cases = contenders.iter().any(|contender| contender.case.is_some());
         if has_cases || groups.is_empty() || measures.is_empty() || evidence.settings.iter().any(Vec::is_empty) {
@@ -114,12 +116,12 @@ impl Frontier {
         let seeds = evidence.settings.iter().map(Vec::len).max().unwrap_or(0);
         let obstacle = if latencies.metrics.is_empty() {
             Some("the runs have too few operations to compare latency".into())
-        } else if seeds < SEEDS_MIN {
-            Some(format!("it takes {SEEDS_MIN} seeds to compare settings, not {seeds}"))
+        } else if seeds < MIN_SEEDS {
+            Some(format!("it takes {MIN_SEEDS} seeds to compare settings, not {seeds}"))
         } else {
             None
         };
-        let columns = measures.iter().map(Measure::column).collect();
+        let columns = measures.iter().map(ComparisonMetric::column).collect();
         let mut frontier =
             Frontier { of: columns, window: latencies.window, conclusive: obstacle.is_none(), ..Frontier::default() };
         if let Some(obstacle) = obstacle {
@@ -128,10 +130,10 @@ impl Frontier {
         } else {
             let mut cites_unavailability = false;
             for members in &groups {
-                cites_unavailability |=
-                    Group::new(members, contenders, evidence, &measures, ranking.as_ref()).compare(&mut frontier);
+                cites_unavailability |= CompetingGroup::new(members, contenders, evidence, &measures, ranking.as_ref())
+                    .add_to_frontier(&mut frontier);
             }
-            frontier.notes = notes(&latencies, seeds);
+            frontier.notes = comparison_notes(&latencies, seeds);
             if cites_unavailability {
                 frontier
                     .notes
@@ -145,7 +147,7 @@ impl Frontier {
     }
 }
 
-fn notes(latencies: &Latencies, seeds: usize) -> Vec<String> {
+fn comparison_notes(latencies: &ComparedLatencies, seeds: usize) -> Vec<String> {
     let rule = format!(
         "a setting dominates another if it promises as much, did no more harm, is not slower, and is more than 5% better \
          in something, at 95 % confidence over {}",
@@ -155,7 +157,7 @@ fn notes(latencies: &Latencies, seeds: usize) -> Vec<String> {
 }
 
 /// Groups the settings that have equal conditions, in order. Groups with a single setting are dropped.
-fn groups(contenders: &[Contender]) -> Vec<Vec<usize>> {
+fn competing_groups(contenders: &[Contender]) -> Vec<Vec<usize>> {
     let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (setting, contender) in contenders.iter().enumerate() {
         groups.entry(&contender.conditions).or_default().push(setting);
@@ -167,65 +169,66 @@ fn groups(contenders: &[Contender]) -> Vec<Vec<usize>> {
 
 /// A metric by which settings are compared.
 #[derive(Clone, PartialEq, Debug)]
-enum Measure {
+enum ComparisonMetric {
     Latency(&'static str, Metric),
     Harm(HarmKind),
     Unavailability,
 }
 
-impl Measure {
-    fn all(latencies: &Latencies, evidence: &Evidence) -> Vec<Measure> {
-        let any_run = |measure: &Measure, is_wanted: fn(f64) -> bool| {
+impl ComparisonMetric {
+    fn select(latencies: &ComparedLatencies, evidence: &Evidence) -> Vec<ComparisonMetric> {
+        let any_run = |measure: &ComparisonMetric, is_wanted: fn(f64) -> bool| {
             evidence.settings.iter().flatten().any(|run| measure.value_in(run).is_some_and(is_wanted))
         };
         let latency_measures =
-            latencies.metrics.iter().map(|metric| Measure::Latency(latencies.window, metric.clone()));
+            latencies.metrics.iter().map(|metric| ComparisonMetric::Latency(latencies.window, metric.clone()));
         // Compare lost writes only if there are any: each added criterion makes the significance test stricter.
-        let lost = Some(Measure::Harm(HarmKind::LostWrites)).filter(|lost| any_run(lost, |fraction| fraction > 0.0));
-        let others = [Measure::Harm(HarmKind::StaleReads), Measure::Unavailability];
+        let lost =
+            Some(ComparisonMetric::Harm(HarmKind::LostWrites)).filter(|lost| any_run(lost, |fraction| fraction > 0.0));
+        let others = [ComparisonMetric::Harm(HarmKind::StaleReads), ComparisonMetric::Unavailability];
         latency_measures.chain(lost).chain(others.into_iter().filter(|measure| any_run(measure, |_| true))).collect()
     }
 
-    fn value_in(&self, run: &Sample) -> Option<f64> {
+    fn value_in(&self, run: &RunMeasurements) -> Option<f64> {
         match self {
-            Measure::Latency(window, metric) => run.latency(window, metric),
-            Measure::Harm(kind) => run.harm(*kind).map(Events::fraction),
-            Measure::Unavailability => run.unavailability,
+            ComparisonMetric::Latency(window, metric) => run.latency(window, metric),
+            ComparisonMetric::Harm(kind) => run.harm(*kind).map(EventCount::fraction),
+            ComparisonMetric::Unavailability => run.unavailability,
         }
     }
 
     fn column(&self) -> String {
         match self {
-            Measure::Latency(_, metric) => metric.column(),
-            Measure::Harm(HarmKind::LostWrites) => Metric::LostFraction.column(),
-            Measure::Harm(_) => Metric::StaleFraction.column(),
-            Measure::Unavailability => UNAVAILABILITY.into(),
+            ComparisonMetric::Latency(_, metric) => metric.column(),
+            ComparisonMetric::Harm(HarmKind::LostWrites) => Metric::LostFraction.column(),
+            ComparisonMetric::Harm(_) => Metric::StaleFraction.column(),
+            ComparisonMetric::Unavailability => UNAVAILABILITY.into(),
         }
     }
 }
 
 /// A setting with the totals by which it is compared within its group.
-struct Member<'a> {
+struct SettingTotals<'a> {
     number: u32,
     contender: &'a Contender,
     /// The total of each harm over all runs, in the order of [`HarmKind::ALL`].
-    harms: [Events; 3],
+    harms: [EventCount; 3],
     runs_with_loss: usize,
     /// See [`Ranking::key`].
     rank_key: f64,
     /// The mean of `RunMeasurements::other_permanent_harm` over the runs.
-    other_damage: f64,
+    other_permanent_harm: f64,
     /// The mean over the runs.
     unavailability: f64,
     /// The compared latencies, pooled over all runs.
-    pooled: Vec<Option<f64>>,
+    pooled_latencies: Vec<Option<f64>>,
 }
 
-impl Member<'_> {
+impl SettingTotals<'_> {
     /// Returns why this setting cannot dominate `other`, however fast its typical run is.
-    fn shortfall(&self, other: &Member<'_>) -> Option<&'static str> {
+    fn dominance_blocker(&self, other: &SettingTotals<'_>) -> Option<&'static str> {
         const WORSE: [&str; 3] = ["lost more writes", "had more stale reads", "had more failed operations"];
-        if let Some(weakness) = self.contender.shortfall(other.contender) {
+        if let Some(weakness) = self.contender.first_weakness(other.contender) {
             return Some(weakness);
         }
         for ((harm, theirs), reason) in self.harms.iter().zip(&other.harms).zip(WORSE) {
@@ -237,10 +240,14 @@ impl Member<'_> {
         }
 
         // Ratios of typical runs would hide a few very bad runs.
-        let mut pooled = self.pooled.iter().zip(&other.pooled).filter_map(|(latency, theirs)| latency.zip(*theirs));
+        let mut pooled = self
+            .pooled_latencies
+            .iter()
+            .zip(&other.pooled_latencies)
+            .filter_map(|(latency, theirs)| latency.zip(*theirs));
         if self.unavailability > MARGIN * other.unavailability {
             Some(WORSE[2])
-        } else if self.other_damage > MARGIN * other.other_damage {
+        } else if self.other_permanent_harm > MARGIN * other.other_permanent_harm {
             Some("lost or resurrected more data")
         } else if pooled.any(|(latency, theirs)| latency > MARGIN * theirs) {
             Some("is slower over all runs together")
@@ -253,60 +260,68 @@ impl Member<'_> {
 }
 
 /// A group of settings that are compared with one another.
-struct Group<'a> {
-    members: Vec<Member<'a>>,
-    measures: &'a [Measure],
-    contest: Contest,
+struct CompetingGroup<'a> {
+    members: Vec<SettingTotals<'a>>,
+    measures: &'a [ComparisonMetric],
+    comparison: PairwiseComparison,
 }
 
-impl<'a> Group<'a> {
+impl<'a> CompetingGroup<'a> {
     fn new(
         settings: &[usize],
         contenders: &'a [Contender],
         evidence: &Evidence,
-        measures: &'a [Measure],
+        measures: &'a [ComparisonMetric],
         ranking: Option<&Ranking<'_>>,
-    ) -> Group<'a> {
+    ) -> CompetingGroup<'a> {
         let runs: Vec<_> = settings.iter().map(|setting| &evidence.settings[*setting][..]).collect();
-        let comparison =
-            Contest::new(measures.iter().map(|measure| criterion(measure, &runs)).collect(), settings.len());
+        let comparison = PairwiseComparison::new(
+            measures.iter().map(|measure| build_criterion(measure, &runs)).collect(),
+            settings.len(),
+        );
 
         let mut members = Vec::new();
         for (&setting, samples) in settings.iter().zip(runs) {
             let harms = HarmKind::ALL
-                .map(|kind| Events::sum(&samples.iter().filter_map(|run| run.harm(kind)).collect::<Vec<_>>()));
+                .map(|kind| EventCount::sum(&samples.iter().filter_map(|run| run.harm(kind)).collect::<Vec<_>>()));
             let failure_rates: Vec<f64> = samples.iter().filter_map(|run| run.unavailability).collect();
             let pooled = measures.iter().map(|measure| match measure {
-                Measure::Latency(window, metric) => {
-                    Some(pooled_in(evidence.latencies.get(setting)?, window, metric)?.value)
+                ComparisonMetric::Latency(window, metric) => {
+                    Some(find_pooled(evidence.latencies.get(setting)?, window, metric)?.value)
                 }
                 _ => None,
             });
-            members.push(Member {
+            members.push(SettingTotals {
                 number: setting as u32,
                 rank_key: ranking.map_or(0.0, |ranking| ranking.key(setting)),
                 contender: &contenders[setting],
                 harms,
                 runs_with_loss: samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count(),
-                other_damage: samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum(),
+                other_permanent_harm: samples
+                    .iter()
+                    .map(|run| run.other_permanent_harm as f64 / samples.len() as f64)
+                    .sum(),
                 unavailability: failure_rates.iter().sum::<f64>() / failure_rates.len().max(1) as f64,
-                pooled: pooled.collect(),
+                pooled_latencies: pooled.collect(),
             });
         }
-        Group { members, measures, contest: comparison }
+        CompetingGroup { members, measures, comparison }
     }
 
     /// Adds the group's settings to `frontier`. Returns whether unavailability is a reason why any setting is
     /// dominated.
-    fn compare(&self, frontier: &mut Frontier) -> bool {
+    fn add_to_frontier(&self, frontier: &mut Frontier) -> bool {
         let members = &self.members;
-        let scores: Vec<f64> = (0..members.len()).map(|member| self.contest.score(member)).collect();
+        let scores: Vec<f64> = (0..members.len()).map(|member| self.comparison.score(member)).collect();
         let mut rivals: Vec<usize> = (0..members.len()).collect();
         sort::by(&mut rivals, |a, b| scores[*a].total_cmp(&scores[*b]).then(a.cmp(b)));
         let dominators = (0..members.len()).map(|index| {
             let may_dominate =
-                rivals.iter().copied().filter(|rival| members[*rival].shortfall(&members[index]).is_none());
-            may_dominate.filter(|rival| !self.contest.leads(*rival, index).is_empty()).take(DOMINATORS_MAX).collect()
+                rivals.iter().copied().filter(|rival| members[*rival].dominance_blocker(&members[index]).is_none());
+            may_dominate
+                .filter(|rival| !self.comparison.advantages(*rival, index).is_empty())
+                .take(MAX_DOMINATORS)
+                .collect()
         });
         let dominators: Vec<Vec<usize>> = dominators.collect();
         let mut best = Vec::new();
@@ -319,13 +334,14 @@ impl<'a> Group<'a> {
             };
             let mut by: Vec<u32> = by.iter().map(|rival| members[*rival].number).collect();
             sort::ascending(&mut by);
-            let advantages = self.contest.leads(*cited, index);
-            cites_unavailability |=
-                advantages.iter().any(|advantage| self.measures[advantage.criterion] == Measure::Unavailability);
+            let advantages = self.comparison.advantages(*cited, index);
+            cites_unavailability |= advantages
+                .iter()
+                .any(|advantage| self.measures[advantage.criterion] == ComparisonMetric::Unavailability);
             frontier.dominated.push(DominatedSetting {
                 setting: members[index].number,
                 by,
-                text: self.reason(*cited, index),
+                text: self.dominance_reason(*cited, index),
             });
         }
         frontier.best.extend(best.iter().map(|member| member.number));
@@ -347,9 +363,10 @@ impl<'a> Group<'a> {
     fn trade_off(&self, rival: usize, index: usize) -> Option<TradeOff> {
         let faster = &self.members[rival];
         let member = &self.members[index];
-        let weakness = faster.shortfall(member)?;
-        let is_latency = |advantage: &Lead| matches!(self.measures[advantage.criterion], Measure::Latency(..));
-        if !self.contest.leads(rival, index).iter().any(is_latency) {
+        let weakness = faster.dominance_blocker(member)?;
+        let is_latency =
+            |advantage: &Advantage| matches!(self.measures[advantage.criterion], ComparisonMetric::Latency(..));
+        if !self.comparison.advantages(rival, index).iter().any(is_latency) {
             return None;
         }
         Some(TradeOff {
@@ -361,13 +378,13 @@ impl<'a> Group<'a> {
 
     /// Explains why `winner` dominates `loser`. Latencies are given as ratios, so that the text agrees with any table
     /// of them.
-    fn reason(&self, winner: usize, loser: usize) -> String {
+    fn dominance_reason(&self, winner: usize, loser: usize) -> String {
         let better = &self.members[winner];
         let worse = &self.members[loser];
-        let reason = |advantage: Lead| match &self.measures[advantage.criterion] {
-            Measure::Latency(_, metric) => {
+        let reason = |advantage: Advantage| match &self.measures[advantage.criterion] {
+            ComparisonMetric::Latency(_, metric) => {
                 let (op, stat) = &OpClass::from_latency_metric(metric).expect("settings are compared by percentiles");
-                let name = format!("in a typical run its {} {} with failures", op.as_str(), percentile(*stat));
+                let name = format!("in a typical run its {} {} with failures", op.as_str(), percentile_label(*stat));
                 let ratio = exp(advantage.log_ratio);
                 if ratio < 2.0 {
                     format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
@@ -375,15 +392,15 @@ impl<'a> Group<'a> {
                     format!("{name} is {} times as high", round_significant(ratio, 2))
                 }
             }
-            Measure::Harm(kind) => {
+            ComparisonMetric::Harm(kind) => {
                 let [worse_count, better_count] =
                     [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
-                let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
+                let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < MIN_RUNS_WITH_EVENTS;
                 let caveat = if is_uncertain { " (these seeds may have missed a rare large loss)" } else { "" };
                 format!("{worse_count} {} against {better_count}{caveat}", kind.words())
             }
-            Measure::Unavailability => {
+            ComparisonMetric::Unavailability => {
                 format!(
                     "{UNAVAILABILITY} {} against {}",
                     precise_percent(worse.unavailability),
@@ -391,13 +408,13 @@ impl<'a> Group<'a> {
                 )
             }
         };
-        let reasons: Vec<String> = self.contest.leads(winner, loser).into_iter().map(reason).collect();
+        let reasons: Vec<String> = self.comparison.advantages(winner, loser).into_iter().map(reason).collect();
         format!("{} is dominated by {}: {}", worse.contender.name, better.contender.name, reasons.join(", "))
     }
 }
 
 /// Collects a metric from the runs of each setting, paired by seed.
-fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
+fn build_criterion(measure: &ComparisonMetric, settings: &[&[RunMeasurements]]) -> Criterion {
     let seeds: BTreeSet<u64> = settings.iter().copied().flatten().map(|run| run.seed).collect();
     let mut numbers = Numbers::new();
     for runs in settings {
@@ -405,9 +422,9 @@ fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
     }
 
     let kind = match measure {
-        Measure::Latency(..) => return Criterion::latency(&numbers),
-        Measure::Harm(kind) => *kind,
-        Measure::Unavailability => HarmKind::FailedOperations,
+        ComparisonMetric::Latency(..) => return Criterion::latency(&numbers),
+        ComparisonMetric::Harm(kind) => *kind,
+        ComparisonMetric::Unavailability => HarmKind::FailedOperations,
     };
     let mut max_operations = Vec::new();
     for seed in seeds {
@@ -417,6 +434,6 @@ fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
     Criterion::harm(&numbers, &max_operations)
 }
 
-fn run_with_seed(runs: &[Sample], seed: u64) -> Option<&Sample> {
+fn run_with_seed(runs: &[RunMeasurements], seed: u64) -> Option<&RunMeasurements> {
     Some(&runs[runs.binary_search_by_key(&seed, |run| run.seed).ok()?])
 }

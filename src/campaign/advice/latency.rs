@@ -4,7 +4,7 @@ use std::io;
 
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::{Events, TAIL};
+use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::quantile::PooledQuantile;
 use crate::check::expectation::Query;
@@ -13,13 +13,13 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
 /// A pooled latency percentile in milliseconds. A value or interval end that falls among failed operations is infinite.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Latency {
+pub struct PooledLatency {
     /// The percentile and the operations that it covers.
     pub percentile: Percentile,
     /// The estimate.
     pub value: f64,
     /// The number of failed or unfinished operations, out of all operations of all runs.
-    pub failed: Events,
+    pub failed: EventCount,
     /// The 95 % confidence interval; `None` for a single run.
     pub interval: Option<(f64, f64)>,
     /// The wider interval at the confidence level that verdicts use.
@@ -28,86 +28,90 @@ pub struct Latency {
     pub(crate) cell: Cell,
 }
 
-impl Latency {
+impl PooledLatency {
     /// Returns the estimate without an interval, from the merged distributions of all runs.
-    pub(crate) fn cell_of(percentile: &Percentile, merged: &Distributions) -> Option<Cell> {
-        Some(PooledQuantile::new(&percentile.metric, merged.times(percentile)?)?.of_latency(&percentile.metric, TAIL))
+    pub(crate) fn point_estimate(percentile: &Percentile, merged: &Distributions) -> Option<Cell> {
+        Some(
+            PooledQuantile::new(&percentile.metric, merged.ranked_latencies(percentile)?)?
+                .to_latency_cell(&percentile.metric, TAIL_95),
+        )
     }
 
     /// Returns whether there are enough operations for this percentile, by the rule used for a single run.
-    pub fn has_samples(&self) -> bool {
+    pub fn has_enough_samples(&self) -> bool {
         self.failed.operations >= self.percentile.metric.samples_needed()
     }
 }
 
 /// Estimates percentiles from the merged histograms of several runs, and their intervals from the individual runs.
 pub struct Estimator<'a> {
-    parts: Vec<(Percentile, PooledQuantile<'a>)>,
+    quantiles: Vec<(Percentile, PooledQuantile<'a>)>,
 }
 
 impl<'a> Estimator<'a> {
     /// Creates an estimator for the percentiles that have operations in the `merged` histograms.
     pub fn new(percentiles: Vec<Percentile>, merged: &'a Distributions) -> Estimator<'a> {
         let prepare = |percentile: Percentile| {
-            PooledQuantile::new(&percentile.metric, merged.times(&percentile)?).map(|pooled| (percentile, pooled))
+            PooledQuantile::new(&percentile.metric, merged.ranked_latencies(&percentile)?)
+                .map(|pooled| (percentile, pooled))
         };
-        Estimator { parts: percentiles.into_iter().filter_map(prepare).collect() }
+        Estimator { quantiles: percentiles.into_iter().filter_map(prepare).collect() }
     }
 
     /// Adds one run.
     pub fn add(&mut self, run: &Distributions) {
-        for (percentile, pooled) in &mut self.parts {
-            if let Some(times) = run.times(percentile) {
-                pooled.add(times);
+        for (percentile, pooled) in &mut self.quantiles {
+            if let Some(times) = run.ranked_latencies(percentile) {
+                pooled.add_run(times);
             }
         }
     }
 
     /// Computes the estimates and intervals. `tail` is the one-sided error probability of a verdict.
-    pub fn finish(self, tail: f64) -> Vec<Latency> {
+    pub fn finish(self, tail: f64) -> Vec<PooledLatency> {
         let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
-            let cell = pooled.cell(TAIL);
-            let failed = Events { count: pooled.times.failed, operations: pooled.times.total_count() };
-            Latency {
+            let cell = pooled.to_cell(TAIL_95);
+            let failed = EventCount { count: pooled.latencies.failed, operations: pooled.latencies.total_count() };
+            PooledLatency {
                 value: cell.value.unwrap_or(f64::INFINITY),
                 failed,
                 interval: cell.interval,
                 joint_interval: pooled.interval(tail),
-                cell: pooled.latency_cell(&percentile.metric, || cell),
+                cell: pooled.to_latency_cell_with(&percentile.metric, || cell),
                 percentile,
             }
         };
-        self.parts.into_iter().map(latency).collect()
+        self.quantiles.into_iter().map(latency).collect()
     }
 }
 
 /// Estimates a setting's bounded percentiles, and the standard percentiles of each window with stored latencies.
-pub(super) fn of_setting(
+pub(super) fn estimate_for_setting(
     aggregate: &Aggregate,
     setting: u32,
     bounded: &[Percentile],
     tail: f64,
-) -> io::Result<Vec<Latency>> {
+) -> io::Result<Vec<PooledLatency>> {
     let Some(merged) = aggregate.distributions(setting) else { return Ok(Vec::new()) };
     let mut percentiles = bounded.to_vec();
-    for population in merged
-        .populations()
-        .filter(|population| OPS.contains(&population.class()) && population.client.is_none() && !population.from_sent)
-    {
+    for population in merged.populations().filter(|population| {
+        COMPARED_OPS.contains(&population.class()) && population.client.is_none() && !population.from_sent
+    }) {
         let class = population.class();
-        let success_metrics = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single_op()?, stat)));
-        let metrics = STATS.into_iter().map(|stat| class.latency_metric(stat)).chain(success_metrics);
+        let success_metrics =
+            COMPARED_PERCENTILES.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single_op()?, stat)));
+        let metrics = COMPARED_PERCENTILES.into_iter().map(|stat| class.latency_metric(stat)).chain(success_metrics);
         let to_percentile = |metric| Percentile::from_query(&Query { metric, narrow: population.narrow() });
         percentiles.extend(metrics.filter_map(to_percentile).filter(|percentile| !bounded.contains(percentile)));
     }
     let mut estimator = Estimator::new(percentiles, merged);
-    for run in aggregate.runs_of(setting) {
+    for run in aggregate.setting_runs(setting) {
         estimator.add(&*aggregate.latencies(run)?);
     }
     Ok(estimator.finish(tail))
 }
 
-pub(crate) const OPS: [OpClass; 4] = [
+pub(crate) const COMPARED_OPS: [OpClass; 4] = [
     OpClass::Single(MetricOp::Get),
     OpClass::Single(MetricOp::Put),
     OpClass::Single(MetricOp::Update),
@@ -115,4 +119,4 @@ pub(crate) const OPS: [OpClass; 4] = [
 ];
 
 /// The percentiles by which latencies are compared, in order of preference.
-pub(crate) const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
+pub(crate) const COMPARED_PERCENTILES: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];

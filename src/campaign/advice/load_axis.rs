@@ -3,7 +3,7 @@
 use super::axes::Role;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
-use crate::scenario::sweep::{points_of, written_name};
+use crate::scenario::sweep::{original_axis_name, points_of};
 
 /// The position of a setting on the load axis.
 #[derive(Clone, PartialEq, Debug)]
@@ -12,15 +12,15 @@ pub struct LoadPoint {
     /// A label such as `2500/s`, or `clients=8` for a plain number.
     pub(super) label: String,
     /// The setting's values on the other axes. Settings that share them form one curve over load.
-    pub(super) line: String,
+    pub(super) curve: String,
 }
 
 /// Returns the index and unit of the numeric load axis that has the most values.
 pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
     let numeric =
-        axes.iter().enumerate().filter(|(_, axis)| Role::of(axis) == Role::Load).filter_map(|(index, axis)| {
+        axes.iter().enumerate().filter(|(_, axis)| Role::from_axis(axis) == Role::Load).filter_map(|(index, axis)| {
             let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-            Some((labels.len(), index, AxisUnit::of(&labels)?))
+            Some((labels.len(), index, AxisUnit::detect(&labels)?))
         });
     numeric.filter(|(count, ..)| *count > 1).max_by_key(|(count, ..)| *count).map(|(_, index, unit)| (index, unit))
 }
@@ -28,12 +28,12 @@ pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
 impl LoadPoint {
     /// Locates the setting with these labels, one for each axis, on the [`load_axis`].
     pub fn from_labels(axes: &[Axis], labels: &[String], (index, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
-        let describe = |index: usize| format!("{}={}", written_name(&axes[index].name), labels[index]);
+        let describe = |index: usize| format!("{}={}", original_axis_name(&axes[index].name), labels[index]);
         let others = (0..labels.len()).filter(|other| *other != index);
         Some(LoadPoint {
-            load: unit.number(labels.get(index)?)?,
+            load: unit.parse_value(labels.get(index)?)?,
             label: if unit == AxisUnit::PerSecond { labels[index].clone() } else { describe(index) },
-            line: others.map(describe).collect::<Vec<_>>().join(" "),
+            curve: others.map(describe).collect::<Vec<_>>().join(" "),
         })
     }
 }

@@ -26,7 +26,7 @@ record! {
 }
 
 /// A setting on a load curve, with its verdicts.
-struct Step<'a> {
+struct LoadStep<'a> {
     setting: usize,
     point: &'a LoadPoint,
     fits: &'a [BoundFit],
@@ -35,32 +35,32 @@ struct Step<'a> {
 impl Contender {
     /// Returns whether the sweep's only axis is a numeric load axis.
     pub(super) fn has_only_load_axis(&self) -> bool {
-        self.load_point.as_ref().is_some_and(|point| point.line.is_empty())
+        self.load_point.as_ref().is_some_and(|point| point.curve.is_empty())
     }
 }
 
 /// Returns the load limit of each bound, lowest first. If there are other axes, returns only the lowest limit for each
 /// combination of their values.
 pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
-    let mut curves: BTreeMap<&str, Vec<Step<'_>>> = BTreeMap::new();
+    let mut curves: BTreeMap<&str, Vec<LoadStep<'_>>> = BTreeMap::new();
     for fit in &answer.settings {
         let Some(point) = &contenders[fit.setting].load_point else { continue };
-        curves.entry(&point.line).or_default().push(Step { setting: fit.setting, point, fits: &fit.bounds });
+        curves.entry(&point.curve).or_default().push(LoadStep { setting: fit.setting, point, fits: &fit.bounds });
     }
-    let mut curves: Vec<Vec<Step<'_>>> = curves.into_values().collect();
+    let mut curves: Vec<Vec<LoadStep<'_>>> = curves.into_values().collect();
     sort::by_key(&mut curves, |steps| steps.iter().map(|step| step.setting).min());
     let has_several_curves = curves.len() > 1;
     let mut limits = Vec::new();
     for mut steps in curves {
         sort::by(&mut steps, |a, b| a.point.load.total_cmp(&b.point.load));
         let mut curve_limits: Vec<LoadLimit> =
-            answer.bounds.iter().enumerate().filter_map(|(index, bound)| limit(&steps, index, bound)).collect();
+            answer.bounds.iter().enumerate().filter_map(|(index, bound)| find_limit(&steps, index, bound)).collect();
         let position = |setting: Option<usize>| steps.iter().position(|step| Some(step.setting) == setting);
         sort::by_key(&mut curve_limits, |limit| (position(limit.beyond).unwrap_or(usize::MAX), position(limit.within)));
         if has_several_curves {
             curve_limits.truncate(1);
             for limit in &mut curve_limits {
-                limit.text = format!("{}: {}", steps[0].point.line, limit.text);
+                limit.text = format!("{}: {}", steps[0].point.curve, limit.text);
             }
         }
         limits.extend(curve_limits);
@@ -70,14 +70,16 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
 
 /// Finds the load at which the bound with this index starts to fail. Returns `None` if no load has a verdict or a
 /// value.
-fn limit(steps: &[Step<'_>], index: usize, bound: &Bound) -> Option<LoadLimit> {
+fn find_limit(steps: &[LoadStep<'_>], index: usize, bound: &Bound) -> Option<LoadLimit> {
     // With too few seeds for any verdict, fall back on the point estimates.
     let is_provisional = steps.iter().all(|step| step.fits[index].fit == Fit::Undecided);
-    let fit = |step: &Step<'_>| if is_provisional { guess(&step.fits[index], bound) } else { step.fits[index].fit };
+    let fit = |step: &LoadStep<'_>| {
+        if is_provisional { provisional_fit(&step.fits[index], bound) } else { step.fits[index].fit }
+    };
     let beyond = steps.iter().position(|step| fit(step) == Fit::Fails);
     let (below, above) = steps.split_at(beyond.unwrap_or(steps.len()));
     let within = below.iter().rposition(|step| fit(step) == Fit::Meets);
-    let labels = |steps: &[Step<'_>], wanted: Fit| {
+    let labels = |steps: &[LoadStep<'_>], wanted: Fit| {
         truncated_list(steps.iter().filter(|step| fit(step) == wanted).map(|step| step.point.label.as_str()), 4)
     };
     let verdict = match (within, beyond) {
@@ -105,7 +107,7 @@ fn limit(steps: &[Step<'_>], index: usize, bound: &Bound) -> Option<LoadLimit> {
 }
 
 /// Returns the verdict that the point estimate alone suggests.
-fn guess(measured: &BoundFit, bound: &Bound) -> Fit {
+fn provisional_fit(measured: &BoundFit, bound: &Bound) -> Fit {
     let value = measured.value.or(measured.failed.map(|_| f64::INFINITY));
     match value.zip(bound.limit) {
         Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,
@@ -120,7 +122,7 @@ mod tests {
     use Fit::{Fails, Meets, Undecided};
 
     /// Returns the text for an upper bound of 20, given its verdicts at loads of 1/s, 2/s and so on.
-    fn sentence(verdicts: &[(Fit, f64)]) -> Option<String> {
+    fn limit_text(verdicts: &[(Fit, f64)]) -> Option<String> {
         let fit = |(fit, value): &(Fit, f64)| {
             [BoundFit {
                 fit: *fit,
@@ -132,9 +134,9 @@ mod tests {
                 failed: None,
             }]
         };
-        let point = |load: usize| LoadPoint { load: load as f64, label: format!("{load}/s"), line: String::new() };
+        let point = |load: usize| LoadPoint { load: load as f64, label: format!("{load}/s"), curve: String::new() };
         let (fits, points): (Vec<_>, Vec<_>) = verdicts.iter().map(fit).zip((1..).map(point)).unzip();
-        let steps = (0..fits.len()).map(|setting| Step { setting, point: &points[setting], fits: &fits[setting] });
+        let steps = (0..fits.len()).map(|setting| LoadStep { setting, point: &points[setting], fits: &fits[setting] });
         let bound = Bound {
             text: "b".into(),
             expectation: 0,
@@ -145,11 +147,11 @@ mod tests {
             comparison: None,
             scope: None,
         };
-        limit(&steps.collect::<Vec<_>>(), 0, &bound).map(|limit| limit.text)
+        find_limit(&steps.collect::<Vec<_>>(), 0, &bound).map(|limit| limit.text)
     }
 
     #[test]
-    fn the_sentence_says_only_what_the_verdicts_show() {
+    fn limit_text_matches_verdicts() {
         let (met, undecided, violated) = ((Meets, 10.0), (Undecided, 21.0), (Fails, 30.0));
         for (verdicts, text) in [
             (&[met, met, violated, violated][..], "b breaks between 2/s and 3/s"),
@@ -161,7 +163,7 @@ mod tests {
             (&[violated, met, violated], "b is met only at 2/s"),
             (&[(Undecided, 19.0), undecided], "b breaks between 1/s and 2/s in the runs so far"),
         ] {
-            assert_eq!(sentence(verdicts).as_deref(), Some(text));
+            assert_eq!(limit_text(verdicts).as_deref(), Some(text));
         }
     }
 }

@@ -25,11 +25,11 @@ use super::harms::total::Harm;
 use answer::Answer;
 use axes::Contender;
 use bounds::Requirement;
-use evidence::{Evidence, Latencies, Questions, harms};
-use latency::Latency;
+use evidence::{AdviceRequest, ComparedLatencies, Evidence, total_harms};
+use latency::PooledLatency;
 use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
-use trial::Trial;
+use trial::SequentialTest;
 
 /// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]
@@ -38,9 +38,9 @@ pub struct Advice {
     /// The settings with their names.
     pub(crate) contenders: Vec<Contender>,
     /// The latency percentiles by which the settings are compared.
-    pub(crate) latencies: Latencies,
+    pub(crate) latencies: ComparedLatencies,
     /// The percentiles pooled over all runs, by setting.
-    pub(crate) pooled: Vec<Vec<Latency>>,
+    pub(crate) pooled_latencies: Vec<Vec<PooledLatency>>,
     /// The total harms, ordered by setting and then by kind.
     pub(crate) harms: Vec<Harm>,
     pub(crate) requirements: Vec<Requirement>,
@@ -53,9 +53,9 @@ pub struct Advice {
 
 impl Advice {
     /// Returns the recommended settings, including all their cases.
-    pub(crate) fn chosen(&self) -> Vec<usize> {
+    pub(crate) fn recommended_settings(&self) -> Vec<usize> {
         let Some(answer) = &self.answer else { return Vec::new() };
-        cases::candidates(&self.contenders)
+        cases::group_by_candidate(&self.contenders)
             .into_iter()
             .filter(|cases| cases.iter().any(|case| answer.best.contains(case)))
             .flatten()
@@ -66,17 +66,17 @@ impl Advice {
     pub(crate) fn new(
         contenders: Vec<Contender>,
         evidence: Evidence,
-        request: Questions<'_>,
+        request: AdviceRequest<'_>,
         sampling: Sampling,
-        test: &Trial<'_>,
+        test: &SequentialTest<'_>,
         needs_answer: bool,
     ) -> Advice {
-        let Questions { requirements, rank_by, .. } = request;
+        let AdviceRequest { requirements, rank_by, .. } = request;
         let settings = &evidence.settings;
         let has_bounds = requirements.iter().any(|requirement| requirement.query().is_some());
         let has_load_axis = contenders.iter().any(|contender| contender.load_point.is_some());
-        let is_comparable =
-            cases::candidates(&contenders).len() > 1 && (has_load_axis || settings.iter().any(|runs| runs.len() > 1));
+        let is_comparable = cases::group_by_candidate(&contenders).len() > 1
+            && (has_load_axis || settings.iter().any(|runs| runs.len() > 1));
         let has_answer =
             needs_answer || sampling == Sampling::Choice || has_bounds && is_comparable || rank_by.is_some();
         let precision = match sampling {
@@ -95,11 +95,11 @@ impl Advice {
             _ => None,
         };
         Advice {
-            answer: has_answer.then(|| answer::answer(test, &contenders, &evidence, rank_by)),
+            answer: has_answer.then(|| answer::build_answer(test, &contenders, &evidence, rank_by)),
             contenders,
-            latencies: Latencies::common_to(settings),
-            harms: harms(&evidence),
-            pooled: evidence.latencies,
+            latencies: ComparedLatencies::common_to(settings),
+            harms: total_harms(&evidence),
+            pooled_latencies: evidence.latencies,
             requirements: requirements.to_vec(),
             precision,
             sampling,

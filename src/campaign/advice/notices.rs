@@ -5,11 +5,12 @@ use std::io;
 
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Fit, SettingFit};
-use crate::campaign::advice::cases::candidates;
+use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeSubject};
 use crate::campaign::runs::notices::load::{
-    RESOURCES, SATURATED, STRAINED, in_windows, saturation, utilization_subject, whole_percent,
+    HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, describe_saturation, format_whole_percent, format_windows,
+    utilization_subject,
 };
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
@@ -20,46 +21,47 @@ use crate::scenario::{Loaded, Setting};
 ///
 /// # Errors
 /// Fails if rows stored outside memory cannot be read.
-pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut Advice) -> io::Result<Vec<Notice>> {
+pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut Advice) -> io::Result<Vec<Notice>> {
     let peak = |runs: &Vec<Option<f64>>| runs.iter().flatten().copied().fold(0.0, f64::max);
     let mut utilizations: Vec<Vec<f64>> = Vec::new();
-    aggregate.of_metrics(&RESOURCES.map(|(metric, _)| metric), |_, by_setting| {
+    aggregate.for_each_metric_column(&RESOURCES.map(|(metric, _)| metric), |_, by_setting| {
         utilizations.push(by_setting.iter().map(peak).collect())
     })?;
-    warn_of_busy_choice(advice, &utilizations);
-    super::outages::warn(advice, aggregate)?;
-    let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
-    let is_any_strained = utilizations.iter().flatten().any(|utilization| *utilization >= STRAINED);
+    warn_if_recommendation_is_busy(advice, &utilizations);
+    super::outages::add_warning(advice, aggregate)?;
+    let kind =
+        if advice.recommended_settings().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
+    let is_any_strained = utilizations.iter().flatten().any(|utilization| *utilization >= HIGH_UTILIZATION);
     let saturated = if is_any_strained { saturated_resources(aggregate)? } else { BTreeMap::new() };
     let notice = |(utilizations, (_, resource)): (Vec<f64>, (Metric, &'static str))| {
         let strained: Vec<(f64, &Setting)> = utilizations
             .into_iter()
             .zip(&loaded.settings)
-            .filter(|(utilization, _)| *utilization >= STRAINED)
+            .filter(|(utilization, _)| *utilization >= HIGH_UTILIZATION)
             .collect();
         let (utilization, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
         let setting =
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
         let others = if strained.len() > 1 { format!(" and {} more", strained.len() - 1) } else { String::new() };
         let up_to = if strained.len() > 1 { "up to " } else { "" };
-        let percent = whole_percent(*utilization);
+        let percent = format_whole_percent(*utilization);
         let text = format!("the busiest {resource} was in use {up_to}{percent} of the time{setting}{others}");
         let by_setting: Vec<_> =
             strained.iter().filter_map(|(_, setting)| saturated.get(&(setting.number, resource.into()))).collect();
-        if *utilization >= SATURATED || by_setting.is_empty() {
-            let text = format!("{text}: {}", saturation(resource, *utilization));
+        if *utilization >= SATURATED_UTILIZATION || by_setting.is_empty() {
+            let text = format!("{text}: {}", describe_saturation(resource, *utilization));
             return Some(Notice::new(kind, text).with_subject(utilization_subject(resource, *utilization, Vec::new())));
         }
         let windows = Vec::from_iter(BTreeSet::from_iter(by_setting.into_iter().flatten().cloned()));
         // Older journals do not name the windows.
-        let when = if windows.is_empty() { "in the worst window".into() } else { in_windows(&windows) };
-        let text = format!("{text}: {} {when}", saturation(resource, SATURATED));
-        Some(Notice::new(kind, text).with_subject(utilization_subject(resource, SATURATED, windows)))
+        let when = if windows.is_empty() { "in the worst window".into() } else { format_windows(&windows) };
+        let text = format!("{text}: {} {when}", describe_saturation(resource, SATURATED_UTILIZATION));
+        Some(Notice::new(kind, text).with_subject(utilization_subject(resource, SATURATED_UTILIZATION, windows)))
     };
     let mut notices: Vec<_> = utilizations.into_iter().zip(RESOURCES).filter_map(notice).collect();
     // The case table reports this per case, and so do the runs' own notices if they are stored.
     let incomplete =
-        if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_changes(aggregate)? };
+        if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_membership_notice(aggregate)? };
     notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
     Ok(notices)
 }
@@ -68,7 +70,7 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
 /// run knows which windows were long enough to count.
 fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, String), BTreeSet<String>>> {
     let mut saturated = BTreeMap::<_, BTreeSet<String>>::new();
-    aggregate.visit(|run, row| {
+    aggregate.for_each_run(|run, row| {
         for notice in row.course.iter().flat_map(|timeline| timeline.typed_notices()) {
             if let Some(NoticeSubject::SaturatedResource { resource, mut windows }) = notice.subject {
                 // In other kinds of notice, windows after the first may be only nearly saturated.
@@ -84,11 +86,11 @@ fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, Strin
 
 /// Adds a warning to the answer if a recommended setting is close to saturation. `utilizations` is indexed by resource,
 /// then by setting.
-fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, utilizations: &[Vec<f64>]) {
+fn warn_if_recommendation_is_busy(Advice { answer, contenders, .. }: &mut Advice, utilizations: &[Vec<f64>]) {
     let Some(answer) = answer else { return };
     // Each case gets the utilization of its candidate's worst case.
     let mut high_utilizations = vec![None; contenders.len()];
-    for cases in candidates(contenders) {
+    for cases in group_by_candidate(contenders) {
         let worst = |utilizations: &Vec<f64>| {
             cases.iter().filter_map(|case| utilizations.get(*case).copied()).fold(0.0, f64::max)
         };
@@ -96,7 +98,7 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, utilizati
             .iter()
             .map(worst)
             .zip(RESOURCES.map(|(_, resource)| resource))
-            .find(|(utilization, _)| *utilization >= STRAINED);
+            .find(|(utilization, _)| *utilization >= HIGH_UTILIZATION);
         for case in &cases {
             high_utilizations[*case] = high_utilization;
         }
@@ -107,19 +109,23 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, utilizati
             setting.fit != Fit::Fails && contenders[setting.setting].load == contenders[best.setting].load
         });
         let alternative = match others.find(|other| high_utilizations[other.setting].is_none()) {
-            Some(other) => format!("the first under {} is {}", whole_percent(STRAINED), other.name),
-            None => format!("no setting that may meet the bounds is under {}", whole_percent(STRAINED)),
+            Some(other) => format!("the first under {} is {}", format_whole_percent(HIGH_UTILIZATION), other.name),
+            None => format!("no setting that may meet the bounds is under {}", format_whole_percent(HIGH_UTILIZATION)),
         };
-        Some(format!("with {} the busiest {resource} is {} busy; {alternative}", best.name, whole_percent(utilization)))
+        Some(format!(
+            "with {} the busiest {resource} is {} busy; {alternative}",
+            best.name,
+            format_whole_percent(utilization)
+        ))
     };
     let warnings: Vec<_> =
         answer.settings.iter().filter(|setting| answer.best.contains(&setting.setting)).filter_map(warning).collect();
     answer.warnings.splice(..0, warnings);
 }
 
-fn incomplete_changes(aggregate: &Aggregate) -> io::Result<Option<String>> {
+fn incomplete_membership_notice(aggregate: &Aggregate) -> io::Result<Option<String>> {
     let mut runs = 0;
-    aggregate.of_metrics(&[Metric::MovementTime], |_, times| {
+    aggregate.for_each_metric_column(&[Metric::MovementTime], |_, times| {
         runs = times.iter().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
     })?;
     Ok((runs > 0).then(|| {

@@ -13,7 +13,7 @@ use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::MetricOp;
 
 /// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.
-const FAILURE_RATE_MIN: f64 = 0.05;
+const MIN_FAILURE_RATE: f64 = 0.05;
 
 const OPERATIONS: [MetricOp; 4] = [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete];
 
@@ -27,10 +27,10 @@ struct Outage {
 }
 
 /// Appends the worst outage of the recommended settings to the statement, and suggests a bound that would exclude it.
-pub(super) fn warn(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
+pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
     let mut candidates = Vec::new();
-    for setting in advice.chosen() {
-        candidates.extend(outages(aggregate, setting)?);
+    for setting in advice.recommended_settings() {
+        candidates.extend(find_outages(aggregate, setting)?);
     }
     candidates.retain(|outage| !advice.requirements.iter().any(|requirement| covers(requirement, outage)));
     let worst =
@@ -59,17 +59,17 @@ fn covers(requirement: &Requirement, outage: &Outage) -> bool {
     has_operation && narrow.client.is_none() && requirement.allows(1.0 - outage.failure_rate)
 }
 
-fn outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
+fn find_outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
     // The total and failed operation counts, by window and kind.
     let mut totals: BTreeMap<(Option<String>, MetricOp), (f64, f64)> = BTreeMap::new();
-    for run in aggregate.runs_of(setting as u32) {
+    for run in aggregate.setting_runs(setting as u32) {
         let row = aggregate.row(run)?;
         // A bound cannot refer to a step without a name, and `during` includes its operations.
         let windows = row.windows.iter().map(|(name, _)| name.as_str()).filter(|name| !is_unnamed(name));
         for window in windows.map(Some).chain([None]) {
             for op in OPERATIONS {
-                let Some(count) = row.number_during(window, &Metric::Count(op)) else { continue };
-                let Some(success) = row.number_during(window, &Metric::Success(op)) else { continue };
+                let Some(count) = row.number_in_window(window, &Metric::Count(op)) else { continue };
+                let Some(success) = row.number_in_window(window, &Metric::Success(op)) else { continue };
                 let (total, failed) = totals.entry((window.map(String::from), op)).or_default();
                 *total += count;
                 *failed += count * (1.0 - success);
@@ -80,7 +80,7 @@ fn outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
     let mut outages = Vec::new();
     for ((window, op), (total, failed)) in totals {
         let failure_rate = failed / total;
-        if failure_rate >= FAILURE_RATE_MIN {
+        if failure_rate >= MIN_FAILURE_RATE {
             outages.push(Outage { setting, op, window, failure_rate });
         }
     }

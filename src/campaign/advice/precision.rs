@@ -6,17 +6,17 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::bounds::Requirement;
-use super::evidence::{ALL, Latencies, Sample, pooled_in};
-use super::latency::{Latency, STATS};
+use super::evidence::{ALL, ComparedLatencies, RunMeasurements, find_pooled};
+use super::latency::{COMPARED_PERCENTILES, PooledLatency};
 use crate::encoding::record;
 use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The number of seeds before the first analysis. With only 10, a third of the sweeps that have a rare bad run would
 /// stop before seeing it.
-pub const FIRST_ANALYSIS: usize = 40;
+pub const FIRST_ANALYSIS_SEEDS: usize = 40;
 
 /// The headline percentile is the highest one that at least this many operations exceed in the first analysis.
-const BEYOND_MIN: f64 = 100.0;
+const MIN_TAIL_OPERATIONS: f64 = 100.0;
 
 record! {
     /// The requested precision, and the precision that each setting reached.
@@ -72,7 +72,7 @@ impl LatencyEstimate {
         }
     }
 
-    fn from_latency(latency: &Latency) -> Option<LatencyEstimate> {
+    fn from_latency(latency: &PooledLatency) -> Option<LatencyEstimate> {
         let (low, high) = latency.interval?;
         Some(LatencyEstimate {
             metric: latency.percentile.metric.column(),
@@ -90,23 +90,30 @@ impl SettingPrecision {
     /// bound.
     pub(crate) fn new(
         setting: usize,
-        runs: &[Sample],
-        pooled: &[Latency],
+        runs: &[RunMeasurements],
+        pooled: &[PooledLatency],
         bounds: &[Requirement],
         target: f64,
     ) -> SettingPrecision {
-        let window = Latencies::common_to(&[runs]).window;
+        let window = ComparedLatencies::common_to(&[runs]).window;
         let bounded =
             bounds.iter().filter_map(Requirement::percentile).filter(|latency| latency.population.client.is_none());
         let bounded = bounded.filter_map(|percentile| pooled.iter().find(|latency| latency.percentile == *percentile));
         let mut latencies: Vec<LatencyEstimate> = Vec::new();
         let classes = [OpClass::MultiGet, MetricOp::Get.into(), MetricOp::Put.into()];
-        for latency in classes.into_iter().filter_map(|op| headline(pooled, window, op, runs.len())).chain(bounded) {
+        for latency in
+            classes.into_iter().filter_map(|op| headline_latency(pooled, window, op, runs.len())).chain(bounded)
+        {
             let estimate = LatencyEstimate::from_latency(latency).filter(|estimate| !latencies.contains(estimate));
             latencies.extend(estimate);
         }
         let is_narrow = !latencies.is_empty() && latencies.iter().all(|latency| latency.reach() <= target);
-        SettingPrecision { setting, seeds: runs.len(), reached: is_narrow && runs.len() >= FIRST_ANALYSIS, latencies }
+        SettingPrecision {
+            setting,
+            seeds: runs.len(),
+            reached: is_narrow && runs.len() >= FIRST_ANALYSIS_SEEDS,
+            latencies,
+        }
     }
 
     /// Returns whether more seeds would help. They do not if failures reach the whole interval of a percentile.
@@ -116,12 +123,19 @@ impl SettingPrecision {
 }
 
 /// Returns the highest percentile that enough operations exceed at the first analysis, or else the lowest.
-fn headline<'a>(pooled: &'a [Latency], window: &str, op: OpClass, seeds: usize) -> Option<&'a Latency> {
+fn headline_latency<'a>(
+    pooled: &'a [PooledLatency],
+    window: &str,
+    op: OpClass,
+    seeds: usize,
+) -> Option<&'a PooledLatency> {
     let mut chosen = None;
-    for latency in STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency_metric(stat))) {
+    for latency in
+        COMPARED_PERCENTILES.into_iter().filter_map(|stat| find_pooled(pooled, window, &op.latency_metric(stat)))
+    {
         chosen = Some(latency);
-        let operations = (latency.failed.operations * FIRST_ANALYSIS as u64) as f64 / seeds as f64;
-        if operations * (1.0 - latency.percentile.q) >= BEYOND_MIN {
+        let operations = (latency.failed.operations * FIRST_ANALYSIS_SEEDS as u64) as f64 / seeds as f64;
+        if operations * (1.0 - latency.percentile.q) >= MIN_TAIL_OPERATIONS {
             break;
         }
     }

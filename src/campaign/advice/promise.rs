@@ -6,7 +6,7 @@ use crate::cluster::config::RunConfig;
 use crate::encoding::keyed;
 use crate::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
 use crate::protocol::level::{ReplicaCounts, Scope};
-use crate::scenario::levels::quotas_meet;
+use crate::scenario::levels::quotas_intersect;
 
 /// Which reads are guaranteed to share a replica with which writes, assuming that only owners respond.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,7 +29,8 @@ impl Overlap {
             let quotas = profile.level(is_write).quotas(replicas, region).into_iter();
             quotas.filter(|quota| quota.scope != Scope::HintsToo).collect::<Vec<_>>()
         };
-        let intersect = |reader: u32, writer: u32| quotas_meet(&quotas(false, reader), &quotas(true, writer), replicas);
+        let intersect =
+            |reader: u32, writer: u32| quotas_intersect(&quotas(false, reader), &quotas(true, writer), replicas);
         let with_replicas = per_region.iter().zip(0..).filter(|(replicas, _)| **replicas > 0).map(|(_, region)| region);
         let regions: Vec<u32> = if per_region.is_empty() { vec![0] } else { with_replicas.collect() };
         if regions.iter().all(|reader| regions.iter().all(|writer| intersect(*reader, *writer))) {
@@ -53,11 +54,11 @@ impl Overlap {
 
 /// The durability and consistency guarantees that a group of clients gets from its replication settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Promise {
+pub struct QuorumGuarantees {
     /// N: the number of replicas of a key.
-    pub copies: u32,
+    pub replicas: u32,
     /// R: the number of responses that a read waits for.
-    pub read_answers: u32,
+    pub read_responses: u32,
     /// W: the number of replicas that hold a write when it is acknowledged.
     pub write_acks: u32,
     /// Whether every read queries a replica that has acknowledged the last write.
@@ -66,28 +67,31 @@ pub struct Promise {
     pub overlaps_within_region: bool,
 }
 
-impl Promise {
+impl QuorumGuarantees {
     /// Returns the guarantees of these quorum settings when replication is not set per region.
-    pub fn from_quorums(profile: &QuorumSettings) -> Promise {
-        Promise::in_regions(profile, &[])
+    pub fn from_quorums(profile: &QuorumSettings) -> QuorumGuarantees {
+        QuorumGuarantees::from_regional_quorums(profile, &[])
     }
 
-    fn in_regions(profile: &QuorumSettings, per_region: &[u32]) -> Promise {
+    fn from_regional_quorums(profile: &QuorumSettings, per_region: &[u32]) -> QuorumGuarantees {
         let [replicas, read_responses, write_acks] = [profile.n, profile.r, profile.copies_at_ack()].map(u32::from);
         let overlap =
             if profile.quorum == Quorum::Strict { Overlap::from_quorums(profile, per_region) } else { Overlap::None };
         let overlaps = overlap == Overlap::Always;
         let overlaps_within_region = overlap != Overlap::None;
-        Promise { copies: replicas, read_answers: read_responses, write_acks, overlaps, overlaps_within_region }
+        QuorumGuarantees { replicas, read_responses, write_acks, overlaps, overlaps_within_region }
     }
 
     /// Returns the guarantees of each client group, since groups may override R and W.
-    pub fn of_clients(config: &RunConfig) -> Vec<Promise> {
+    pub fn for_client_groups(config: &RunConfig) -> Vec<QuorumGuarantees> {
         let profiles = &config.node.profiles;
         let per_region = &config.node.per_region;
         let for_pair = |read: &QuorumSettingsId, write: &QuorumSettingsId| {
             let QuorumSettings { w, write_level, .. } = profiles[usize::from(write.0)];
-            Promise::in_regions(&QuorumSettings { w, write_level, ..profiles[usize::from(read.0)] }, per_region)
+            QuorumGuarantees::from_regional_quorums(
+                &QuorumSettings { w, write_level, ..profiles[usize::from(read.0)] },
+                per_region,
+            )
         };
         let per_group = config.groups.iter().map(|group| {
             // A policy may choose any of the listed levels.
@@ -95,16 +99,18 @@ impl Promise {
             let pairs = lists.flat_map(|[reads, writes]| {
                 reads.iter().flat_map(move |read| writes.iter().map(move |write| for_pair(read, write)))
             });
-            pairs.fold(for_pair(&group.profile, &group.profile), Promise::weaker)
+            pairs.fold(for_pair(&group.profile, &group.profile), QuorumGuarantees::intersection)
         });
-        per_group.chain(config.groups.is_empty().then(|| Promise::in_regions(&profiles[0], per_region))).collect()
+        per_group
+            .chain(config.groups.is_empty().then(|| QuorumGuarantees::from_regional_quorums(&profiles[0], per_region)))
+            .collect()
     }
 
     /// Returns the guarantees that both `self` and `other` give.
-    fn weaker(self, other: Promise) -> Promise {
-        Promise {
-            copies: self.copies.min(other.copies),
-            read_answers: self.read_answers.min(other.read_answers),
+    fn intersection(self, other: QuorumGuarantees) -> QuorumGuarantees {
+        QuorumGuarantees {
+            replicas: self.replicas.min(other.replicas),
+            read_responses: self.read_responses.min(other.read_responses),
             write_acks: self.write_acks.min(other.write_acks),
             overlaps: self.overlaps && other.overlaps,
             overlaps_within_region: self.overlaps_within_region && other.overlaps_within_region,
@@ -112,9 +118,9 @@ impl Promise {
     }
 
     /// Describes the first guarantee in which `self` is weaker than `other`, if any.
-    pub fn shortfall(self, other: Promise) -> Option<&'static str> {
+    pub fn first_weakness(self, other: QuorumGuarantees) -> Option<&'static str> {
         match self {
-            _ if self.copies < other.copies => Some("has fewer copies"),
+            _ if self.replicas < other.replicas => Some("has fewer copies"),
             _ if self.write_acks < other.write_acks => Some("has fewer copies at the acknowledgement"),
             _ if other.overlaps_within_region && !self.overlaps_within_region => Some("has no overlapping quorums"),
             _ if other.overlaps && !self.overlaps => Some("has quorums that overlap only within a region"),
@@ -124,7 +130,7 @@ impl Promise {
 
     /// Returns the cost as `(N, R + W)`, to be compared in that order.
     pub fn cost(self) -> (u32, u32) {
-        (self.copies, self.read_answers + self.write_acks)
+        (self.replicas, self.read_responses + self.write_acks)
     }
 }
 
@@ -132,7 +138,7 @@ impl Promise {
 ///
 /// N is 2, 3, 5 or the scenario's; a single replica would win every scenario without a lost disk. R and W are 1, 2, a
 /// majority or N, and wait for no more responses than an overlap needs, unless both are majorities.
-pub fn candidates(configured: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
+pub fn candidate_quorums(configured: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
     let mut quorums = std::collections::BTreeSet::from([configured]);
     for n in [2, 3, 5, configured[0]].into_iter().filter(|n| *n <= nodes) {
         let majority = n / 2 + 1;
@@ -144,13 +150,13 @@ pub fn candidates(configured: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
 }
 
 /// Returns the name of the consistency level that waits for `count` of `n` replicas, if there is one.
-pub fn level_of(count: u32, n: u32) -> Option<&'static str> {
+pub fn level_name(count: u32, n: u32) -> Option<&'static str> {
     let names = [(1, "one"), (n / 2 + 1, "quorum"), (n, "all"), (2, "two")];
     names.into_iter().find(|(needed, _)| *needed == count).map(|(_, name)| name)
 }
 
 /// Returns the pairs of read and write levels that `choose` tries when replication is set per region.
-pub fn levels(regions: usize) -> Vec<[&'static str; 2]> {
+pub fn candidate_levels(regions: usize) -> Vec<[&'static str; 2]> {
     let (reads, writes): (&[&str], &[&str]) = match regions {
         0 | 1 => (&["one", "quorum", "all"], &["one", "quorum", "all"]),
         _ => (&["local_one", "local_quorum", "quorum"], &["local_one", "local_quorum", "quorum", "each_quorum"]),
@@ -164,31 +170,31 @@ mod tests {
     use crate::protocol::level::{Count, Level};
 
     #[test]
-    fn local_quorums_overlap_within_a_region_and_with_a_quorum_in_each() {
+    fn local_quorum_overlaps_locally_and_with_each_quorum() {
         let (one, quorum) = (Count::Number(1), Count::Quorum);
         let guarantees = |read: (Count, Scope), write: (Count, Scope)| {
             let [read_level, write_level] = [read, write].map(|(count, scope)| Some(Level::single(count, scope)));
             let profile =
                 QuorumSettings { read_level, write_level, ..QuorumSettings::new((6, 2, 2), Quorum::Strict, None) };
-            Promise::in_regions(&profile, &[3, 0, 3])
+            QuorumGuarantees::from_regional_quorums(&profile, &[3, 0, 3])
         };
         let local = (quorum, Scope::Local);
         let (never, within) = (guarantees((one, Scope::Local), local), guarantees(local, local));
         let always = guarantees(local, (quorum, Scope::EachRegion));
-        assert_eq!(never.shortfall(within), Some("has no overlapping quorums"));
-        assert_eq!(within.shortfall(always), Some("has quorums that overlap only within a region"));
-        assert_eq!((always.shortfall(within), within.shortfall(never)), (None, None));
+        assert_eq!(never.first_weakness(within), Some("has no overlapping quorums"));
+        assert_eq!(within.first_weakness(always), Some("has quorums that overlap only within a region"));
+        assert_eq!((always.first_weakness(within), within.first_weakness(never)), (None, None));
         // A quorum of four out of six replicas may miss two of a region's three.
         assert!(!guarantees(local, (quorum, Scope::Any)).overlaps_within_region);
         assert!(!guarantees((Count::All, Scope::Any), (one, Scope::HintsToo)).overlaps_within_region);
     }
 
     #[test]
-    fn candidates_fit_the_cluster_and_include_the_scenarios_own() {
+    fn candidates_fit_cluster_and_include_configured_quorums() {
         let three_replicas = [[3, 1, 1], [3, 1, 2], [3, 1, 3], [3, 2, 1], [3, 2, 2], [3, 3, 1], [3, 3, 3]];
         let two_replicas = [[2, 1, 1], [2, 1, 2], [2, 2, 1], [2, 2, 2]];
-        assert_eq!(candidates([3, 3, 3], 4), [&two_replicas[..], &three_replicas].concat());
-        assert_eq!(candidates([1, 1, 1], 1), [[1, 1, 1]]);
-        assert_eq!(candidates([3, 2, 2], 10).len(), 21);
+        assert_eq!(candidate_quorums([3, 3, 3], 4), [&two_replicas[..], &three_replicas].concat());
+        assert_eq!(candidate_quorums([1, 1, 1], 1), [[1, 1, 1]]);
+        assert_eq!(candidate_quorums([3, 2, 2], 10).len(), 21);
     }
 }

@@ -4,7 +4,7 @@ use super::promise::Overlap;
 use crate::cluster::config::RunConfig;
 use crate::protocol::config::{Quorum, QuorumSettings};
 use crate::protocol::level::Level;
-use crate::scenario::levels::{self, Answers, QuorumOverride, Replicas};
+use crate::scenario::levels::{self, QuorumOverride, ReplicationFactors, RequiredResponses};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
@@ -33,22 +33,22 @@ pub struct Replication {
 impl Replication {
     /// Returns the N, R and W of operations that do not override them.
     pub fn of(config: &RunConfig) -> Replication {
-        Replication::of_profile(&config.node.profiles[0], &config.node.per_region, config.ring.initial_members.len())
+        Replication::from_profile(&config.node.profiles[0], &config.node.per_region, config.ring.initial_members.len())
     }
 
     /// Returns the N, R and W that a setting's clients use.
-    pub(crate) fn of_setting(spec: &Spec, config: &RunConfig) -> Replication {
+    pub(crate) fn for_setting(spec: &Spec, config: &RunConfig) -> Replication {
         ClientLevels::from_spec(spec).replication(config.ring.initial_members.len())
     }
 
     /// Returns a setting's default N, R and W, with the consistency levels as the scenario names them. A run
     /// configuration keeps only the count of a level such as `quorum`.
-    pub(crate) fn of_cluster(spec: &Spec, config: &RunConfig) -> Replication {
+    pub(crate) fn cluster_defaults(spec: &Spec, config: &RunConfig) -> Replication {
         let declared = &spec.cluster.replication;
         Replication { levels: [declared.read_level, declared.write_level], ..Replication::of(config) }
     }
 
-    pub(crate) fn of_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
+    pub(crate) fn from_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
         let QuorumSettings { n, r, w, quorum, read_level, write_level, .. } = *profile;
         let levels = [read_level, write_level];
         let overlap = Overlap::from_quorums(profile, per_region);
@@ -57,12 +57,12 @@ impl Replication {
 
     /// Returns the labels of R and W: level names or counts.
     pub(crate) fn labels(&self) -> [String; 2] {
-        [levels::label(self.r.into(), self.levels[0]), levels::label(self.w.into(), self.levels[1])]
+        [levels::level_label(self.r.into(), self.levels[0]), levels::level_label(self.w.into(), self.levels[1])]
     }
 }
 
 /// Formats N as operators write it: `3 per region` if several regions have the same number of replicas.
-pub(crate) fn copies_label(n: u8, per_region: &[u32]) -> String {
+pub(crate) fn replica_count_label(n: u8, per_region: &[u32]) -> String {
     match per_region {
         [first, _, ..]
             if per_region.iter().all(|count| count == first) && per_region.iter().sum::<u32>() == u32::from(n) =>
@@ -92,9 +92,9 @@ pub(crate) struct ClientLevels {
 
 #[derive(Clone, Copy, PartialEq)]
 struct UsedLevel {
-    answers: Answers,
+    answers: RequiredResponses,
     /// The level as the scenario names it, even if it amounts to a count.
-    written: Option<Level>,
+    declared: Option<Level>,
     /// Keeps an inherited level distinct from a group's equal one, so that each axis value gets its own label.
     is_inherited: bool,
 }
@@ -102,17 +102,17 @@ struct UsedLevel {
 impl ClientLevels {
     pub fn from_spec(spec: &Spec) -> ClientLevels {
         let cluster = &spec.cluster.replication;
-        let replicas = Replicas::of(spec, &NameTable::of(spec));
+        let replicas = ReplicationFactors::new(spec, &NameTable::of(spec));
         let sides = [0, 1].map(|side| {
             let resolve = |quorums: QuorumOverride| {
                 let (count, level) = [quorums.r, quorums.w][side];
                 let is_inherited = count.is_none() && level.is_none();
                 let declared = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
-                UsedLevel { answers: replicas.answers(quorums)[side], written: declared, is_inherited }
+                UsedLevel { answers: replicas.required_responses(quorums)[side], declared, is_inherited }
             };
             let groups = spec.clients.iter().filter(|group| reads_and_writes(group)[side]);
             let mut distinct = Vec::new();
-            for level in groups.flat_map(QuorumOverride::all_of_group).map(resolve) {
+            for level in groups.flat_map(QuorumOverride::all_from_group).map(resolve) {
                 if !distinct.contains(&level) {
                     distinct.push(level);
                 }
@@ -130,7 +130,7 @@ impl ClientLevels {
         let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|level| level.answers.count).expect("it has one");
         let levels = self.sides.each_ref().map(weakest);
         let [r, w] = levels.map(|level| level.answers.count as u8);
-        let levels = levels.map(|level| level.written);
+        let levels = levels.map(|level| level.declared);
         Replication { n: self.n, r, w, quorum: self.quorum, nodes, levels, overlap: self.overlap() }
     }
 
@@ -138,14 +138,14 @@ impl ClientLevels {
     pub fn labels(&self) -> [String; 3] {
         let [r, w] = self.sides.each_ref().map(|side| {
             let labels: Vec<String> =
-                side.iter().map(|level| levels::label(level.answers.count, level.written)).collect();
+                side.iter().map(|level| levels::level_label(level.answers.count, level.declared)).collect();
             if labels.iter().all(|label| *label == labels[0]) {
                 labels[0].clone()
             } else {
                 labels.join(LEVEL_SEPARATOR)
             }
         });
-        [copies_label(self.n, &self.per_region), r, w]
+        [replica_count_label(self.n, &self.per_region), r, w]
     }
 
     /// Returns the weakest overlap of any group's reads with any group's writes.
@@ -154,12 +154,12 @@ impl ClientLevels {
         let occurs = |overlap: &Overlap| {
             reads
                 .iter()
-                .any(|read| writes.iter().any(|write| self.overlap_of_pair(read.answers, write.answers) == *overlap))
+                .any(|read| writes.iter().any(|write| self.pair_overlap(read.answers, write.answers) == *overlap))
         };
         [Overlap::None, Overlap::WithinRegion].into_iter().find(occurs).unwrap_or(Overlap::Always)
     }
 
-    fn overlap_of_pair(&self, read: Answers, write: Answers) -> Overlap {
+    fn pair_overlap(&self, read: RequiredResponses, write: RequiredResponses) -> Overlap {
         let counts = QuorumSettings::new((self.n, read.count as u8, write.count as u8), self.quorum, None);
         Overlap::from_quorums(
             &QuorumSettings { read_level: read.level, write_level: write.level, ..counts },

@@ -3,7 +3,7 @@
 //! Seeds are added in rounds, and a setting is evaluated only when its round is complete. The runs of a sweep therefore
 //! depend on neither the number of jobs nor interruptions.
 
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 
 /// The number of seeds added between interim analyses. With fewer, a streak of similar runs would stop the sweep too
 /// often.
@@ -31,10 +31,10 @@ impl Eq for Sampling {}
 
 impl Sampling {
     /// Returns the seed counts after which a setting is evaluated.
-    pub fn analyses(self, budget: usize) -> Vec<usize> {
+    pub fn analysis_schedule(self, budget: usize) -> Vec<usize> {
         let first = match self {
             Sampling::Fixed => budget,
-            Sampling::Choice => SEEDS_MIN,
+            Sampling::Choice => MIN_SEEDS,
             Sampling::Precision { first, .. } => first,
         };
         let next = |seeds: &usize| Some(if self == Sampling::Choice { 2 * seeds } else { seeds + PRECISION_STEP });
@@ -42,7 +42,7 @@ impl Sampling {
     }
 
     /// Returns whether a sweep with this rule can resume one that ran `seeds` seeds with the rule `earlier`.
-    pub fn continues(self, earlier: Sampling, seeds: usize) -> bool {
+    pub fn can_resume(self, earlier: Sampling, seeds: usize) -> bool {
         match (self, earlier) {
             (Sampling::Fixed, _) | (Sampling::Choice, Sampling::Choice) => true,
             (Sampling::Precision { first, .. }, Sampling::Fixed) => seeds <= first,
@@ -60,10 +60,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_analysis_is_at_the_budget() {
-        assert_eq!(Sampling::Choice.analyses(80), [5, 10, 20, 40, 80]);
-        assert_eq!(Sampling::Choice.analyses(12), [5, 10, 12]);
-        assert_eq!(Sampling::Precision { target: 0.02, first: 10 }.analyses(35), [10, 20, 30, 35]);
-        assert_eq!(Sampling::Fixed.analyses(8), [8]);
+    fn schedule_ends_at_budget() {
+        assert_eq!(Sampling::Choice.analysis_schedule(80), [5, 10, 20, 40, 80]);
+        assert_eq!(Sampling::Choice.analysis_schedule(12), [5, 10, 12]);
+        assert_eq!(Sampling::Precision { target: 0.02, first: 10 }.analysis_schedule(35), [10, 20, 30, 35]);
+        assert_eq!(Sampling::Fixed.analysis_schedule(8), [8]);
     }
 }

@@ -1,19 +1,19 @@
 //! Detects settings whose queues have not reached a steady state, so that their runs do not represent longer ones.
 
-use super::evidence::Sample;
+use super::evidence::RunMeasurements;
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::backlog::Backlog;
-use crate::campaign::runs::facts::Facts;
-use crate::campaign::runs::notices::load::{RESOURCES, SATURATED, STRAINED, whole_percent};
+use crate::campaign::runs::facts::RunFacts;
+use crate::campaign::runs::notices::load::{HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, format_whole_percent};
 use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::estimate::{SEEDS_MIN, mean, mean_and_error};
+use crate::campaign::statistics::estimate::{MIN_SEEDS, mean, mean_and_error};
 
 /// The probability of reporting growth for queues that are in a steady state.
-const FALSE_GROWTH: f64 = 0.001;
+const FALSE_POSITIVE_RATE: f64 = 0.001;
 
 /// The minimum backlog growth that counts. Even with evenly spaced arrivals, the number of in-flight operations varies
 /// by one, and it does so identically in every run.
-const GROWTH_MIN: f64 = 2.0;
+const MIN_GROWTH: f64 = 2.0;
 
 /// How close one run came to the cluster's capacity.
 #[derive(Clone, Copy, Debug, Default)]
@@ -28,7 +28,7 @@ impl CapacityUse {
     pub fn from_run(run: &RunSummary, row: &Row) -> CapacityUse {
         let growth = match run.backlog() {
             // Closed-loop clients keep a cluster busy without any queue growing.
-            Backlog::ClosedClients => return CapacityUse::default(),
+            Backlog::ClosedLoop => return CapacityUse::default(),
             Backlog::Grew(requests) => Some(requests),
             Backlog::Unknown => None,
         };
@@ -37,35 +37,37 @@ impl CapacityUse {
 }
 
 /// Returns the name and mean utilization over the runs of each of [`RESOURCES`].
-fn utilizations(runs: &[Sample]) -> impl Iterator<Item = (&'static str, f64)> {
+fn mean_utilizations(runs: &[RunMeasurements]) -> impl Iterator<Item = (&'static str, f64)> {
     RESOURCES.into_iter().enumerate().map(|(index, (_, resource))| {
-        (resource, runs.iter().map(|run| run.strain.utilization[index]).sum::<f64>() / runs.len() as f64)
+        (resource, runs.iter().map(|run| run.capacity_use.utilization[index]).sum::<f64>() / runs.len() as f64)
     })
 }
 
 /// Describes a resource that is so busy that runs differ widely, if there is one.
-pub(super) fn strained(runs: &[Sample]) -> Option<String> {
-    let (resource, utilization) = utilizations(runs).find(|(_, utilization)| *utilization >= STRAINED)?;
-    Some(format!("the {resource} is {} busy", whole_percent(utilization)))
+pub(super) fn high_utilization_note(runs: &[RunMeasurements]) -> Option<String> {
+    let (resource, utilization) = mean_utilizations(runs).find(|(_, utilization)| *utilization >= HIGH_UTILIZATION)?;
+    Some(format!("the {resource} is {} busy", format_whole_percent(utilization)))
 }
 
 /// Returns why longer runs would perform worse, if they would. Growth is tested only once, at the last analysis.
-pub(super) fn unsettled(runs: &[Sample], is_last: bool) -> Option<String> {
-    if runs.len() < SEEDS_MIN {
+pub(super) fn unsettled_reason(runs: &[RunMeasurements], is_last: bool) -> Option<String> {
+    if runs.len() < MIN_SEEDS {
         return None;
     }
-    if let Some((resource, utilization)) = utilizations(runs).find(|(_, utilization)| *utilization >= SATURATED) {
-        let utilization = whole_percent(utilization);
+    if let Some((resource, utilization)) =
+        mean_utilizations(runs).find(|(_, utilization)| *utilization >= SATURATED_UTILIZATION)
+    {
+        let utilization = format_whole_percent(utilization);
         return Some(format!(
             "the busiest {resource} is in use {utilization} of the time, so longer runs would be slower"
         ));
     }
 
-    let growth: Vec<f64> = runs.iter().filter_map(|run| run.strain.growth).collect();
-    if !is_last || growth.len() < SEEDS_MIN {
+    let growth: Vec<f64> = runs.iter().filter_map(|run| run.capacity_use.growth).collect();
+    if !is_last || growth.len() < MIN_SEEDS {
         return None;
     }
-    let (lower_limit, _) = mean(&growth, FALSE_GROWTH).interval?;
-    let is_growing = lower_limit > 0.0 && mean_and_error(&growth).0 >= GROWTH_MIN;
+    let (lower_limit, _) = mean(&growth, FALSE_POSITIVE_RATE).interval?;
+    let is_growing = lower_limit > 0.0 && mean_and_error(&growth).0 >= MIN_GROWTH;
     is_growing.then(|| "queues still grow when the load ends, so longer runs would be slower: raise `duration`".into())
 }

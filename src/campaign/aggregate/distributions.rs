@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::statistics::latencies::{Percentile, Pool, Population, RankedLatencies};
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population, RankedLatencies};
 use crate::measure::buckets::SparseHistogram;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
@@ -22,7 +22,7 @@ pub struct Distributions {
     /// Latencies of subsets of the operations, such as a window or a client group, or measured from the time of
     /// sending. Stored for bounded percentiles, for the windows before, during and after faults, and for each group and
     /// region.
-    pub pools: BTreeMap<Population, Pool>,
+    pub pools: BTreeMap<Population, LatencyPool>,
     /// The latency breakdown; empty unless it was requested. Since journal format 17.
     pub tail: TailSums,
 }
@@ -52,17 +52,17 @@ impl Distributions {
     }
 
     /// Returns the latencies that a percentile covers, or `None` if there are none or they were not stored.
-    pub(crate) fn times(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
+    pub(crate) fn ranked_latencies(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
         static NONE: SparseHistogram = SparseHistogram { cells: Vec::new(), count: 0, min: 0, max: 0 };
         let population = &percentile.population;
         let kind = percentile.population.class().index();
         let unfinished = if population.is_multi_get { self.unfinished_multi_gets } else { self.unfinished[kind] };
         let histogram = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
-        let latencies = if population.is_whole() {
+        let latencies = if population.is_unfiltered() {
             RankedLatencies { ok: histogram(0), failed: histogram(1).count + unfinished }
         } else {
             self.pools.get(population).map(|pool| RankedLatencies { ok: &pool.ok, failed: pool.failed })?
         };
-        Some(percentile.among(latencies)).filter(|latencies| latencies.total_count() > 0)
+        Some(percentile.restrict(latencies)).filter(|latencies| latencies.total_count() > 0)
     }
 }

@@ -23,7 +23,7 @@ record! {
 }
 
 /// Returns the counts of each group. Empty if there is only one, since its counts equal the run's.
-pub(super) fn counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
+pub(super) fn group_counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
     let is_drill = config.after_recovery.is_some() && config.has_faults();
     let window = is_drill.then(|| "during".to_string());
     let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };

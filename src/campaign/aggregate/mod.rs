@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
-use super::runs::facts::{Fact, FactValue, Facts};
-use super::runs::for_bound::with_failures_last;
+use super::runs::facts::{Fact, FactValue, RunFacts};
+use super::runs::for_bound::percentile_with_failures;
 use super::runs::result::{Checks, RunSummary};
 use super::runs::summaries::RunSummaries;
 use super::statistics::latencies::Percentile;
@@ -29,7 +29,7 @@ pub use dynamo_sim_data::run_columns::Numbers;
 use dynamo_sim_data::run_columns::{RunColumns, add_metrics, metric_values};
 
 pub(crate) use record::Record;
-pub use record::{Row, headline, window_vocabulary};
+pub use record::{Row, headline, stored_window_metrics};
 
 /// External storage from which the rows of runs can be read back.
 pub trait Rows: fmt::Debug + Send + Sync {
@@ -103,12 +103,12 @@ pub struct Aggregate {
     latencies: BTreeMap<(u32, u64), Arc<Distributions>>,
     /// The metrics that any run has; `window_columns` has those of windows. Both are in metric vocabulary order.
     columns: Vec<Metric>,
-    headline: Vec<Metric>,
+    window_columns: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
-    unknown: BTreeSet<String>,
+    unknown_names: BTreeSet<String>,
     /// A cache of the values of `columns`, filled on first use if they fit into memory.
     #[expect(clippy::disallowed_types, reason = "a cache of this value, and no global state")]
-    whole_runs: std::sync::OnceLock<RunColumns>,
+    column_cache: std::sync::OnceLock<RunColumns>,
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,
@@ -119,10 +119,10 @@ impl Aggregate {
     /// Adds a run that is not in a journal, for released functions and single runs. Returns whether the run was new; a
     /// duplicate changes nothing.
     pub(crate) fn insert(&mut self, record: Record) -> bool {
-        let Record { kept: summary, row, distributions } = record;
+        let Record { summary, row, distributions } = record;
         let row = Arc::new(row);
         let run = (summary.setting, summary.seed);
-        let is_new = self.take(summary, &row, &distributions, Place::Here(Arc::clone(&row)));
+        let is_new = self.register(summary, &row, &distributions, Place::Here(Arc::clone(&row)));
         self.latencies.entry(run).or_insert(Arc::new(distributions));
         is_new
     }
@@ -130,23 +130,23 @@ impl Aggregate {
     /// Adds a run whose row of metrics stays in `rows` at position `at`, to be read again on demand. Returns whether
     /// the run was new.
     pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, position: u64) -> bool {
-        self.take(record.kept, &record.row, &record.distributions, Place::There(rows, position))
+        self.register(record.summary, &record.row, &record.distributions, Place::There(rows, position))
     }
 
-    fn take(&mut self, summary: RunSummary, row: &Row, distributions: &Distributions, location: Place) -> bool {
+    fn register(&mut self, summary: RunSummary, row: &Row, distributions: &Distributions, location: Place) -> bool {
         let setting = summary.setting;
         let seed = summary.seed;
         if self.has(setting, seed) {
             return false;
         }
         self.settings.entry(setting).or_default().add(distributions, seed);
-        self.whole_runs.take();
+        self.column_cache.take();
         self.released.take();
         self.has_groups |= !row.groups.is_empty();
         self.has_notices |= row.course.is_some();
         add_metrics(&mut self.columns, &row.columns);
         for (index, (name, values)) in row.windows.iter().enumerate() {
-            add_metrics(&mut self.headline, values);
+            add_metrics(&mut self.window_columns, values);
             let first = (seed, index);
             let window = self.windows.entry((setting, name.clone())).or_insert(Window { first, seeds: 0 });
             window.first = window.first.min(first);
@@ -172,7 +172,7 @@ impl Aggregate {
     }
 
     /// Returns the runs of one setting, ordered by seed.
-    pub(crate) fn runs_of(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
+    pub(crate) fn setting_runs(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
         self.runs.range((setting, 0)..=(setting, u64::MAX)).map(|(_, (summary, _))| &**summary)
     }
 
@@ -215,17 +215,17 @@ impl Aggregate {
 
     /// Returns the headline metrics that any window of a run has, in vocabulary order.
     pub fn window_metrics(&self) -> Vec<Metric> {
-        self.headline.iter().filter(|metric| metric.is_headline()).cloned().collect()
+        self.window_columns.iter().filter(|metric| metric.is_headline()).cloned().collect()
     }
 
     /// Records the names of stored columns for which this build has no metric.
-    pub(crate) fn note_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
-        self.unknown.extend(names);
+    pub(crate) fn add_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
+        self.unknown_names.extend(names);
     }
 
     /// Returns the sorted names of the stored columns for which this build has no metric.
     pub(crate) fn unknown_columns(&self) -> impl Iterator<Item = &str> {
-        self.unknown.iter().map(String::as_str)
+        self.unknown_names.iter().map(String::as_str)
     }
 
     /// Returns a run's values in the unknown columns.
@@ -234,11 +234,11 @@ impl Aggregate {
     /// Fails if the run's row cannot be read.
     pub(crate) fn unknown_numbers(&self, run: &RunSummary) -> io::Result<Vec<Option<f64>>> {
         let values = match self.runs.get(&(run.setting, run.seed)) {
-            Some((_, Place::There(rows, position))) if !self.unknown.is_empty() => rows.unknown(*position)?,
+            Some((_, Place::There(rows, position))) if !self.unknown_names.is_empty() => rows.unknown(*position)?,
             _ => Vec::new(),
         };
         let number = |name: &String| values.iter().find(|(stored, _)| stored == name)?.1.number();
-        Ok(self.unknown.iter().map(number).collect())
+        Ok(self.unknown_names.iter().map(number).collect())
     }
 
     /// Registers a setting, so that columns have an entry for it even if it has no run.
@@ -258,7 +258,7 @@ impl Aggregate {
     ///
     /// # Errors
     /// Fails if a row cannot be read.
-    pub(crate) fn visit(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
+    pub(crate) fn for_each_run(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
         for (summary, location) in self.runs.values() {
             match location {
                 Place::Here(row) => visit(summary, row),
@@ -269,7 +269,7 @@ impl Aggregate {
     }
 
     /// Returns each run's journal entry, ordered by setting and then by seed. A run held in memory yields an error.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = io::Result<String>> {
+    pub(crate) fn journal_entries(&self) -> impl Iterator<Item = io::Result<String>> {
         self.runs.values().map(|(_, location)| match location {
             Place::Here(_) => Err(io::Error::other("the run is in no journal")),
             Place::There(rows, position) => rows.text(*position),
@@ -287,7 +287,7 @@ impl Aggregate {
         extract: impl Fn(&Row, &K) -> Option<f64>,
         consume: impl FnMut(&K, Numbers),
     ) -> Result<(), String> {
-        self.gather(keys, &|row, batch| batch.iter().map(|key| extract(row, key)).collect(), consume)
+        self.read_in_batches(keys, &|row, batch| batch.iter().map(|key| extract(row, key)).collect(), consume)
             .map_err(|error| error.to_string())
     }
 
@@ -296,19 +296,25 @@ impl Aggregate {
     /// # Errors
     /// Fails if a row cannot be read.
     pub fn metric_columns(&self, metrics: &[Metric], consume: impl FnMut(&Metric, Numbers)) -> Result<(), String> {
-        self.of_metrics(metrics, consume).map_err(|error| error.to_string())
+        self.for_each_metric_column(metrics, consume).map_err(|error| error.to_string())
     }
 
     /// Passes the column of each whole-run metric to `consume`. If all columns fit into memory, rows are read only
     /// once.
-    pub(crate) fn of_metrics(&self, metrics: &[Metric], mut consume: impl FnMut(&Metric, Numbers)) -> io::Result<()> {
+    pub(crate) fn for_each_metric_column(
+        &self,
+        metrics: &[Metric],
+        mut consume: impl FnMut(&Metric, Numbers),
+    ) -> io::Result<()> {
         if self.columns.len() * self.count() > MAX_NUMBERS_IN_MEMORY {
-            return self.gather(metrics, &|row, batch| metric_values(&row.columns, batch), consume);
+            return self.read_in_batches(metrics, &|row, batch| metric_values(&row.columns, batch), consume);
         }
-        if self.whole_runs.get().is_none() {
-            _ = self.whole_runs.set(self.read(self.columns.len(), &|row| metric_values(&row.columns, &self.columns))?);
+        if self.column_cache.get().is_none() {
+            _ = self
+                .column_cache
+                .set(self.read_columns(self.columns.len(), &|row| metric_values(&row.columns, &self.columns))?);
         }
-        let cached = self.whole_runs.get().expect("they were just read");
+        let cached = self.column_cache.get().expect("they were just read");
         for metric in metrics {
             consume(metric, cached.get(self.columns.binary_search(metric).ok(), self.setting_count()));
         }
@@ -317,27 +323,27 @@ impl Aggregate {
 
     /// Assembles a single column by applying `extract` to each row.
     pub(crate) fn column(&self, extract: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
-        Ok(self.read(1, &|row| vec![extract(row)])?.get(Some(0), self.setting_count()))
+        Ok(self.read_columns(1, &|row| vec![extract(row)])?.get(Some(0), self.setting_count()))
     }
 
     fn setting_count(&self) -> usize {
         self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1)
     }
 
-    fn read(&self, count: usize, extract: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<RunColumns> {
+    fn read_columns(&self, count: usize, extract: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<RunColumns> {
         let mut columns = RunColumns::new(count, self.count(), self.seeds().into_iter().collect());
-        self.visit(|run, row| columns.push(run.setting, run.seed, extract(row)))?;
+        self.for_each_run(|run, row| columns.push(run.setting, run.seed, extract(row)))?;
         Ok(columns)
     }
 
-    fn gather<K>(
+    fn read_in_batches<K>(
         &self,
         keys: &[K],
         extract: &impl Fn(&Row, &[K]) -> Vec<Option<f64>>,
         mut consume: impl FnMut(&K, Numbers),
     ) -> io::Result<()> {
         for batch in keys.chunks((MAX_NUMBERS_IN_MEMORY / self.count().max(1)).max(32)) {
-            let columns = self.read(batch.len(), &|row| extract(row, batch))?;
+            let columns = self.read_columns(batch.len(), &|row| extract(row, batch))?;
             for (index, key) in batch.iter().enumerate() {
                 consume(key, columns.get(Some(index), self.setting_count()));
             }
@@ -360,19 +366,19 @@ impl Aggregate {
     }
 
     /// Returns the summaries of all runs, against which expectations are evaluated.
-    pub(crate) fn for_verdicts(&self, checks: &Checks) -> RunSummaries {
+    pub(crate) fn summaries_for_verdicts(&self, checks: &Checks) -> RunSummaries {
         let complete = |(summary, _): &(Arc<RunSummary>, Place)| {
             // If the latencies cannot be read, the bound stays inconclusive.
             match summary.facts.contains(&FactValue::NotStored).then(|| self.latencies(summary)) {
-                Some(Ok(latencies)) => Arc::new(completed(summary, &latencies)),
+                Some(Ok(latencies)) => Arc::new(backfill_facts(summary, &latencies)),
                 Some(Err(_)) | None => Arc::clone(summary),
             }
         };
-        RunSummaries::collect(checks, self.runs.values().map(complete))
+        RunSummaries::from_runs(checks, self.runs.values().map(complete))
     }
 
     /// Replaces each run's summary with a revised summary of that run.
-    pub(crate) fn revise(&mut self, revise: &dyn Fn(&RunSummary) -> RunSummary) {
+    pub(crate) fn map_summaries(&mut self, revise: &dyn Fn(&RunSummary) -> RunSummary) {
         for (summary, _) in self.runs.values_mut() {
             *summary = Arc::new(revise(summary));
         }
@@ -380,12 +386,12 @@ impl Aggregate {
 }
 
 /// Completes a summary from an earlier build with the bound values that follow from its metrics and latencies.
-fn completed(run: &RunSummary, latencies: &Distributions) -> RunSummary {
+fn backfill_facts(run: &RunSummary, latencies: &Distributions) -> RunSummary {
     let complete = |(fact, value): (&Fact, &FactValue)| match (fact, value) {
-        (Fact::ForBound(query), FactValue::NotStored) => {
+        (Fact::ValueForBound(query), FactValue::NotStored) => {
             let ranked = Percentile::from_query(query)
-                .and_then(|percentile| with_failures_last(&percentile, latencies.times(&percentile)?));
-            ranked.or_else(|| run.value(query)).map_or(*value, FactValue::ForBound)
+                .and_then(|percentile| percentile_with_failures(&percentile, latencies.ranked_latencies(&percentile)?));
+            ranked.or_else(|| run.value(query)).map_or(*value, FactValue::ValueForBound)
         }
         _ => *value,
     };
@@ -408,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_are_those_of_the_rows_in_whatever_order_they_came() {
+    fn columns_do_not_depend_on_insertion_order() {
         let record = |setting: u32, seed: u64| {
             let summary = RunSummary { seed, ..RunSummary::failed(setting, seed, &Arc::default(), String::new()) };
             let count = MetricValue::Number((10 * u64::from(setting) + seed) as f64);
@@ -420,7 +426,7 @@ mod tests {
                 windows: windows.collect(),
                 ..Row::default()
             };
-            Record { kept: summary, row, distributions: Distributions::default() }
+            Record { summary, row, distributions: Distributions::default() }
         };
         let mut aggregate = Aggregate::default();
         for (setting, seed) in [(1, 2), (0, 1), (1, 1), (0, 2)] {
@@ -434,11 +440,11 @@ mod tests {
             aggregate.windows(0).iter().map(|(name, window)| (*name, window.seeds)).collect();
         assert_eq!(windows, [("late", 2), ("early", 1)], "in the order in which they are met");
         assert!(aggregate.insert_stored(record(2, 1), Arc::new(UnreadableRows), 7));
-        assert_eq!(aggregate.visit(|_, _| {}).map_err(|error| error.to_string()), Err("no row at 7".into()));
+        assert_eq!(aggregate.for_each_run(|_, _| {}).map_err(|error| error.to_string()), Err("no row at 7".into()));
     }
 
     #[test]
-    fn any_subset_of_columns_is_found_in_any_row() {
+    fn batch_lookup_matches_single_lookups() {
         let all = &Metric::all()[..5];
         let subset = |bits: u32| all.iter().cloned().zip(0..).filter(move |(_, index)| bits >> index & 1 == 1);
         for (stored, requested) in (0..32).flat_map(|stored| (0..32).map(move |requested| (stored, requested))) {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::cell::{Gap, absence};
-use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::cell::{MissingReason, find_missing_reason};
+use crate::campaign::statistics::estimate::EventCount;
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
 use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_values};
 
@@ -16,9 +16,9 @@ use crate::campaign::runs::names::{REGION_PREFIX, scope};
 use crate::campaign::runs::notices::recovery;
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{RunResult, RunSummary};
-use crate::campaign::runs::series::{RunSeries, resolved};
+use crate::campaign::runs::series::{RunSeries, resolve_queries};
 use crate::campaign::runs::unfinished::{UnfinishedTime, unfinished_times};
-use crate::campaign::statistics::latencies::{Percentile, Pool, Population};
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::measure::buckets::SparseHistogram;
@@ -61,24 +61,26 @@ pub struct Row {
 
 impl Row {
     /// Creates a row with the metrics of a run's client groups and regions, and those it was asked to record.
-    pub(crate) fn of_clients(config: &RunConfig, measured: &Measured) -> Row {
+    pub(crate) fn from_client_metrics(config: &RunConfig, measured: &Measured) -> Row {
         let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
         parts::add_clients(&mut row, config, measured);
-        for (query, scope) in resolved(config, &config.numbers) {
-            let value = row.add_what_pools(&query, &scope, measured);
+        for (query, scope) in resolve_queries(config, &config.numbers) {
+            let value = row.add_pooling_inputs(&query, &scope, measured);
             row.asked.push((query, value));
         }
         row
     }
 
     /// Stores the weight and samples needed to pool a query across runs, and returns its value.
-    fn add_what_pools(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
+    fn add_pooling_inputs(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
         let weighted = measured.weighted(&query.metric, scope);
         if weighted.weight > 0.0 {
             self.single_weights.push((query.clone(), MetricValue::Number(weighted.weight)));
         }
-        if let Some(distribution) =
-            query.metric.pooled_from().filter(|distribution| self.samples_of(*distribution, &query.narrow).is_none())
+        if let Some(distribution) = query
+            .metric
+            .pooled_from()
+            .filter(|distribution| self.packed_samples(*distribution, &query.narrow).is_none())
         {
             let key = Query { metric: distribution.p99(), narrow: query.narrow.clone() };
             self.samples.extend(measured.samples_of(distribution, scope).map(|samples| (key, pack_samples(&samples))));
@@ -87,7 +89,7 @@ impl Row {
     }
 
     fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
-        for (query, value) in &result.answers {
+        for (query, value) in &result.values {
             self.expected.push((query.clone(), *value));
             // The run's distributions already have the latencies for expectations, and the whole run's freshness.
             let is_stored = Percentile::from_query(query).is_some()
@@ -98,7 +100,7 @@ impl Row {
                 && !is_stored
                 && let Some(scope) = scope(config, &query.narrow)
             {
-                self.add_what_pools(query, &scope, measured);
+                self.add_pooling_inputs(query, &scope, measured);
             }
         }
     }
@@ -106,33 +108,36 @@ impl Row {
     pub(crate) fn weight(&self, metric: &Metric, narrow: &Narrow) -> Option<f64> {
         let lists =
             self.weights.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
-        listed(lists, metric, narrow).or_else(|| named(&self.single_weights, metric, narrow).copied())?.number()
+        find_in_lists(lists, metric, narrow)
+            .or_else(|| find_by_query(&self.single_weights, metric, narrow).copied())?
+            .number()
     }
 
-    pub(crate) fn samples_of(&self, distribution: Distribution, narrow: &Narrow) -> Option<&String> {
-        named(&self.samples, &distribution.p99(), narrow)
+    pub(crate) fn packed_samples(&self, distribution: Distribution, narrow: &Narrow) -> Option<&String> {
+        find_by_query(&self.samples, &distribution.p99(), narrow)
     }
 
     /// Returns the row's value lists, each with its window and clients.
-    fn lists(&self) -> impl Iterator<Item = (Option<&String>, Option<&String>, &Values)> {
+    fn value_lists(&self) -> impl Iterator<Item = (Option<&String>, Option<&String>, &Values)> {
         let windows = self.windows.iter().map(|(name, values)| (Some(name), None, values));
         let parts = self.parts.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         [(None, None, &self.columns)].into_iter().chain(windows).chain(parts)
     }
 
     /// Returns the individually requested values, which are not in `value_lists`.
-    fn single(&self) -> impl Iterator<Item = &(Query, MetricValue)> {
+    fn requested_values(&self) -> impl Iterator<Item = &(Query, MetricValue)> {
         self.asked.iter().chain(&self.expected)
     }
 
     /// Looks up a metric for a window, clients, nodes or step among all values of the row.
     pub(crate) fn value(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
-        listed(self.lists(), metric, narrow).or_else(|| named(self.single(), metric, narrow).copied())
+        find_in_lists(self.value_lists(), metric, narrow)
+            .or_else(|| find_by_query(self.requested_values(), metric, narrow).copied())
     }
 
     /// Returns why the run may have nothing to measure for a query.
-    pub(crate) fn absence(&self, Query { metric, narrow }: &Query) -> Option<Gap> {
-        absence(metric, &|metric| self.number(metric), &|metric| self.value(metric, narrow)?.number())
+    pub(crate) fn absence_reason(&self, Query { metric, narrow }: &Query) -> Option<MissingReason> {
+        find_missing_reason(metric, &|metric| self.number(metric), &|metric| self.value(metric, narrow)?.number())
     }
 
     /// Sets a query's value, replacing any stored one.
@@ -142,7 +147,7 @@ impl Row {
         let parts =
             self.parts.iter_mut().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         for (window, clients, values) in [(None, None, &mut self.columns)].into_iter().chain(windows).chain(parts) {
-            let is_match = (window, clients) == (window_of(narrow), narrow.client.as_ref());
+            let is_match = (window, clients) == (window_name(narrow), narrow.client.as_ref());
             values
                 .retain(|(stored, _)| stored != metric || !is_match || narrow.nodes.is_some() || narrow.step.is_some());
         }
@@ -152,11 +157,11 @@ impl Row {
     /// Returns all values grouped by scope, without duplicates.
     pub(crate) fn slices(&self) -> BTreeMap<Narrow, Values> {
         let mut by_scope: BTreeMap<Narrow, Values> = BTreeMap::new();
-        for (window, clients, values) in self.lists() {
+        for (window, clients, values) in self.value_lists() {
             let narrow = Narrow { window: window.cloned(), client: clients.cloned(), ..Narrow::default() };
             add_missing_values(by_scope.entry(narrow).or_default(), values);
         }
-        for (query, value) in self.single() {
+        for (query, value) in self.requested_values() {
             add_missing_values(by_scope.entry(query.narrow.clone()).or_default(), &[(query.metric.clone(), *value)]);
         }
         by_scope
@@ -168,7 +173,7 @@ impl Row {
     }
 
     /// Returns the number of real operations that each simulated operation represents.
-    pub(crate) fn sample(&self) -> u64 {
+    pub(crate) fn sample_factor(&self) -> u64 {
         self.number(&Metric::RunSample).map_or(1, |sample| sample as u64)
     }
 
@@ -178,12 +183,12 @@ impl Row {
     }
 
     /// Returns the counts of one harm over the whole run.
-    pub(crate) fn events(&self, kind: HarmKind) -> Option<Events> {
-        kind.in_catalogue().events(&|metric| self.number(metric))
+    pub(crate) fn events(&self, kind: HarmKind) -> Option<EventCount> {
+        kind.to_check_kind().events(&|metric| self.number(metric))
     }
 
     /// Returns a metric's value for the whole run, or for a window if the row stores it for that window.
-    pub(crate) fn number_during(&self, window: Option<&str>, metric: &Metric) -> Option<f64> {
+    pub(crate) fn number_in_window(&self, window: Option<&str>, metric: &Metric) -> Option<f64> {
         match window {
             None | Some("all") => self.number(metric),
             Some(window) => self.number_in(window, metric),
@@ -206,36 +211,36 @@ impl Row {
     }
 }
 
-fn window_of(narrow: &Narrow) -> Option<&String> {
+fn window_name(narrow: &Narrow) -> Option<&String> {
     narrow.window.as_ref().filter(|name| *name != "all")
 }
 
 /// Looks up a metric in value lists, each tagged with its window and clients.
-fn listed<'a>(
+fn find_in_lists<'a>(
     lists: impl Iterator<Item = (Option<&'a String>, Option<&'a String>, &'a Values)>,
     metric: &Metric,
     narrow: &Narrow,
 ) -> Option<MetricValue> {
     let wanted =
-        (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_of(narrow), narrow.client.as_ref()))?;
+        (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_name(narrow), narrow.client.as_ref()))?;
     let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == wanted);
     lists.find_map(|(.., values)| Some(values[values.binary_search_by(|entry| entry.0.cmp(metric)).ok()?].1))
 }
 
 /// Looks up the entry for a query, ignoring the order of its nodes.
-fn named<'a, T: 'a>(
+fn find_by_query<'a, T: 'a>(
     entries: impl IntoIterator<Item = &'a (Query, T)>,
     metric: &Metric,
     narrow: &Narrow,
 ) -> Option<&'a T> {
     entries
         .into_iter()
-        .find(|(query, _)| query.metric == *metric && selects_the_same(narrow, &query.narrow))
+        .find(|(query, _)| query.metric == *metric && is_same_selection(narrow, &query.narrow))
         .map(|(_, entry)| entry)
 }
 
-fn selects_the_same(narrow: &Narrow, stored: &Narrow) -> bool {
-    (window_of(stored), &stored.client, &stored.step) == (window_of(narrow), &narrow.client, &narrow.step)
+fn is_same_selection(narrow: &Narrow, stored: &Narrow) -> bool {
+    (window_name(stored), &stored.client, &stored.step) == (window_name(narrow), &narrow.client, &narrow.step)
         && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
 }
 
@@ -243,7 +248,7 @@ fn selects_the_same(narrow: &Narrow, stored: &Narrow) -> bool {
 #[derive(Clone, Debug)]
 pub(crate) struct Record {
     /// The summary of the run, which stays in memory.
-    pub kept: RunSummary,
+    pub summary: RunSummary,
     pub row: Row,
     /// The distributions that are added to those of the run's setting.
     pub distributions: Distributions,
@@ -252,14 +257,14 @@ pub(crate) struct Record {
 impl Record {
     /// Creates the record of a run in which the simulator failed. It counts as a run but has no metrics.
     pub fn failed(summary: RunSummary) -> Record {
-        Record { kept: summary, row: Row::default(), distributions: Distributions::default() }
+        Record { summary, row: Row::default(), distributions: Distributions::default() }
     }
 
     /// Builds the record of a finished run.
     ///
     /// # Panics
     /// Panics if the run did not keep its measurements.
-    pub fn of(config: &RunConfig, result: &RunResult) -> Record {
+    pub fn from_run(config: &RunConfig, result: &RunResult) -> Record {
         let measured = result.measured.as_ref().expect("a run comes here with all its numbers");
         let tally = measured.tally(0, None);
         let mut latency = BTreeMap::new();
@@ -278,18 +283,18 @@ impl Record {
         let mut metrics = None;
         let mut values = |number: usize| {
             let scope = Scope { window: number as u32, ..Scope::default() };
-            measured.values_among(metrics.get_or_insert_with(window_vocabulary), &scope)
+            measured.values_among(metrics.get_or_insert_with(stored_window_metrics), &scope)
         };
         let windows: Vec<_> = windows.map(|(number, window)| (window.name.clone(), values(number))).collect();
-        let groups = groups::counts(config, measured);
-        let pools = pools(config, result, measured, &groups);
-        let mut row = Row::of_clients(config, measured);
+        let groups = groups::group_counts(config, measured);
+        let pools = latency_pools(config, result, measured, &groups);
+        let mut row = Row::from_client_metrics(config, measured);
         parts::add_windows(&mut row, config, measured);
         row.add_expected(config, result, measured);
         let [columns, weights] = measured.values_and_weights(&Metric::all(), &Scope::default());
         row.weights.push((OperationSubset::default(), weights));
         Record {
-            kept: result.kept(),
+            summary: result.summary(),
             row: Row {
                 columns,
                 windows,
@@ -312,19 +317,19 @@ impl Record {
     }
 }
 
-fn pools(
+fn latency_pools(
     config: &RunConfig,
     result: &RunResult,
     measured: &Measured,
     groups: &[GroupCounts],
-) -> BTreeMap<Population, Pool> {
+) -> BTreeMap<Population, LatencyPool> {
     if !measured.has_full_load() {
         return BTreeMap::new();
     }
     let bounded =
-        result.facts.keys().filter_map(|fact| if let Fact::ForBound(query) = fact { Some(query) } else { None });
+        result.facts.keys().filter_map(|fact| if let Fact::ValueForBound(query) = fact { Some(query) } else { None });
     let requested =
-        result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|percentile| percentile.population);
+        result.values.keys().chain(bounded).filter_map(Percentile::from_query).map(|percentile| percentile.population);
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
     let has_regions = config.region_names.len() > 1 && (config.by_region || config.region_totals);
     let regions = if has_regions { &config.region_names[..] } else { &[] };
@@ -359,9 +364,9 @@ fn pools(
     }
 
     let mut pools = BTreeMap::new();
-    for population in populations.into_iter().filter(|population| !population.is_whole()) {
+    for population in populations.into_iter().filter(|population| !population.is_unfiltered()) {
         let Some(scope) = scope(config, &population.narrow()) else { continue };
-        let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &population);
+        let pool = LatencyPool::from_tally(measured.tally(scope.window, scope.client), &population);
         if pool.ok.count + pool.failed > 0 {
             pools.insert(population, pool);
         }
@@ -376,16 +381,16 @@ fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
     for (index, window) in config.windows.iter().enumerate() {
         match window.span {
             WindowSpan::Step(step) if matches!(config.steps[step as usize].action, Action::Fault(_)) => {
-                fault_failure_rates.extend(failed_share(measured, index))
+                fault_failure_rates.extend(window_failure_rate(measured, index))
             }
-            WindowSpan::During if config.has_faults() => during = failed_share(measured, index),
+            WindowSpan::During if config.has_faults() => during = window_failure_rate(measured, index),
             _ => {}
         }
     }
-    fault_failure_rates.into_iter().max_by(f64::total_cmp).or(during).or_else(|| failed_share(measured, 0))
+    fault_failure_rates.into_iter().max_by(f64::total_cmp).or(during).or_else(|| window_failure_rate(measured, 0))
 }
 
-fn failed_share(measured: &Measured, index: usize) -> Option<f64> {
+fn window_failure_rate(measured: &Measured, index: usize) -> Option<f64> {
     let scope = Scope { window: index as u32, ..Scope::default() };
     measured.value(&Metric::Success(MetricOp::Ops), &scope).number().map(|success| 1.0 - success)
 }
@@ -396,6 +401,6 @@ pub fn headline() -> Vec<Metric> {
 }
 
 /// Returns the metrics that a row stores per window: the headline metrics, and the counts needed to pool fractions.
-pub fn window_vocabulary() -> Vec<Metric> {
+pub fn stored_window_metrics() -> Vec<Metric> {
     Metric::all_where(Metric::is_in_window_rows)
 }

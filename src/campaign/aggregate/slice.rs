@@ -6,54 +6,54 @@ use super::{Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::runs::unfinished;
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
-use crate::campaign::statistics::estimate::{Events, TAIL};
+use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
 use crate::campaign::statistics::latencies::{Percentile, Population};
 use crate::campaign::statistics::ratio::ratio;
-use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
+use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
-use crate::scenario::show::parts::Parts;
+use crate::scenario::show::parts::NameCatalog;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Slice {
+pub(crate) struct MetricSlice {
     pub query: Query,
     /// The query under which the runs store the metric.
     pub stored: Query,
     /// Whether the query's window lies within the window `during`.
-    is_of_a_fault: bool,
+    is_fault_window: bool,
     /// Whether the metric is another percentile of a distribution whose P99 is stored by default.
-    is_beside_stored_p99: bool,
+    has_stored_p99: bool,
     /// Whether some run has an entry for the query, and whether some run has none.
-    pub is_in_some_runs: bool,
+    pub is_present_in_some_runs: bool,
     pub is_missing_in_some_runs: bool,
-    pub settings: Vec<SliceOfSetting>,
+    pub settings: Vec<SettingSlice>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SliceOfSetting {
-    pub runs: Vec<RunPart>,
+pub(crate) struct SettingSlice {
+    pub runs: Vec<RunContribution>,
     /// The median from `windows.csv`, for results that lack per-run values.
     pub stored_median: Option<Cell>,
-    sample: u64,
+    sample_factor: u64,
     /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
-    in_settle: f64,
+    settle_events: f64,
 }
 
-impl Slice {
-    pub fn new(query: &Query, parts: &Parts, settings: usize) -> Slice {
-        let stored = parts.stored_name(query);
-        Slice {
+impl MetricSlice {
+    pub fn new(query: &Query, parts: &NameCatalog, settings: usize) -> MetricSlice {
+        let stored = parts.stored_query(query);
+        MetricSlice {
             query: query.clone(),
-            is_of_a_fault: stored.narrow.window.as_ref().is_some_and(|window| parts.lasting_faults.contains(window)),
+            is_fault_window: stored.narrow.window.as_ref().is_some_and(|window| parts.fault_windows.contains(window)),
             stored,
-            is_beside_stored_p99: query.metric != query.metric.row()
-                && parts.stores(&Query { metric: query.metric.row(), ..query.clone() }),
-            is_in_some_runs: false,
+            has_stored_p99: query.metric != query.metric.row()
+                && parts.stores_by_default(&Query { metric: query.metric.row(), ..query.clone() }),
+            is_present_in_some_runs: false,
             is_missing_in_some_runs: false,
-            settings: vec![SliceOfSetting::default(); settings],
+            settings: vec![SettingSlice::default(); settings],
         }
     }
 
@@ -63,44 +63,49 @@ impl Slice {
             return;
         }
         let Query { metric, narrow } = &self.stored;
-        let samples = samples(&self.stored, self.is_of_a_fault, row, latencies);
+        let samples = stored_samples(&self.stored, self.is_fault_window, row, latencies);
         let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
         // If runs store the P99 by default, a run without it has no samples.
-        let is_present = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
-        self.is_in_some_runs |= has_value;
+        let is_present = has_value || self.has_stored_p99 && row.value(&metric.row(), narrow).is_none();
+        self.is_present_in_some_runs |= has_value;
         self.is_missing_in_some_runs |= !is_present;
         let slice = &mut self.settings[setting];
-        slice.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
-        slice.sample = row.sample();
+        slice.runs.push(RunContribution::with_samples(&self.stored, seed, row, samples));
+        slice.sample_factor = row.sample_factor();
         if metric.is_additive() && narrow.window.is_none() {
             let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
-            slice.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
+            slice.settle_events += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
     }
 
     /// Returns whether the results have any data for this metric.
     pub fn is_stored(&self) -> bool {
-        self.is_in_some_runs || self.has_only_medians()
+        self.is_present_in_some_runs || self.has_only_medians()
     }
 
     /// Returns each setting's estimate. If some setting lacks the data for pooling, all use medians to stay comparable.
-    pub fn cells(&self, rule: Rule) -> Vec<Cell> {
-        let to_cell = |setting: &SliceOfSetting| {
+    pub fn cells(&self, rule: ReduceOptions) -> Vec<Cell> {
+        let to_cell = |setting: &SettingSlice| {
             setting.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &setting.runs, rule))
         };
         let cells: Vec<_> = self.settings.iter().map(to_cell).collect();
-        let has_medians = cells
-            .iter()
-            .any(|cell| cell.statistic == Statistic::Median && !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)));
+        let has_medians = cells.iter().any(|cell| {
+            cell.statistic == Statistic::Median
+                && !matches!(cell.value, Err(MissingReason::NoData | MissingReason::NoEvent))
+        });
         let has_others = cells.iter().any(|cell| cell.statistic != Statistic::Median);
         let has_seeds = self.settings.iter().any(|setting| setting.runs.len() > 1);
-        if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { cells }
+        if has_medians && has_others && has_seeds {
+            self.cells(ReduceOptions { use_median: true, ..rule })
+        } else {
+            cells
+        }
     }
 
     /// Returns whether a setting's cell withholds a value although some of its runs have one.
-    pub fn withholds(&self, cells: &[Cell]) -> bool {
+    pub fn withholds_value(&self, cells: &[Cell]) -> bool {
         self.settings.iter().zip(cells).any(|(setting, cell)| {
-            matches!(cell.value, Err(Gap::Failures | Gap::TooFewSamples))
+            matches!(cell.value, Err(MissingReason::TooManyFailures | MissingReason::TooFewSamples))
                 && setting.runs.iter().any(|run| run.value.number().is_some())
         })
     }
@@ -114,7 +119,11 @@ impl Slice {
     pub fn ratio(&self, settings: [usize; 2], medians: bool, use_complement: bool) -> Cell {
         let metric = &self.query.metric;
         ratio(metric, settings.map(|setting| &self.settings[setting].runs[..]), &|runs, has_interval| {
-            let cell = reduce(metric, runs, Rule { medians, skips_intervals: !has_interval, tail: Some(TAIL) });
+            let cell = reduce(
+                metric,
+                runs,
+                ReduceOptions { use_median: medians, skip_intervals: !has_interval, tail: Some(TAIL_95) },
+            );
             if use_complement { cell.complement() } else { cell }
         })
     }
@@ -125,51 +134,54 @@ impl Slice {
         let is_stale = self.query.metric == Metric::StaleFraction;
         let runs = slice.runs.iter().filter_map(|run| {
             let fraction = run.value.number()?;
-            Some(events(if is_stale { fraction } else { 1.0 - fraction }, run.weight? * slice.sample as f64))
+            Some(events_from_fraction(
+                if is_stale { fraction } else { 1.0 - fraction },
+                run.weight? * slice.sample_factor as f64,
+            ))
         });
         let kind = if is_stale { HarmKind::StaleReads } else { HarmKind::FailedOperations };
-        Harm::of_runs(setting, kind, &Vec::from_iter(runs), slice.sample)
+        Harm::from_runs(setting, kind, &Vec::from_iter(runs), slice.sample_factor)
     }
 
     /// Returns the largest mean count that a setting omits because it falls into `settle`, among the settings where
     /// that
     /// exceeds a quarter of the reported count.
-    pub fn in_settle(&self) -> Option<f64> {
-        let total = |setting: &SliceOfSetting| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
-        let large = self.settings.iter().filter(|setting| setting.in_settle > 0.25 * total(setting));
-        large.map(|setting| setting.in_settle / setting.runs.len().max(1) as f64).reduce(f64::max)
+    pub fn omitted_settle_count(&self) -> Option<f64> {
+        let total = |setting: &SettingSlice| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
+        let large = self.settings.iter().filter(|setting| setting.settle_events > 0.25 * total(setting));
+        large.map(|setting| setting.settle_events / setting.runs.len().max(1) as f64).reduce(f64::max)
     }
 }
 
-impl RunPart {
+impl RunContribution {
     /// Extracts a run's data for a query, keeping the samples only if pooling needs them.
-    pub(crate) fn of_row(query: &Query, seed: u64, row: &Row, latencies: &Distributions) -> RunPart {
-        let mut run = RunPart::with_samples(query, seed, row, samples(query, false, row, latencies));
+    pub(crate) fn from_row(query: &Query, seed: u64, row: &Row, latencies: &Distributions) -> RunContribution {
+        let mut run = RunContribution::with_samples(query, seed, row, stored_samples(query, false, row, latencies));
         run.samples.take_if(|_| query.metric.quantile().is_none() && !matches!(query.metric, Metric::FreshAt(_)));
         run
     }
 
-    fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunPart {
+    fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunContribution {
         let Query { metric, narrow } = query;
         let value = stored_value(query, row, samples.as_ref());
         let number = |metric: Metric| row.value(&metric, narrow)?.number();
         let failures = metric.distribution().and_then(Distribution::op_class).and_then(|class| match &samples {
-            Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
-            _ => Some(events(1.0 - number(class.success_metric())?, number(class.count_metric())?)),
+            Some(Samples::Histogram(ok, failed)) => Some(EventCount { count: *failed, operations: ok.count + failed }),
+            _ => Some(events_from_fraction(1.0 - number(class.success_metric())?, number(class.count_metric())?)),
         });
-        let mut run = RunPart {
+        let mut run = RunContribution {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
-            absence: if value.and_then(MetricValue::number).is_none_or(|number| number == 0.0) {
-                row.absence(query)
+            missing_reason: if value.and_then(MetricValue::number).is_none_or(|number| number == 0.0) {
+                row.absence_reason(query)
             } else {
                 None
             },
             unfinished: unfinished::find(&row.unfinished_times, query),
             failures,
             samples,
-            ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
+            ..RunContribution::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
         };
-        run.floor = floor(row, query, &run);
+        run.floor = latency_floor(row, query, &run);
         // Results omit the rate of an operation type that a run never issued.
         if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
             && number(Metric::Count(op)).is_none()
@@ -196,10 +208,15 @@ fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Sa
 }
 
 /// Returns a run's samples for a query. `is_fault_window` means that the query's window lies within `during`.
-pub(crate) fn samples(query: &Query, is_fault_window: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
+pub(crate) fn stored_samples(
+    query: &Query,
+    is_fault_window: bool,
+    row: &Row,
+    latencies: &Distributions,
+) -> Option<Samples> {
     let distribution = query.metric.pooled_from()?;
     let narrow = &query.narrow;
-    if let Some(packed) = row.samples_of(distribution, narrow) {
+    if let Some(packed) = row.packed_samples(distribution, narrow) {
         return unpack_samples(packed);
     }
     if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
@@ -207,13 +224,13 @@ pub(crate) fn samples(query: &Query, is_fault_window: bool, row: &Row, latencies
         return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
     }
     let percentile = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
-    let times = latencies.times(&percentile).or_else(|| {
+    let times = latencies.ranked_latencies(&percentile).or_else(|| {
         // Runs store the latencies of `during` by default, and a fault's window often has the same operations.
         let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
         if !is_fault_window || count(narrow.window.as_deref()?)? != count("during")? {
             return None;
         }
-        latencies.times(&Percentile {
+        latencies.ranked_latencies(&Percentile {
             population: Population { window: Some("during".into()), ..percentile.population },
             ..percentile
         })
@@ -223,7 +240,7 @@ pub(crate) fn samples(query: &Query, is_fault_window: bool, row: &Row, latencies
 
 /// Returns a lower bound for a run's percentile if it had failures, since the stored value counts a quick failure as
 /// fast.
-fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
+fn latency_floor(row: &Row, Query { metric, narrow }: &Query, run: &RunContribution) -> Option<f64> {
     match (metric, &run.samples) {
         _ if run.failures?.count == 0 || !metric.distribution()?.includes_failures() => None,
         (_, Some(samples)) => Some(samples.quantile(metric.distribution()?, metric.quantile()?)),
@@ -234,8 +251,8 @@ fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f
     }
 }
 
-fn events(fraction: f64, operations: f64) -> Events {
-    Events { count: (fraction * operations).round() as u64, operations: operations.round() as u64 }
+fn events_from_fraction(fraction: f64, operations: f64) -> EventCount {
+    EventCount { count: (fraction * operations).round() as u64, operations: operations.round() as u64 }
 }
 
 /// Derives a weight, in simulated operations, from the counts that all result formats have.
@@ -248,5 +265,5 @@ fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64
         None if *metric == Metric::LostFraction => row.events(HarmKind::LostWrites)?.operations as f64,
         None => return None,
     };
-    Some((full_scale_count / row.sample() as f64).round())
+    Some((full_scale_count / row.sample_factor() as f64).round())
 }

@@ -4,10 +4,10 @@ use std::iter::Sum;
 use std::ops::Add;
 
 use super::causes::{Cause, Causes};
-use crate::campaign::harms::Among;
 use crate::campaign::harms::CheckHarmKind::{self, *};
+use crate::campaign::harms::Denominator;
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::estimate::EventCount;
 use crate::cluster::config::{Action as Step, RunConfig};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::{Measured, Metric, Scope};
@@ -18,69 +18,69 @@ use crate::version::MergeRule;
 /// How often a harm occurred, and how many operations it could have affected. `operations` is 0 for a harm that does
 /// not apply to operations.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Amount {
+pub(crate) struct HarmAmount {
     pub events: u64,
     pub operations: u64,
 }
 
-impl Add for Amount {
-    type Output = Amount;
+impl Add for HarmAmount {
+    type Output = HarmAmount;
 
-    fn add(self, other: Amount) -> Amount {
-        Amount { events: self.events + other.events, operations: self.operations + other.operations }
+    fn add(self, other: HarmAmount) -> HarmAmount {
+        HarmAmount { events: self.events + other.events, operations: self.operations + other.operations }
     }
 }
 
-impl Sum for Amount {
-    fn sum<I: Iterator<Item = Amount>>(amounts: I) -> Amount {
-        amounts.fold(Amount::default(), Add::add)
+impl Sum for HarmAmount {
+    fn sum<I: Iterator<Item = HarmAmount>>(amounts: I) -> HarmAmount {
+        amounts.fold(HarmAmount::default(), Add::add)
     }
 }
 
 /// The amount of each kind of harm.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Amounts(pub [Amount; CheckHarmKind::ALL.len()]);
+pub(crate) struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
 
-impl Amounts {
+impl HarmAmounts {
     /// Measures each harm in a run. Returns `None` if the run did not keep its measurements.
-    pub fn from_run(spec: &Spec, config: &RunConfig, result: &RunResult) -> Option<Amounts> {
-        let run = Run { spec, config, result, measured: result.measured.as_ref()? };
-        Some(Amounts(CheckHarmKind::ALL.map(|kind| run.amount(kind).unwrap_or_default())))
+    pub fn from_run(spec: &Spec, config: &RunConfig, result: &RunResult) -> Option<HarmAmounts> {
+        let run = MeasuredRun { spec, config, result, measured: result.measured.as_ref()? };
+        Some(HarmAmounts(CheckHarmKind::ALL.map(|kind| run.amount(kind).unwrap_or_default())))
     }
 
-    pub fn of_kind(&self, kind: CheckHarmKind) -> Amount {
+    pub fn get(&self, kind: CheckHarmKind) -> HarmAmount {
         self.0[kind as usize]
     }
 }
 
 /// A finished run with its scenario, configuration and measurements.
-pub(super) struct Run<'a> {
+pub(super) struct MeasuredRun<'a> {
     pub spec: &'a Spec,
     pub config: &'a RunConfig,
     pub result: &'a RunResult,
     pub measured: &'a Measured,
 }
 
-impl Run<'_> {
+impl MeasuredRun<'_> {
     /// Returns the amount of a harm, or `None` if the run did not measure it.
-    pub fn amount(&self, kind: CheckHarmKind) -> Option<Amount> {
-        let Events { count, mut operations } =
+    pub fn amount(&self, kind: CheckHarmKind) -> Option<HarmAmount> {
+        let EventCount { count, mut operations } =
             kind.events(&|metric| self.measured.value(metric, &Scope::default()).number())?;
         // A check reports the fraction among only those reads that the session guarantee covers.
         if let Metric::SessionViolations(guarantee) = kind.declaration().metric {
             let [reads, _] = self.measured.judged()?.tally(0, None).guarantees[guarantee as usize];
             operations = reads * self.measured.sample();
         }
-        Some(Amount { events: count, operations })
+        Some(HarmAmount { events: count, operations })
     }
 
     /// Returns whether the run could have shown a harm, so that a count of zero is meaningful.
-    pub fn has_tested(&self, kind: CheckHarmKind, amount: Amount) -> bool {
-        let has_operations = amount.operations > 0 || kind.declaration().among == Among::StoredData;
+    pub fn could_show(&self, kind: CheckHarmKind, amount: HarmAmount) -> bool {
+        let has_operations = amount.operations > 0 || kind.declaration().denominator == Denominator::StoredData;
         has_operations
             && match kind {
-                StaleReads => self.may_have_old_copies(),
-                Divergence => self.config.node.n > 1 && self.may_have_old_copies(),
+                StaleReads => self.may_have_stale_replicas(),
+                Divergence => self.config.node.n > 1 && self.may_have_stale_replicas(),
                 ReturningDeletes => self.has_deletes(),
                 LostItems => self.number(Metric::Count(MetricOp::Update)) > 0.0,
                 _ => true,
@@ -91,7 +91,9 @@ impl Run<'_> {
     pub fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
         let count = |metric| self.number(metric) as u64;
         let mut causes = match kind {
-            LostWrites => LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric()))).collect::<Vec<_>>(),
+            LostWrites => {
+                LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric()))).into_iter().collect::<Vec<_>>()
+            }
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],
             LostItems => vec![(Cause::LossyMerge, events)],
@@ -116,26 +118,27 @@ impl Run<'_> {
     }
 
     /// Returns whether a replica could lack a value, by missing a write or losing an initial value.
-    fn may_have_old_copies(&self) -> bool {
+    fn may_have_stale_replicas(&self) -> bool {
         let Some(judged) = self.measured.judged() else { return false };
         let mut steps = self.config.steps.iter();
-        judged.acked > 0 || judged.lost_initial_values.is_some() && steps.any(|step| leaves_gaps(&step.action))
+        judged.acked > 0
+            || judged.lost_initial_values.is_some() && steps.any(|step| can_leave_replica_incomplete(&step.action))
     }
 
     fn has_deletes(&self) -> bool {
         let removes = |action: &Action| matches!(action, Action::Update(update) if update.remove.is_some());
-        self.spec.clients.iter().any(|group| group.shares().remove > 0.0)
+        self.spec.clients.iter().any(|group| group.normalized_mix().remove > 0.0)
             || self.spec.script.iter().any(|step| removes(&step.action))
             || self.number(Metric::Count(MetricOp::Delete)) > 0.0
     }
 }
 
-fn leaves_gaps(step: &Step) -> bool {
+fn can_leave_replica_incomplete(step: &Step) -> bool {
     match step {
-        Step::Fault(fault) => FaultKind::of(fault) == Some(FaultKind::LostDisk),
+        Step::Fault(fault) => FaultKind::from_fault(fault) == Some(FaultKind::LostDisk),
         other => matches!(other, Step::Admin { .. } | Step::Replicate { .. }),
     }
 }
 
-super::wire::wire!(Amount { events, operations });
-super::wire::wire!(Amounts { 0 });
+super::wire::wire!(HarmAmount { events, operations });
+super::wire::wire!(HarmAmounts { 0 });

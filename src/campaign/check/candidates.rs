@@ -7,7 +7,7 @@ use crate::kernel::time::Span;
 use crate::protocol::config::{Deletes, Flush, Quorum};
 use crate::protocol::coverage::CoveragePoint;
 use crate::scenario::decode::Decode;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Data, Mechanism, Spec, Versioning};
 use crate::version::MergeRule;
@@ -18,28 +18,30 @@ pub(crate) type Overrides = Vec<(String, String)>;
 
 /// A possible cause of a harm.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Candidate {
-    pub words: String,
+pub(super) struct CandidateCause {
+    pub description: String,
     /// The overrides that remove this cause.
-    pub set: Overrides,
+    pub overrides: Overrides,
 }
 
-impl Candidate {
+impl CandidateCause {
     /// Combines several candidates into one that removes all their causes.
-    pub fn joined<'a>(candidates: impl IntoIterator<Item = &'a Candidate>) -> Candidate {
-        let (descriptions, overrides): (Vec<&str>, Vec<Overrides>) =
-            candidates.into_iter().map(|candidate| (candidate.words.as_str(), candidate.set.clone())).unzip();
-        Candidate { words: descriptions.join("; and "), set: overrides.concat() }
+    pub fn combine<'a>(candidates: impl IntoIterator<Item = &'a CandidateCause>) -> CandidateCause {
+        let (descriptions, overrides): (Vec<&str>, Vec<Overrides>) = candidates
+            .into_iter()
+            .map(|candidate| (candidate.description.as_str(), candidate.overrides.clone()))
+            .unzip();
+        CandidateCause { description: descriptions.join("; and "), overrides: overrides.concat() }
     }
 }
 
 /// Returns the configuration weaknesses that can lead to a harm. `is_reached` says whether any run reached a coverage
 /// point.
-pub(super) fn in_configuration(
+pub(super) fn configuration_weaknesses(
     kind: CheckHarmKind,
     spec: &Spec,
     is_reached: &dyn Fn(CoveragePoint) -> bool,
-) -> Vec<Candidate> {
+) -> Vec<CandidateCause> {
     let cluster = &spec.cluster;
     let affects_reads = matches!(kind, StaleReads | OwnWritesMissed | ReturningDeletes);
     let affects_writes =
@@ -55,70 +57,76 @@ pub(super) fn in_configuration(
         (
             affects_writes,
             "reads or writes wait for less than a quorum of all replicas",
-            levels(spec, |responses, n| 2 * responses <= n),
+            quorum_levels(spec, |responses, n| 2 * responses <= n),
         ),
         (
             is_failure,
             "reads or writes wait for more than a quorum of replicas",
-            levels(spec, |responses, n| responses > n / 2 + 1),
+            quorum_levels(spec, |responses, n| responses > n / 2 + 1),
         ),
         (affects_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
-        (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", observed_removes(spec)),
+        (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", or_set_merges(spec)),
         (matches!(kind, LostItems | ReturningDeletes), "clients keep only one sibling", lossless_merges(spec)),
-        (affects_writes || kind == Divergence, "tombstones are discarded", lasting_tombstones(spec, is_reached)),
+        (affects_writes || kind == Divergence, "tombstones are discarded", permanent_tombstones(spec, is_reached)),
         (affects_writes, versioning_cause, dotted_versions(spec)),
         (
             !is_failure && is_reached(CoveragePoint::UnflushedLost),
             "nodes lose writes that they have not flushed",
             durable_writes(spec),
         ),
-        (needs_repair, "anti-entropy (repair) is off", repairs(spec)),
-        (!is_failure && cluster.hints == Mechanism::Off, "hinted handoff is off", set("cluster.hints", "on")),
-        (!is_failure, "hints expire or are dropped", lasting_hints(is_reached)),
+        (needs_repair, "anti-entropy (repair) is off", enable_anti_entropy(spec)),
+        (
+            !is_failure && cluster.hints == Mechanism::Off,
+            "hinted handoff is off",
+            single_override("cluster.hints", "on"),
+        ),
+        (!is_failure, "hints expire or are dropped", permanent_hints(is_reached)),
         (
             affects_reads && cluster.read_repair == Mechanism::Off,
             "read repair is off",
-            set("cluster.read_repair", "on"),
+            single_override("cluster.read_repair", "on"),
         ),
-        (is_failure, "requests wait for storage or the CPU", no_queues(spec)),
-        (spec.network.loss.0 > 0.0, "the network loses messages", set("network.loss", "0")),
+        (is_failure, "requests wait for storage or the CPU", unlimited_capacity(spec)),
+        (spec.network.loss.0 > 0.0, "the network loses messages", single_override("network.loss", "0")),
     ];
     let possible = changes.into_iter().filter(|(applies, _, overrides)| *applies && !overrides.is_empty());
-    possible.map(|(_, description, overrides)| Candidate { words: description.into(), set: overrides }).collect()
+    possible.map(|(_, description, overrides)| CandidateCause { description: description.into(), overrides }).collect()
 }
 
 /// Returns the candidate for operations that fail without any fault. It is not tried otherwise, because longer timeouts
 /// would also outlast faults and be mistaken for the cause.
-pub(super) fn short_timeouts(spec: &Spec) -> Candidate {
-    let client_timeouts = spec.clients.iter().flat_map(|group| set(&format!("clients.{}.timeout", group.name), "1min"));
-    let overrides = client_timeouts.chain(set("cluster.coordination.timeout", "1min")).collect();
-    Candidate { words: "healthy nodes take longer than a timeout allows".into(), set: overrides }
+pub(super) fn short_timeouts(spec: &Spec) -> CandidateCause {
+    let client_timeouts =
+        spec.clients.iter().flat_map(|group| single_override(&format!("clients.{}.timeout", group.name), "1min"));
+    let overrides = client_timeouts.chain(single_override("cluster.coordination.timeout", "1min")).collect();
+    CandidateCause { description: "healthy nodes take longer than a timeout allows".into(), overrides }
 }
 
-fn set(path: &str, value: &str) -> Overrides {
+fn single_override(path: &str, value: &str) -> Overrides {
     vec![(path.into(), value.into())]
 }
 
-fn set_if(is_needed: bool, path: &str, value: &str) -> Overrides {
-    if is_needed { set(path, value) } else { Vec::new() }
+fn override_if(is_needed: bool, path: &str, value: &str) -> Overrides {
+    if is_needed { single_override(path, value) } else { Vec::new() }
 }
 
 /// Returns overrides that set R or W to `quorum` wherever `differs(responses waited for, N)` is true.
-fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
-    let replicas = Replicas::of(spec, &NameTable::of(spec));
+fn quorum_levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
+    let replicas = ReplicationFactors::new(spec, &NameTable::of(spec));
     let mut changes = Overrides::new();
     let mut add = |quorums: QuorumOverride, path: &str, is_used: [bool; 2]| {
-        let sides = [("r", quorums.r), ("w", quorums.w)].into_iter().zip(replicas.answers(quorums)).zip(is_used);
+        let sides =
+            [("r", quorums.r), ("w", quorums.w)].into_iter().zip(replicas.required_responses(quorums)).zip(is_used);
         for (((side, (count, level)), answers), is_used) in sides {
             let path = if count.is_some() || level.is_some() { path } else { "cluster.replication" };
             let change = (format!("{path}.{side}"), "quorum".to_string());
-            if is_used && differs(answers.count, replicas.copies(quorums.n).n) && !changes.contains(&change) {
+            if is_used && differs(answers.count, replicas.replica_counts(quorums.n).n) && !changes.contains(&change) {
                 changes.push(change);
             }
         }
     };
     for group in &spec.clients {
-        for quorums in QuorumOverride::all_of_group(group) {
+        for quorums in QuorumOverride::all_from_group(group) {
             add(quorums, &format!("clients.{}", group.name), [true, group.writes()]);
         }
     }
@@ -129,7 +137,7 @@ fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
     for path in
         spec.clients.iter().filter(|group| group.levels.is_some()).map(|group| format!("clients.{}.", group.name))
     {
-        changes.extend(set_if(
+        changes.extend(override_if(
             changes.iter().any(|(changed, _)| changed.starts_with(&path)),
             &format!("{path}levels"),
             "null",
@@ -140,70 +148,73 @@ fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
 
 fn strict_quorums(spec: &Spec) -> Overrides {
     let groups = spec.clients.iter().filter(|group| group.quorum == Some(Quorum::Sloppy));
-    let mut changes = set_if(spec.cluster.replication.quorum == Quorum::Sloppy, "cluster.replication.quorum", "strict");
-    changes.extend(groups.flat_map(|group| set(&format!("clients.{}.quorum", group.name), "strict")));
+    let mut changes =
+        override_if(spec.cluster.replication.quorum == Quorum::Sloppy, "cluster.replication.quorum", "strict");
+    changes.extend(groups.flat_map(|group| single_override(&format!("clients.{}.quorum", group.name), "strict")));
     changes
 }
 
-fn observed_removes(spec: &Spec) -> Overrides {
+fn or_set_merges(spec: &Spec) -> Overrides {
     let groups = spec.clients.iter().filter(|group| group.data == Data::Set(MergeRule::SetUnion));
-    groups.flat_map(|group| set(&format!("clients.{}.data.set.merge", group.name), "or_set")).collect()
+    groups.flat_map(|group| single_override(&format!("clients.{}.data.set.merge", group.name), "or_set")).collect()
 }
 
 fn lossless_merges(spec: &Spec) -> Overrides {
     let changes = spec.clients.iter().flat_map(|group| match group.data {
-        Data::Set(MergeRule::SetNewest) => set(&format!("clients.{}.data.set.merge", group.name), "or_set"),
-        Data::Counter(MergeRule::CounterNewest) => set(&format!("clients.{}.data.counter.merge", group.name), "sum"),
+        Data::Set(MergeRule::SetNewest) => single_override(&format!("clients.{}.data.set.merge", group.name), "or_set"),
+        Data::Counter(MergeRule::CounterNewest) => {
+            single_override(&format!("clients.{}.data.counter.merge", group.name), "sum")
+        }
         _ => Vec::new(),
     });
     changes.collect()
 }
 
-fn lasting_tombstones(spec: &Spec, is_reached: &dyn Fn(CoveragePoint) -> bool) -> Overrides {
+fn permanent_tombstones(spec: &Spec, is_reached: &dyn Fn(CoveragePoint) -> bool) -> Overrides {
     match spec.cluster.deletes {
-        Deletes::Remove => set("cluster.deletes", "tombstone"),
+        Deletes::Remove => single_override("cluster.deletes", "tombstone"),
         Deletes::Tombstone { .. } => {
-            set_if(is_reached(CoveragePoint::TombstoneReaped), "cluster.deletes.tombstone.keep", "forever")
+            override_if(is_reached(CoveragePoint::TombstoneReaped), "cluster.deletes.tombstone.keep", "forever")
         }
     }
 }
 
 fn dotted_versions(spec: &Spec) -> Overrides {
     // Each write without a context would remain as a sibling, and the run would take very long.
-    let is_blind = spec.clients.iter().any(|group| group.context_of_writes() == Some(ContextRule::None));
-    set_if(!is_blind && !matches!(spec.cluster.versioning, Versioning::Dotted(_)), "cluster.versioning", "dotted")
+    let is_blind = spec.clients.iter().any(|group| group.write_context() == Some(ContextRule::None));
+    override_if(!is_blind && !matches!(spec.cluster.versioning, Versioning::Dotted(_)), "cluster.versioning", "dotted")
 }
 
 fn durable_writes(spec: &Spec) -> Overrides {
     let storage = &spec.cluster.storage;
-    let flush = set_if(storage.flush != Flush::BeforeAck, "cluster.storage.flush", "before_ack");
-    [flush, set_if(storage.buffer != Mechanism::Off, "cluster.storage.buffer", "off")].concat()
+    let flush = override_if(storage.flush != Flush::BeforeAck, "cluster.storage.flush", "before_ack");
+    [flush, override_if(storage.buffer != Mechanism::Off, "cluster.storage.buffer", "off")].concat()
 }
 
 /// Returns overrides that enable anti-entropy with twenty rounds during `settle`, as convergence assumes.
-fn repairs(spec: &Spec) -> Overrides {
+fn enable_anti_entropy(spec: &Spec) -> Overrides {
     let is_off = spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none());
     let every = Span((spec.settle.0 / 20).clamp(Span::from_secs(1).0 / 10, Span::from_secs(60).0));
-    set_if(is_off, "cluster.anti_entropy", &format!(r#"{{"every":{}}}"#, every.encode_node().to_json()))
+    override_if(is_off, "cluster.anti_entropy", &format!(r#"{{"every":{}}}"#, every.encode_node().to_json()))
 }
 
-fn lasting_hints(is_reached: &dyn Fn(CoveragePoint) -> bool) -> Overrides {
-    let ttl = set_if(is_reached(CoveragePoint::HintExpired), "cluster.hints.ttl", "never");
-    [ttl, set_if(is_reached(CoveragePoint::HintDropped), "cluster.hints.max_per_node", "unlimited")].concat()
+fn permanent_hints(is_reached: &dyn Fn(CoveragePoint) -> bool) -> Overrides {
+    let ttl = override_if(is_reached(CoveragePoint::HintExpired), "cluster.hints.ttl", "never");
+    [ttl, override_if(is_reached(CoveragePoint::HintDropped), "cluster.hints.max_per_node", "unlimited")].concat()
 }
 
-fn no_queues(spec: &Spec) -> Overrides {
+fn unlimited_capacity(spec: &Spec) -> Overrides {
     let storage = &spec.cluster.storage;
     let takes_time = [&storage.read, &storage.write].iter().any(|time| time.encode() != Span::ZERO.encode());
-    let workers = set_if(takes_time && storage.workers.0.is_some(), "cluster.storage.workers", "unlimited");
+    let workers = override_if(takes_time && storage.workers.0.is_some(), "cluster.storage.workers", "unlimited");
     let has_write_workers = storage.write_workers.as_ref().is_some_and(|workers| workers.0.is_some());
-    let write_workers = set_if(takes_time && has_write_workers, "cluster.storage.write_workers", "unlimited");
-    let throughput = set_if(storage.throughput.0.is_some(), "cluster.storage.throughput", "unlimited");
-    let admission = set_if(
+    let write_workers = override_if(takes_time && has_write_workers, "cluster.storage.write_workers", "unlimited");
+    let throughput = override_if(storage.throughput.0.is_some(), "cluster.storage.throughput", "unlimited");
+    let admission = override_if(
         spec.cluster.coordination.admission.limit.0.is_some(),
         "cluster.coordination.admission.limit",
         "unlimited",
     );
-    [workers, write_workers, throughput, admission, set_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")]
+    [workers, write_workers, throughput, admission, override_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")]
         .concat()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::faults::fault_of;
+use super::faults::step_fault;
 use crate::cluster::config::{Action, Fault, RunConfig, When};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
@@ -13,7 +13,7 @@ use crate::scenario::name_table::NameTable;
 
 /// A failure domain: a set of nodes that can fail together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Domain {
+pub(super) enum FailureDomain {
     /// A rack, identified by its region and its name.
     Rack(String, String),
     Region(String),
@@ -24,19 +24,19 @@ pub(super) enum Domain {
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Downtime {
     /// The maximum number of members that were crashed or paused at the same time.
-    pub most: usize,
+    pub max_down: usize,
     /// Whether all members of a domain were ever down together.
-    pub(super) domains: BTreeMap<Domain, bool>,
+    pub(super) domains: BTreeMap<FailureDomain, bool>,
 }
 
 /// A change of a node's state. Simultaneous changes sort so that those which lower the count of down members come
 /// first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Change {
-    Returns,
-    Leaves,
-    Joins,
-    Stops,
+enum StateChange {
+    Recover,
+    Leave,
+    Join,
+    Stop,
 }
 
 impl Downtime {
@@ -45,20 +45,20 @@ impl Downtime {
         // Per node: whether it is a member, and how many faults stop it. Per domain: how many members it has, and how
         // many of them are down.
         let mut nodes: BTreeMap<NodeId, (bool, u32)> = BTreeMap::new();
-        let mut counts: BTreeMap<Domain, (usize, usize)> = BTreeMap::new();
-        for (_, change, node) in changes(config, end) {
+        let mut counts: BTreeMap<FailureDomain, (usize, usize)> = BTreeMap::new();
+        for (_, change, node) in state_changes(config, end) {
             let (is_member, faults) = nodes.entry(node).or_default();
             let before = (usize::from(*is_member), usize::from(*is_member && *faults > 0));
             match change {
-                Change::Returns => *faults -= 1,
-                Change::Stops => *faults += 1,
-                Change::Leaves | Change::Joins => *is_member = change == Change::Joins,
+                StateChange::Recover => *faults -= 1,
+                StateChange::Stop => *faults += 1,
+                StateChange::Leave | StateChange::Join => *is_member = change == StateChange::Join,
             }
-            for domain in domains_of(name_table, node) {
+            for domain in failure_domains(name_table, node) {
                 let (members, down) = counts.entry(domain.clone()).or_default();
                 *members = *members + usize::from(*is_member) - before.0;
                 *down = *down + usize::from(*is_member && *faults > 0) - before.1;
-                downtime.most = downtime.most.max(*down);
+                downtime.max_down = downtime.max_down.max(*down);
                 if *members > 0 {
                     *downtime.domains.entry(domain).or_default() |= down == members;
                 }
@@ -67,8 +67,8 @@ impl Downtime {
         downtime
     }
 
-    pub fn add(&mut self, other: &Downtime) {
-        self.most = self.most.max(other.most);
+    pub fn merge(&mut self, other: &Downtime) {
+        self.max_down = self.max_down.max(other.max_down);
         for (domain, was_down) in &other.domains {
             *self.domains.entry(domain.clone()).or_default() |= was_down;
         }
@@ -77,24 +77,28 @@ impl Downtime {
 
 /// Returns the failure domains that contain a node. A region's only rack and a cluster's only region do not count.
 /// Replacement nodes that `failures` adds belong only to the cluster.
-fn domains_of(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = Domain> {
+fn failure_domains(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = FailureDomain> {
     let info = name_table.nodes.get(node.index());
     let rack = if name_table.racks.len() > name_table.regions.len() { info } else { None };
     let region = if name_table.regions.len() > 1 { info } else { None };
-    let rack = rack.map(|node| Domain::Rack(node.region.clone(), node.rack.clone()));
-    [rack, region.map(|node| Domain::Region(node.region.clone())), Some(Domain::Cluster)].into_iter().flatten()
+    let rack = rack.map(|node| FailureDomain::Rack(node.region.clone(), node.rack.clone()));
+    [rack, region.map(|node| FailureDomain::Region(node.region.clone())), Some(FailureDomain::Cluster)]
+        .into_iter()
+        .flatten()
 }
 
 /// Returns all node state changes in a run, in time order.
-fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
+fn state_changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, StateChange, NodeId)> {
     let mut changes: Vec<_> =
-        config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, Change::Joins, node)).collect();
+        config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, StateChange::Join, node)).collect();
     for (time, step) in end.moves.iter().filter_map(|result| Some((result.to?, result.step))) {
         let Action::Admin { command, .. } = config.steps[step as usize].action else { continue };
         match command {
-            Admin::Join(node) => changes.push((time, Change::Joins, node)),
-            Admin::Leave(node) => changes.push((time, Change::Leaves, node)),
-            Admin::Replace { old, new } => changes.extend([(time, Change::Leaves, old), (time, Change::Joins, new)]),
+            Admin::Join(node) => changes.push((time, StateChange::Join, node)),
+            Admin::Leave(node) => changes.push((time, StateChange::Leave, node)),
+            Admin::Replace { old, new } => {
+                changes.extend([(time, StateChange::Leave, old), (time, StateChange::Join, new)])
+            }
         }
     }
     let restarts = config.steps.iter().filter_map(|step| match (&step.action, &step.when) {
@@ -103,15 +107,15 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     });
     let restarts: Vec<(SimTime, &Vec<NodeId>)> = restarts.collect();
     for result in &end.faults {
-        let Some(fault) = fault_of(config, result).filter(|fault| fault.stops_nodes()) else { continue };
+        let Some(fault) = step_fault(config, result).filter(|fault| fault.stops_nodes()) else { continue };
         if result.to != Some(result.from) {
             for &node in fault.nodes() {
                 // A crash of several nodes lasts until the last of them has restarted.
                 let later = restarts.iter().filter(|(time, nodes)| *time > result.from && nodes.contains(&node));
                 let restarted =
                     if matches!(fault, Fault::Crash { .. }) { later.map(|(time, _)| *time).min() } else { None };
-                changes.push((result.from, Change::Stops, node));
-                changes.extend(restarted.into_iter().chain(result.to).min().map(|to| (to, Change::Returns, node)));
+                changes.push((result.from, StateChange::Stop, node));
+                changes.extend(restarted.into_iter().chain(result.to).min().map(|to| (to, StateChange::Recover, node)));
             }
         }
     }
@@ -119,5 +123,5 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     changes
 }
 
-super::wire::wire!(Downtime { most, domains });
-super::wire::wire!(Domain: Rack(region, name) | Region(name) | Cluster);
+super::wire::wire!(Downtime { max_down, domains });
+super::wire::wire!(FailureDomain: Rack(region, name) | Region(name) | Cluster);

@@ -8,8 +8,8 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::amounts::{Amount, Amounts};
-use super::candidates::{self, Candidate, Overrides};
+use super::amounts::{HarmAmount, HarmAmounts};
+use super::candidates::{self, CandidateCause, Overrides};
 use super::faults::is_fault;
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
@@ -20,16 +20,16 @@ use crate::kernel::dist::Dist;
 use crate::kernel::sort;
 use crate::scenario::Setting;
 use crate::scenario::build::run_config;
-use crate::scenario::combinations::labels;
+use crate::scenario::combinations::axis_labels;
 use crate::scenario::swarm::FaultKind;
 use crate::scenario::sweep::describe;
 
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
-const RUNS: u64 = 50;
+const MIN_BUDGET: u64 = 50;
 
 /// A harm is tested on three seeds, or on up to five if the seeds have fewer than [`MIN_EVENTS`] occurrences in total.
-const SEEDS: (usize, usize) = (3, 5);
-const EVENTS: u64 = 16;
+const SEEDS_PER_HARM: (usize, usize) = (3, 5);
+const MIN_EVENTS: u64 = 16;
 
 /// How a trial differs from the check's original run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -51,7 +51,7 @@ pub(crate) struct Trial {
 }
 
 /// Simulates trials in parallel. The second argument is the number of trials already run, and the third is the budget.
-pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<Amounts>> + 'a;
+pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<HarmAmounts>> + 'a;
 
 /// The error for an experiment that would exceed the budget.
 struct OverBudget;
@@ -59,7 +59,7 @@ struct OverBudget;
 /// A cache of the trials so far. A trial measures all harms, so different harms can share it.
 struct Experiments<'a> {
     run: &'a RunTrials<'a>,
-    results: BTreeMap<Trial, Option<Amounts>>,
+    results: BTreeMap<Trial, Option<HarmAmounts>>,
     budget: u64,
 }
 
@@ -69,20 +69,20 @@ struct HarmUnderTest<'a> {
     setting: &'a Setting,
     /// The runs to repeat, the most harmed first.
     runs: Vec<&'a HarmedRun>,
-    is_open: bool,
+    is_unresolved: bool,
     /// A description of the kind of fault that the harm requires.
     fault: Option<String>,
 }
 
 impl Check<'_> {
     /// Runs a trial and returns its harms, or `None` if its changes make the scenario invalid or the run fails.
-    pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<Amounts> {
+    pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<HarmAmounts> {
         let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
         let changed;
         let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
             let loaded = &self.campaign.loaded;
-            let setting = loaded.settings.iter().find(|setting| labels(&setting.values) == trial.setting)?;
-            (loaded, setting, self.swarm.redrawn(&setting.spec, trial.seed))
+            let setting = loaded.settings.iter().find(|setting| axis_labels(&setting.values) == trial.setting)?;
+            (loaded, setting, self.swarm.resample(&setting.spec, trial.seed))
         } else {
             // Apply the axes first, since they would otherwise overwrite the experiment's changes.
             let (_, draft) =
@@ -104,16 +104,16 @@ impl Check<'_> {
             Variation::Control => config.seed = !config.seed,
         }
         let checks = Arc::new(Checks { omits_notices: true, ..Checks::default() });
-        Amounts::from_run(&spec, &config, &simulate(&config, setting.number, &checks).ok()?)
+        HarmAmounts::from_run(&spec, &config, &simulate(&config, setting.number, &checks).ok()?)
     }
 
     /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
     pub(crate) fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], run: &RunTrials<'_>) -> u64 {
-        let mut experiments = Experiments { run, results: BTreeMap::new(), budget: RUNS.max(seeds.runs) };
-        let mut cases = self.cases(seeds, harms);
+        let mut experiments = Experiments { run, results: BTreeMap::new(), budget: MIN_BUDGET.max(seeds.runs) };
+        let mut cases = self.harms_under_test(seeds, harms);
         // Each step is taken for all harms before the next, so that one harm does not use up the budget.
         for case in &mut cases {
-            let _ = experiments.without_faults(case);
+            let _ = experiments.try_without_faults(case);
         }
         for case in cases.iter_mut().filter(|case| case.needs_faults()) {
             // A recorded cause that involves timestamps does not show whether clock skew reordered them.
@@ -123,25 +123,26 @@ impl Check<'_> {
             }
         }
 
-        let is_reached = |point| seeds.marks.get(&point).is_some_and(|(runs, _)| *runs > 0);
-        let weaknesses =
-            |case: &HarmUnderTest<'_>| candidates::in_configuration(case.harm.kind, &case.setting.spec, &is_reached);
-        experiments.search(&mut cases, &|experiments, case| experiments.best(case, weaknesses(case)));
+        let is_reached = |point| seeds.coverage.get(&point).is_some_and(|(runs, _)| *runs > 0);
+        let weaknesses = |case: &HarmUnderTest<'_>| {
+            candidates::configuration_weaknesses(case.harm.kind, &case.setting.spec, &is_reached)
+        };
+        experiments.search(&mut cases, &|experiments, case| experiments.best_candidate(case, weaknesses(case)));
         experiments.search(&mut cases, &|experiments, case| experiments.smallest_combination(case, weaknesses(case)));
         experiments.search(&mut cases, &|experiments, case| {
             let fails_without_faults = case.harm.kind == CheckHarmKind::FailedOperations && !case.needs_faults();
             let changes =
                 if fails_without_faults { vec![candidates::short_timeouts(&case.setting.spec)] } else { Vec::new() };
-            experiments.best(case, changes)
+            experiments.best_candidate(case, changes)
         });
-        for case in cases.iter_mut().filter(|case| case.is_open) {
-            case.close(Err("no change that was tried removes it"));
+        for case in cases.iter_mut().filter(|case| case.is_unresolved) {
+            case.resolve(Err("no change that was tried removes it"));
         }
         experiments.results.len() as u64
     }
 
     /// Selects the worst setting and runs for each kind of harm. Harms without a recorded cause come first.
-    fn cases<'a>(&'a self, seeds: &'a Seeds, harms: &'a mut [CheckHarm]) -> Vec<HarmUnderTest<'a>> {
+    fn harms_under_test<'a>(&'a self, seeds: &'a Seeds, harms: &'a mut [CheckHarm]) -> Vec<HarmUnderTest<'a>> {
         let mut cases: Vec<HarmUnderTest<'a>> = Vec::new();
         let mut worst: Vec<&mut CheckHarm> = (harms.chunk_by_mut(|left, right| left.kind == right.kind))
             .filter_map(|same_kind| same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()))
@@ -155,7 +156,7 @@ impl Check<'_> {
                 |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|other| other.seed == run.seed);
             let runs = worst_runs(survey.harmed_runs(setting.number), harm.kind, &is_already_repeated);
             if !runs.is_empty() {
-                cases.push(HarmUnderTest { harm, setting, runs, is_open: true, fault: None });
+                cases.push(HarmUnderTest { harm, setting, runs, is_unresolved: true, fault: None });
             }
         }
         cases
@@ -169,12 +170,12 @@ fn worst_runs<'a>(
     kind: CheckHarmKind,
     is_already_repeated: &dyn Fn(&HarmedRun) -> bool,
 ) -> Vec<&'a HarmedRun> {
-    let events = |run: &HarmedRun| run.amounts.of_kind(kind).events;
+    let events = |run: &HarmedRun| run.amounts.get(kind).events;
     let mut runs: Vec<&HarmedRun> = harmed_runs.iter().filter(|run| events(run) > 0).collect();
     sort::by_key(&mut runs, |run| u64::MAX - (events(run) << u32::from(is_already_repeated(run))));
-    runs.truncate(SEEDS.1);
-    while runs.len() > SEEDS.0
-        && runs[..runs.len() - 1].iter().map(|run| events(run) / run.sample).sum::<u64>() >= EVENTS
+    runs.truncate(SEEDS_PER_HARM.1);
+    while runs.len() > SEEDS_PER_HARM.0
+        && runs[..runs.len() - 1].iter().map(|run| events(run) / run.sample_factor).sum::<u64>() >= MIN_EVENTS
     {
         runs.pop();
     }
@@ -196,7 +197,7 @@ fn disable_faults(config: &mut RunConfig, only: Option<FaultKind>) {
 
 fn fault_kind(action: &Action) -> Option<FaultKind> {
     match action {
-        Action::Fault(fault) => FaultKind::of(fault),
+        Action::Fault(fault) => FaultKind::from_fault(fault),
         Action::Admin { .. } => Some(FaultKind::MembershipChange),
         Action::Operation(_)
         | Action::Inspect(_)
@@ -209,29 +210,29 @@ fn fault_kind(action: &Action) -> Option<FaultKind> {
 }
 
 impl HarmUnderTest<'_> {
-    fn before(&self) -> Amount {
-        self.runs.iter().map(|run| run.amounts.of_kind(self.harm.kind)).sum()
+    fn baseline(&self) -> HarmAmount {
+        self.runs.iter().map(|run| run.amounts.get(self.harm.kind)).sum()
     }
 
     /// Returns whether a harm has fallen to less than a quarter. One simulated event is added to `to`, so `from` needs
     /// at least four. If nothing had changed, four events would all fall into the same run in one of 16 cases.
     fn has_fallen(&self, from: u64, to: u64) -> bool {
-        4 * (to + self.runs[0].sample) <= from
+        4 * (to + self.runs[0].sample_factor) <= from
     }
 
     fn trial(&self, run: &HarmedRun, variation: Variation) -> Trial {
-        Trial { seed: run.seed, setting: labels(&self.setting.values), variation }
+        Trial { seed: run.seed, setting: axis_labels(&self.setting.values), variation }
     }
 
     /// Returns whether a run without faults has, on average, less than a quarter of the harm.
     fn needs_faults(&self) -> bool {
-        let fault_free = self.harm.without_faults;
-        4 * fault_free.amount.events * (self.runs.len() as u64) < self.before().events * fault_free.runs
+        let fault_free = self.harm.fault_free;
+        4 * fault_free.amount.events * (self.runs.len() as u64) < self.baseline().events * fault_free.runs
     }
 
     /// Ends the search with the weakness that was found, or with the reason why none was.
-    fn close(&mut self, weakness: Result<&str, &str>) {
-        self.is_open = false;
+    fn resolve(&mut self, weakness: Result<&str, &str>) {
+        self.is_unresolved = false;
         let mechanism = if self.harm.has_recorded_cause { Ok(self.harm.cause.as_str()) } else { weakness };
         self.harm.cause = match (&self.fault, mechanism) {
             (Some(fault), Ok(mechanism)) => format!("{fault}: {mechanism}"),
@@ -243,11 +244,11 @@ impl HarmUnderTest<'_> {
 }
 
 /// The result of a search step: the candidate whose removal removed the harm, and the number of events that remained.
-type SearchResult = Result<Option<(Candidate, u64)>, OverBudget>;
+type SearchResult = Result<Option<(CandidateCause, u64)>, OverBudget>;
 
 impl Experiments<'_> {
     /// Returns the harm in each trial, running those that are not cached.
-    fn measure(&mut self, kind: CheckHarmKind, trials: &[Trial]) -> Result<Vec<Option<Amount>>, OverBudget> {
+    fn measure(&mut self, kind: CheckHarmKind, trials: &[Trial]) -> Result<Vec<Option<HarmAmount>>, OverBudget> {
         let new: Vec<Trial> = trials.iter().filter(|trial| !self.results.contains_key(trial)).cloned().collect();
         let done = self.results.len() as u64;
         if done + new.len() as u64 > self.budget {
@@ -255,19 +256,19 @@ impl Experiments<'_> {
         }
         let amounts = (self.run)(&new, done, self.budget);
         self.results.extend(new.into_iter().zip(amounts));
-        Ok(trials.iter().map(|trial| self.results[trial].map(|amounts| amounts.of_kind(kind))).collect())
+        Ok(trials.iter().map(|trial| self.results[trial].map(|amounts| amounts.get(kind))).collect())
     }
 
     /// Reruns seeds without faults, until a fault-free run has the harm or three fault-free runs do not.
-    fn without_faults(&mut self, case: &mut HarmUnderTest<'_>) -> Result<(), OverBudget> {
+    fn try_without_faults(&mut self, case: &mut HarmUnderTest<'_>) -> Result<(), OverBudget> {
         // The worst seed is tried even if the check already had three fault-free runs.
         for (index, run) in case.runs.iter().filter(|run| run.has_faults).enumerate() {
-            let fault_free = &case.harm.without_faults;
-            if fault_free.amount.events > 0 || index > 0 && fault_free.runs >= SEEDS.0 as u64 {
+            let fault_free = &case.harm.fault_free;
+            if fault_free.amount.events > 0 || index > 0 && fault_free.runs >= SEEDS_PER_HARM.0 as u64 {
                 break;
             }
             if let Some(amount) = self.measure(case.harm.kind, &[case.trial(run, Variation::NoFaults)])?[0] {
-                case.harm.without_faults.add(1, amount);
+                case.harm.fault_free.add_runs(1, amount);
             }
         }
         Ok(())
@@ -280,9 +281,9 @@ impl Experiments<'_> {
             return Ok(None);
         }
         let mut best = None;
-        let mut max_remaining = case.before().events / 2;
+        let mut max_remaining = case.baseline().events / 2;
         'kinds: for &kind in &kinds {
-            let events = |run: &&HarmedRun| run.amounts.of_kind(case.harm.kind).events;
+            let events = |run: &&HarmedRun| run.amounts.get(case.harm.kind).events;
             let mut remaining: u64 = case.runs.iter().filter(|run| !run.faults.contains(&kind)).map(events).sum();
             for run in case.runs.iter().filter(|run| run.faults.contains(&kind)) {
                 if remaining > max_remaining {
@@ -294,13 +295,13 @@ impl Experiments<'_> {
             match &mut best {
                 // Removing either kind removes the harm, so it needs both.
                 Some(description) if remaining == 0 && max_remaining == 0 => {
-                    *description = format!("{description} with {}", kind.words())
+                    *description = format!("{description} with {}", kind.label())
                 }
-                _ if remaining <= max_remaining => (best, max_remaining) = (Some(kind.words().to_string()), remaining),
+                _ if remaining <= max_remaining => (best, max_remaining) = (Some(kind.label().to_string()), remaining),
                 _ => {}
             }
         }
-        let is_only_with_faults = case.harm.without_faults.amount.events == 0;
+        let is_only_with_faults = case.harm.fault_free.amount.events == 0;
         Ok(match best {
             Some(description) => Some(if max_remaining == 0 && is_only_with_faults {
                 description
@@ -317,16 +318,16 @@ impl Experiments<'_> {
         cases: &mut [HarmUnderTest<'_>],
         step: &dyn Fn(&mut Self, &HarmUnderTest<'_>) -> SearchResult,
     ) {
-        for case in cases.iter_mut().filter(|case| case.is_open) {
+        for case in cases.iter_mut().filter(|case| case.is_unresolved) {
             match self.recurs(case, 0).and_then(|recurs| recurs.then(|| step(self, case)).transpose()) {
-                Err(OverBudget) => case.close(Err("the experiments used up their runs")),
-                Ok(None) => case.close(Err("too rare for an experiment; try more --seeds")),
+                Err(OverBudget) => case.resolve(Err("the experiments used up their runs")),
+                Ok(None) => case.resolve(Err("too rare for an experiment; try more --seeds")),
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
-                    case.close(Ok(&candidate.words));
+                    case.resolve(Ok(&candidate.description));
                     let runs = case.runs.len() as u64;
-                    let before = case.before().events;
-                    case.harm.fix = Some(Fix { set: candidate.set, runs, before, after });
+                    let before = case.baseline().events;
+                    case.harm.fix = Some(Fix { overrides: candidate.overrides, runs, before, after });
                 }
             }
         }
@@ -336,7 +337,7 @@ impl Experiments<'_> {
     /// decrease.
     fn recurs(&mut self, case: &HarmUnderTest<'_>, remaining: u64) -> Result<bool, OverBudget> {
         let mut events = 0;
-        if case.has_fallen(case.before().events, remaining) {
+        if case.has_fallen(case.baseline().events, remaining) {
             for run in &case.runs {
                 let amount = self.measure(case.harm.kind, &[case.trial(run, Variation::Control)])?[0];
                 events += amount.map_or(0, |amount| amount.events);
@@ -349,13 +350,15 @@ impl Experiments<'_> {
     }
 
     /// Finds the candidate whose removal leaves the least harm. A candidate is dropped as soon as it leaves too much.
-    fn best(&mut self, case: &HarmUnderTest<'_>, candidates: Vec<Candidate>) -> SearchResult {
-        let baseline = case.before();
-        let mut remaining: Vec<(Candidate, Amount)> =
-            candidates.into_iter().map(|candidate| (candidate, Amount::default())).collect();
+    fn best_candidate(&mut self, case: &HarmUnderTest<'_>, candidates: Vec<CandidateCause>) -> SearchResult {
+        let baseline = case.baseline();
+        let mut remaining: Vec<(CandidateCause, HarmAmount)> =
+            candidates.into_iter().map(|candidate| (candidate, HarmAmount::default())).collect();
         for run in &case.runs {
-            let trials: Vec<_> =
-                remaining.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))).collect();
+            let trials: Vec<_> = remaining
+                .iter()
+                .map(|(candidate, _)| case.trial(run, Variation::Set(candidate.overrides.clone())))
+                .collect();
             let amounts = self.measure(case.harm.kind, &trials)?;
             let sums = remaining
                 .into_iter()
@@ -370,13 +373,13 @@ impl Experiments<'_> {
     }
 
     /// Removes all candidates together and, if that helps, restores each candidate whose removal is not needed.
-    fn smallest_combination(&mut self, case: &HarmUnderTest<'_>, mut needed: Vec<Candidate>) -> SearchResult {
-        let combined = if needed.len() > 1 { Some(Candidate::joined(&needed)) } else { None };
-        let Some(mut found) = self.best(case, combined.into_iter().collect())? else { return Ok(None) };
+    fn smallest_combination(&mut self, case: &HarmUnderTest<'_>, mut needed: Vec<CandidateCause>) -> SearchResult {
+        let combined = if needed.len() > 1 { Some(CandidateCause::combine(&needed)) } else { None };
+        let Some(mut found) = self.best_candidate(case, combined.into_iter().collect())? else { return Ok(None) };
         for index in (0..needed.len()).rev() {
             let mut others = needed.clone();
             others.remove(index);
-            if let Some(fewer) = self.best(case, vec![Candidate::joined(&others)])? {
+            if let Some(fewer) = self.best_candidate(case, vec![CandidateCause::combine(&others)])? {
                 found = fewer;
                 needed = others;
             }

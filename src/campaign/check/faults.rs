@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::down::{Domain, Downtime};
+use super::down::{Downtime, FailureDomain};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
@@ -22,15 +22,15 @@ pub(crate) struct TriedFaults {
     pub runs: BTreeMap<FaultKind, u64>,
     /// The kinds that occurred, with or without an effect.
     occurred: BTreeSet<FaultKind>,
-    pub downs: Downtime,
+    pub downtime: Downtime,
     /// For each client group that is active for only part of the run: the kinds of fault that it was exposed to.
     by_active_period: BTreeMap<ActivePeriod, BTreeSet<FaultKind>>,
     /// The total time under load. `faulty_ms` is the part of that time in which some fault was active.
     load_ms: f64,
     faulty_ms: f64,
     /// The failure detector's detection time, and whether a network partition lasted at least that long.
-    detection: Span,
-    has_noticed_cut: bool,
+    detection_time: Span,
+    has_detectable_cut: bool,
 }
 
 /// A client group with its `start` and `stop`.
@@ -45,12 +45,12 @@ struct ActivePeriod {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct UntriedFault {
     pub key: String,
-    pub words: String,
+    pub description: String,
     pub remedy: Remedy,
 }
 
 /// Returns the fault of the step that produced `result`.
-pub(super) fn fault_of<'a>(config: &'a RunConfig, result: &FaultResult) -> Option<&'a Fault> {
+pub(super) fn step_fault<'a>(config: &'a RunConfig, result: &FaultResult) -> Option<&'a Fault> {
     match &config.steps[result.step as usize].action {
         Action::Fault(fault) => Some(fault),
         _ => None,
@@ -65,8 +65,8 @@ pub(super) fn is_fault(action: &Action) -> bool {
 impl TriedFaults {
     pub fn from_run(spec: &Spec, config: &RunConfig, end: &RunEnd, measured: &Measured) -> TriedFaults {
         let faults = end.faults.iter().filter_map(|result| {
-            let fault = fault_of(config, result)?;
-            Some((FaultKind::of(fault)?, fault, result))
+            let fault = step_fault(config, result)?;
+            Some((FaultKind::from_fault(fault)?, fault, result))
         });
         let mut occurred: BTreeSet<FaultKind> = faults.clone().map(|(kind, ..)| kind).collect();
         let mut rows = measured.timeline().iter();
@@ -85,19 +85,19 @@ impl TriedFaults {
         let periods =
             periods.map(|group| ActivePeriod { group: group.name.to_string(), start: group.start, stop: group.stop });
         let exposure = |period: &ActivePeriod| {
-            tried.iter().filter(|(kind, fault)| period.meets(*kind, fault)).map(|(kind, _)| *kind).collect()
+            tried.iter().filter(|(kind, fault)| period.is_exposed_to(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
         let detection_time = crate::scenario::effects::detection_time(config.node.detector);
         let duration = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
-            detection: detection_time,
-            has_noticed_cut: tried
+            detection_time,
+            has_detectable_cut: tried
                 .iter()
                 .any(|(kind, fault)| *kind == FaultKind::Cut && duration(fault) >= detection_time),
             runs: kinds.into_iter().map(|kind| (kind, 1)).collect(),
             occurred,
-            downs: Downtime::from_run(&NameTable::of(spec), config, end),
+            downtime: Downtime::from_run(&NameTable::of(spec), config, end),
             by_active_period: periods.map(|period| (period.clone(), exposure(&period))).collect(),
             load_ms: load_ends.as_ms(),
             faulty_ms: time_under_faults(tried.iter().map(|(_, fault)| *fault), load_ends).as_ms(),
@@ -113,34 +113,37 @@ impl TriedFaults {
         self.runs.is_empty() && !self.occurred.is_empty()
     }
 
-    pub fn add(&mut self, other: &TriedFaults) {
+    pub fn merge(&mut self, other: &TriedFaults) {
         for (kind, runs) in &other.runs {
             *self.runs.entry(*kind).or_default() += runs;
         }
         self.occurred.extend(&other.occurred);
-        self.downs.add(&other.downs);
+        self.downtime.merge(&other.downtime);
         for (period, kinds) in &other.by_active_period {
             self.by_active_period.entry(period.clone()).or_default().extend(kinds);
         }
-        self.detection = self.detection.max(other.detection);
-        self.has_noticed_cut |= other.has_noticed_cut;
+        self.detection_time = self.detection_time.max(other.detection_time);
+        self.has_detectable_cut |= other.has_detectable_cut;
         self.load_ms += other.load_ms;
         self.faulty_ms += other.faulty_ms;
     }
 
     /// Returns the fraction of the time under load in which some fault was active, if any was.
-    pub fn faulty_share(&self) -> Option<f64> {
+    pub fn faulty_fraction(&self) -> Option<f64> {
         (self.faulty_ms > 0.0).then(|| self.faulty_ms / self.load_ms)
     }
 
     pub fn untried(&self, swarm: &Swarm<'_>) -> Vec<UntriedFault> {
-        let untried =
-            |key: &str, description: &str, remedy| UntriedFault { key: key.into(), words: description.into(), remedy };
+        let untried = |key: &str, description: &str, remedy| UntriedFault {
+            key: key.into(),
+            description: description.into(),
+            remedy,
+        };
         let mut faults = Vec::new();
         for (period, exposed_to) in &self.by_active_period {
             let missed =
                 self.runs.keys().filter(|kind| !exposed_to.contains(kind) && **kind != FaultKind::MembershipChange);
-            let missed: Vec<&str> = missed.map(|kind| kind.words()).collect();
+            let missed: Vec<&str> = missed.map(|kind| kind.label()).collect();
             if !missed.is_empty() {
                 let description = format!("{} while `{}` runs", missed.join(", "), period.group);
                 faults.push(untried(
@@ -152,17 +155,17 @@ impl TriedFaults {
         }
         for kind in FaultKind::ALL.into_iter().filter(|kind| !self.has(*kind)) {
             let remedy = if self.occurred.contains(&kind) { Remedy::NoEffect(kind) } else { swarm.remedy(kind) };
-            faults.push(untried(kind.key(), kind.words(), remedy));
+            faults.push(untried(kind.key(), kind.label(), remedy));
         }
-        if self.has(FaultKind::Cut) && !self.has_noticed_cut {
-            let description = format!("cuts that outlast the failure detector ({})", span(self.detection));
-            faults.push(untried("long_cut", &description, swarm.remedy_for_long_cut(self.detection)));
+        if self.has(FaultKind::Cut) && !self.has_detectable_cut {
+            let description = format!("cuts that outlast the failure detector ({})", span(self.detection_time));
+            faults.push(untried("long_cut", &description, swarm.remedy_for_long_cut(self.detection_time)));
         }
-        let never_down = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);
+        let never_down = self.downtime.domains.iter().filter(|(_, was_down)| !**was_down);
         faults.extend(never_down.map(|(domain, _)| match domain {
-            Domain::Rack(..) => untried("rack", "each whole rack", Remedy::Drill("rack-down")),
-            Domain::Region(_) => untried("region", "each whole region", Remedy::Drill("region-down")),
-            Domain::Cluster => untried("outage", "all nodes together", swarm.remedy_for_outage()),
+            FailureDomain::Rack(..) => untried("rack", "each whole rack", Remedy::Drill("rack-down")),
+            FailureDomain::Region(_) => untried("region", "each whole region", Remedy::Drill("region-down")),
+            FailureDomain::Cluster => untried("outage", "all nodes together", swarm.remedy_for_outage()),
         }));
         faults.dedup();
         faults
@@ -170,7 +173,7 @@ impl TriedFaults {
 }
 
 impl ActivePeriod {
-    fn meets(&self, kind: FaultKind, fault: &FaultResult) -> bool {
+    fn is_exposed_to(&self, kind: FaultKind, fault: &FaultResult) -> bool {
         let is_early = fault.to.is_some_and(|to| to.0 <= self.start.0);
         kind.loses_data() || !is_early && self.stop.is_none_or(|stop| fault.from.0 < stop.0)
     }
@@ -225,11 +228,11 @@ fn time_under_faults<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: S
 super::wire::wire!(TriedFaults {
     runs,
     occurred,
-    downs,
+    downtime,
     by_active_period,
     load_ms,
     faulty_ms,
-    detection,
-    has_noticed_cut
+    detection_time,
+    has_detectable_cut
 });
 super::wire::wire!(ActivePeriod { group, start, stop });

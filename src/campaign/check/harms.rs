@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::amounts::{Amount, Amounts, Run};
+use super::amounts::{HarmAmount, HarmAmounts, MeasuredRun};
 use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
@@ -42,18 +42,18 @@ pub struct CheckHarm {
     pub assertion: String,
     pub(crate) has_recorded_cause: bool,
     pub(crate) fix: Option<Fix>,
-    pub(crate) without_faults: WithoutFaults,
+    pub(crate) fault_free: FaultFreeTotals,
 }
 
 impl CheckHarm {
     /// Returns the `--set` overrides that removed more than three quarters of the harm in its worst seeds.
     pub fn gone_with(&self) -> Option<&[(String, String)]> {
-        self.fix.as_ref().map(|fix| &fix.set[..])
+        self.fix.as_ref().map(|fix| &fix.overrides[..])
     }
 
     /// Returns whether the harm occurred in a run without faults, or `None` if there was no such run.
     pub fn occurs_without_faults(&self) -> Option<bool> {
-        if self.without_faults.runs > 0 { Some(self.without_faults.amount.events > 0) } else { None }
+        if self.fault_free.runs > 0 { Some(self.fault_free.amount.events > 0) } else { None }
     }
 
     /// Returns the sort key that ranks settings with the same kind of harm.
@@ -65,7 +65,7 @@ impl CheckHarm {
 /// Overrides that removed a harm, with its event counts in some runs before and after.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Fix {
-    pub set: Overrides,
+    pub overrides: Overrides,
     pub runs: u64,
     pub before: u64,
     pub after: u64,
@@ -73,14 +73,14 @@ pub(crate) struct Fix {
 
 /// The totals of one harm in the runs without faults.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct WithoutFaults {
+pub(crate) struct FaultFreeTotals {
     pub runs: u64,
-    pub amount: Amount,
+    pub amount: HarmAmount,
 }
 
-impl WithoutFaults {
-    pub(super) fn add(&mut self, runs: u64, amount: Amount) {
-        *self = WithoutFaults { runs: self.runs + runs, amount: self.amount + amount };
+impl FaultFreeTotals {
+    pub(super) fn add_runs(&mut self, runs: u64, amount: HarmAmount) {
+        *self = FaultFreeTotals { runs: self.runs + runs, amount: self.amount + amount };
     }
 }
 
@@ -88,8 +88,8 @@ impl WithoutFaults {
 #[derive(Clone, Default, Debug)]
 struct Tally {
     runs_with: u64,
-    amount: Amount,
-    without_faults: WithoutFaults,
+    amount: HarmAmount,
+    fault_free: FaultFreeTotals,
     first_seed: Option<u64>,
     causes: Causes,
 }
@@ -98,9 +98,9 @@ struct Tally {
 #[derive(Clone, Debug)]
 pub(super) struct HarmedRun {
     pub seed: u64,
-    pub amounts: Amounts,
+    pub amounts: HarmAmounts,
     /// The number of real events that each simulated event represents.
-    pub sample: u64,
+    pub sample_factor: u64,
     pub has_faults: bool,
     /// The kinds of fault that the run tried.
     pub faults: Vec<FaultKind>,
@@ -108,33 +108,33 @@ pub(super) struct HarmedRun {
 
 /// The harms of one run, or of the runs of one setting.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Harms {
+pub(super) struct HarmTotals {
     setting: String,
     runs: u64,
     tallies: BTreeMap<CheckHarmKind, Tally>,
-    pub harmed: Vec<HarmedRun>,
+    pub harmed_runs: Vec<HarmedRun>,
     /// The number of runs that ended with differing replicas while repairs were still possible.
     pub unsettled_runs: u64,
 }
 
-impl Harms {
+impl HarmTotals {
     /// Counts the harms of one run.
-    pub fn from_run(setting: String, run: &Run<'_>, faults: &TriedFaults) -> Harms {
-        let mut harms = Harms { setting, runs: 1, ..Harms::default() };
+    pub fn from_run(setting: String, run: &MeasuredRun<'_>, faults: &TriedFaults) -> HarmTotals {
+        let mut harms = HarmTotals { setting, runs: 1, ..HarmTotals::default() };
         let seed = run.result.seed;
         let has_faults = run.config.steps.iter().any(|step| is_fault(&step.action));
-        let mut amounts = Amounts::default();
+        let mut amounts = HarmAmounts::default();
         for kind in CheckHarmKind::ALL {
             let Some(amount) = run.amount(kind) else {
                 harms.unsettled_runs |= u64::from(kind.declaration().needs_settle && run.measured.judged().is_some());
                 continue;
             };
-            if amount.events == 0 && !run.has_tested(kind, amount) {
+            if amount.events == 0 && !run.could_show(kind, amount) {
                 continue;
             }
             let mut tally = Tally { amount, causes: run.causes(kind, amount.events), ..Tally::default() };
             if !has_faults {
-                tally.without_faults.add(1, amount);
+                tally.fault_free.add_runs(1, amount);
             }
             if amount.events > 0 {
                 tally.runs_with = 1;
@@ -146,35 +146,35 @@ impl Harms {
         if amounts.0.iter().any(|amount| amount.events > 0) {
             let sample_factor = run.measured.sample();
             let faults = faults.runs.keys().copied().collect();
-            harms.harmed.push(HarmedRun { seed, amounts, sample: sample_factor, has_faults, faults });
+            harms.harmed_runs.push(HarmedRun { seed, amounts, sample_factor, has_faults, faults });
         }
         harms
     }
 
     /// Merges in later runs of the same setting.
-    pub fn add(&mut self, other: &Harms) {
+    pub fn merge(&mut self, other: &HarmTotals) {
         self.setting.clone_from(&other.setting);
         self.runs += other.runs;
         self.unsettled_runs += other.unsettled_runs;
-        self.harmed.extend_from_slice(&other.harmed);
+        self.harmed_runs.extend_from_slice(&other.harmed_runs);
         for (kind, other_tally) in &other.tallies {
             let tally = self.tallies.entry(*kind).or_default();
             tally.runs_with += other_tally.runs_with;
             tally.amount = tally.amount + other_tally.amount;
-            tally.without_faults.add(other_tally.without_faults.runs, other_tally.without_faults.amount);
+            tally.fault_free.add_runs(other_tally.fault_free.runs, other_tally.fault_free.amount);
             tally.first_seed = tally.first_seed.or(other_tally.first_seed);
-            tally.causes.add(&other_tally.causes);
+            tally.causes.merge(&other_tally.causes);
         }
     }
 
     /// Returns whether some run could have shown this harm.
-    pub fn has_tested(&self, kind: CheckHarmKind) -> bool {
+    pub fn could_show(&self, kind: CheckHarmKind) -> bool {
         self.tallies.contains_key(&kind)
     }
 
     /// Returns the harms that occurred, with only their recorded causes. `command` gives the command that repeats a
     /// seed.
-    pub fn seen(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
+    pub fn observed(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let observed = self.tallies.iter().filter_map(|(&kind, tally)| {
             let seed = tally.first_seed?;
             let cause = tally.recorded_cause();
@@ -191,7 +191,7 @@ impl Harms {
                 command: command(seed),
                 assertion: kind.assertion(),
                 fix: None,
-                without_faults: tally.without_faults,
+                fault_free: tally.fault_free,
             })
         });
         observed.collect()
@@ -200,9 +200,9 @@ impl Harms {
 
 impl Tally {
     fn recorded_cause(&self) -> Option<String> {
-        let (cause, events) = self.causes.commonest()?;
+        let (cause, events) = self.causes.most_common()?;
         let total = self.amount.events;
-        let description = cause.words()?;
+        let description = cause.description()?;
         Some(match events as f64 / total as f64 {
             1.0.. => description.into(),
             fraction if cause == Cause::Loss(LossCause::Unexplained) => {
@@ -214,7 +214,7 @@ impl Tally {
     }
 }
 
-super::wire::wire!(Harms { setting, runs, tallies, harmed, unsettled_runs });
-super::wire::wire!(HarmedRun { seed, amounts, sample, has_faults, faults });
-super::wire::wire!(Tally { runs_with, amount, without_faults, first_seed, causes });
-super::wire::wire!(WithoutFaults { runs, amount });
+super::wire::wire!(HarmTotals { setting, runs, tallies, harmed_runs, unsettled_runs });
+super::wire::wire!(HarmedRun { seed, amounts, sample_factor, has_faults, faults });
+super::wire::wire!(Tally { runs_with, amount, fault_free, first_seed, causes });
+super::wire::wire!(FaultFreeTotals { runs, amount });

@@ -34,14 +34,15 @@ use crate::scenario::swarm::Swarm;
 pub(crate) use faults::UntriedFault;
 pub use harms::CheckHarm;
 pub(crate) use harms::Fix;
-pub(crate) use result::is_over_seeds;
-use result::judge_seed;
+use result::evaluate_seed;
+pub(crate) use result::is_cross_seed;
 pub use result::{SeedResult, Violation};
 pub(crate) use survey::Survey;
 pub(crate) use totals::Failure;
 pub use totals::{Outcome, Row, Seeds};
 
-pub(crate) const ADDED_FAULTS: &str = "the scenario has no faults, so random ones are added; --as-is runs it unchanged";
+pub(crate) const ADDED_FAULTS_NOTICE: &str =
+    "the scenario has no faults, so random ones are added; --as-is runs it unchanged";
 
 /// The default range of seeds.
 pub const SEEDS: (u64, u64) = (1, 1_000);
@@ -50,7 +51,7 @@ pub const SEEDS: (u64, u64) = (1, 1_000);
 const SEEDS_FOR_COVERAGE: u64 = 1_000;
 
 /// The number of seeds per batch: enough to use all processors, few enough to keep in memory.
-const BATCH: usize = 64;
+const BATCH_SIZE: usize = 64;
 
 /// Simulates one run, given its configuration and setting number. Returns the failure message if the simulator fails.
 pub(crate) type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
@@ -66,29 +67,29 @@ pub struct Check<'a> {
     pub campaign: Campaign,
     /// Caveats to show with the result.
     pub notices: Vec<String>,
-    questions: Questions,
+    run_checks: RunChecks,
     /// The number of failing seeds minus passing seeds so far. It only decides whether a seed is first run with the
     /// audit.
-    lead_of_failures: AtomicI64,
+    failure_balance: AtomicI64,
 }
 
 /// The checks that a campaign's runs evaluate, independent of the seed.
-struct Questions {
+struct RunChecks {
     with_audit: Arc<Checks>,
     without_audit: Arc<Checks>,
     /// By setting, then by property: whether the configuration guarantees it.
     guaranteed: Vec<Vec<bool>>,
 }
 
-impl Questions {
-    fn of(campaign: &Campaign) -> Questions {
+impl RunChecks {
+    fn new(campaign: &Campaign) -> RunChecks {
         // Properties that are not asserted are measured as well.
         let [with_audit, without_audit] = [true, false].map(|is_audited| {
             let properties =
-                Property::ALL.iter().copied().filter(|property| is_audited || !audit::tests_the_simulator(*property));
+                Property::ALL.iter().copied().filter(|property| is_audited || !audit::is_self_test(*property));
             Arc::new(Checks {
                 properties: properties.collect(),
-                marks: true,
+                counts_coverage: true,
                 omits_notices: true,
                 ..(*campaign.checks).clone()
             })
@@ -97,7 +98,7 @@ impl Questions {
             let guarantee = setting.spec.guarantees();
             Property::ALL.iter().map(|property| guarantee(*property) == Guarantee::Guaranteed).collect()
         });
-        Questions { with_audit, without_audit, guaranteed: guaranteed.collect() }
+        RunChecks { with_audit, without_audit, guaranteed: guaranteed.collect() }
     }
 }
 
@@ -115,9 +116,9 @@ impl<'a> Check<'a> {
         let is_omission = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
         let mut notices: Vec<_> =
             scenario_notices.into_iter().filter(|notice| !is_omission(notice)).map(|notice| notice.text).collect();
-        notices.extend(swarm.unnamed_classes());
+        notices.extend(swarm.unnamed_classes_notice());
         if swarm.has_added_chaos() {
-            notices.push(ADDED_FAULTS.into());
+            notices.push(ADDED_FAULTS_NOTICE.into());
         }
         if swarm.has_replaced_settle() {
             let settle = campaign.loaded.base.settle;
@@ -125,7 +126,13 @@ impl<'a> Check<'a> {
                 "`settle` is 0s, but the cluster needs time to recover from the added faults, so it is set to {settle}"
             ));
         }
-        Ok(Check { swarm, questions: Questions::of(&campaign), campaign, notices, lead_of_failures: AtomicI64::new(0) })
+        Ok(Check {
+            swarm,
+            run_checks: RunChecks::new(&campaign),
+            campaign,
+            notices,
+            failure_balance: AtomicI64::new(0),
+        })
     }
 
     /// Simulates and checks the seeds in order. After each seed, `on_seed` receives the totals and whether the seed
@@ -133,7 +140,7 @@ impl<'a> Check<'a> {
     ///
     /// # Errors
     /// Fails if a seed's scenario cannot be turned into a run.
-    pub(crate) fn judge_seeds(
+    pub(crate) fn check_seeds(
         &self,
         simulate: &Simulator<'_>,
         run_batch: &Together<'_>,
@@ -143,8 +150,8 @@ impl<'a> Check<'a> {
         let mut seeds = Seeds::default();
         let mut remaining = first..=last;
         while !remaining.is_empty() {
-            let batch: Vec<u64> = remaining.by_ref().take(BATCH).collect();
-            for runs in run_batch(&batch, &|seed| Ok(self.seen(seed, simulate)?)) {
+            let batch: Vec<u64> = remaining.by_ref().take(BATCH_SIZE).collect();
+            for runs in run_batch(&batch, &|seed| Ok(self.check_seed(seed, simulate)?)) {
                 let has_violations = seeds.add(runs?);
                 if !on_seed(&seeds, has_violations) {
                     return Ok(seeds);
@@ -155,13 +162,14 @@ impl<'a> Check<'a> {
     }
 
     /// Runs and checks one seed in each setting.
-    pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
+    pub(crate) fn check_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let is_requested =
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
         let is_audited =
             self.swarm.is_built_in() || is_requested || audit::is_scheduled(seed - self.campaign.seeds.0 + 1);
-        let runs = if is_audited { self.judge(seed, simulate, true)? } else { self.audit_if_failing(seed, simulate)? };
-        self.lead_of_failures.fetch_add(if has_failed(&runs) { 1 } else { -1 }, Ordering::Relaxed);
+        let runs =
+            if is_audited { self.run_seed(seed, simulate, true)? } else { self.audit_if_failing(seed, simulate)? };
+        self.failure_balance.fetch_add(if has_violation(&runs) { 1 } else { -1 }, Ordering::Relaxed);
         Ok(runs)
     }
 
@@ -170,46 +178,48 @@ impl<'a> Check<'a> {
     /// unnecessary.
     fn audit_if_failing(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let mut audited = None;
-        if self.lead_of_failures.load(Ordering::Relaxed) > 0 {
-            let runs = self.judge(seed, simulate, true)?;
-            if runs.iter().any(audit::fails_without_it) {
+        if self.failure_balance.load(Ordering::Relaxed) > 0 {
+            let runs = self.run_seed(seed, simulate, true)?;
+            if runs.iter().any(audit::fails_without_audit) {
                 return Ok(runs);
             }
             audited = Some(runs);
         }
-        let runs = self.judge(seed, simulate, false)?;
-        if has_failed(&runs) { audited.map_or_else(|| self.judge(seed, simulate, true), Ok) } else { Ok(runs) }
+        let runs = self.run_seed(seed, simulate, false)?;
+        if has_violation(&runs) { audited.map_or_else(|| self.run_seed(seed, simulate, true), Ok) } else { Ok(runs) }
     }
 
     /// Returns the number of user-written expectations that the check evaluates.
-    pub(crate) fn own_expectation_count(&self) -> usize {
-        let judged = self.campaign.expectations.iter().filter(|expectation| !super::nines::is_about_nines(expectation));
+    pub(crate) fn user_expectation_count(&self) -> usize {
+        let judged =
+            self.campaign.expectations.iter().filter(|expectation| !super::nines::refers_to_nines(expectation));
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
-    fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
+    fn run_seed(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
         let seed_error = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
         let per_seed;
         let (campaign, run_checks) = if self.swarm.decodes_each_seed() {
             let loaded = self.swarm.loaded(seed).map_err(|errors| seed_error(errors.to_string()))?;
             let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(seed_error)?;
             campaign.precomputed = Arc::clone(&self.campaign.precomputed);
-            per_seed = (Questions::of(&campaign), campaign);
+            per_seed = (RunChecks::new(&campaign), campaign);
             (&per_seed.1, &per_seed.0)
         } else {
-            (&self.campaign, &self.questions)
+            (&self.campaign, &self.run_checks)
         };
         let checks = if is_audited { &run_checks.with_audit } else { &run_checks.without_audit };
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
         for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&run_checks.guaranteed) {
-            let (config, _) = campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).map_err(seed_error)?;
+            let (config, _) =
+                campaign.config_for_spec(&self.swarm.resample(&setting.spec, seed), seed).map_err(seed_error)?;
             let mut outcome = simulate(&config, setting.number, checks);
             // Drop the measurements now, because those of all settings would not fit into memory.
-            surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, guaranteed, &config, run)));
+            surveys.push(outcome.as_mut().ok().and_then(|run| Survey::extract(setting, guaranteed, &config, run)));
             runs.push((config, outcome));
         }
-        let results = judge_seed(campaign, checks, seed, runs).into_iter().zip(surveys);
+        let results = evaluate_seed(campaign, checks, seed, runs).into_iter().zip(surveys);
         Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 
@@ -219,7 +229,7 @@ impl<'a> Check<'a> {
         let settings = &seed_scenario.as_ref().unwrap_or(&self.campaign.loaded).settings;
         let setting =
             settings.iter().find(|candidate| crate::scenario::sweep::describe(&candidate.values) == setting)?;
-        Some(self.campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).ok()?.0)
+        Some(self.campaign.config_for_spec(&self.swarm.resample(&setting.spec, seed), seed).ok()?.0)
     }
 
     /// Returns the random values that this seed chooses for the scenario, by path.
@@ -228,7 +238,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns the faults that none of these seeds tried.
-    pub(crate) fn untried(&self, seeds: &Seeds) -> Vec<UntriedFault> {
+    pub(crate) fn untried_faults(&self, seeds: &Seeds) -> Vec<UntriedFault> {
         seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.faults.untried(&self.swarm))
     }
 
@@ -246,6 +256,6 @@ impl<'a> Check<'a> {
     }
 }
 
-fn has_failed(runs: &[SeedResult]) -> bool {
+fn has_violation(runs: &[SeedResult]) -> bool {
     runs.iter().any(|run| !run.broken.is_empty())
 }

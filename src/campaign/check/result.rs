@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::survey::Survey;
-use crate::campaign::nines::is_about_nines;
+use crate::campaign::nines::refers_to_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::{Fact, FactValue, Facts, JudgedRun};
+use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef};
 use crate::campaign::runs::names::step_name;
 use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::doubts::unconfirmed_properties;
-use crate::campaign::verdicts::expect::asserted_in;
-use crate::campaign::verdicts::uneventful::is_left_out;
-use crate::campaign::verdicts::unsettled::{UNSETTLED, lacks_time};
+use crate::campaign::verdicts::expect::asserted_properties;
+use crate::campaign::verdicts::uneventful::is_excluded;
+use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -30,7 +30,7 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be checked.
-const NO_CORE: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
+const NO_QUORUM_REASON: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,14 +62,14 @@ pub struct SeedResult {
     pub(super) has_failed: bool,
     /// Whether the simulator also tested itself in this run.
     pub(super) is_audited: bool,
-    pub(super) number: u32,
+    pub(super) setting_number: u32,
     pub(super) properties: Vec<(Property, bool, Finding)>,
-    pub(super) unjudged: Vec<(String, String)>,
+    pub(super) inconclusive: Vec<(String, String)>,
     /// The bounds from which the run is excluded because it had no fault.
-    pub(super) left_out: Vec<String>,
-    pub(super) marks: Option<Coverage>,
+    pub(super) excluded_bounds: Vec<String>,
+    pub(super) coverage: Option<Coverage>,
     /// The run's values for the expectations that are evaluated across seeds.
-    pub(super) answers: BTreeMap<Query, MetricValue>,
+    pub(super) values: BTreeMap<Query, MetricValue>,
     pub(super) facts: BTreeMap<Fact, FactValue>,
     pub(super) findings: BTreeMap<Property, Finding>,
     /// The opportunities that the run had to violate a property which an expectation names.
@@ -78,14 +78,14 @@ pub struct SeedResult {
 }
 
 /// Returns whether an expectation is evaluated across seeds rather than per run.
-pub(crate) fn is_over_seeds(expectation: &Expectation) -> bool {
+pub(crate) fn is_cross_seed(expectation: &Expectation) -> bool {
     let must_break = matches!(expectation.subject, Subject::Property { must_break: true, .. });
     let spans_seeds = !matches!(expectation.over, None | Some(Over::Each)) || must_break && expectation.over.is_none();
-    spans_seeds && !is_about_nines(expectation)
+    spans_seeds && !refers_to_nines(expectation)
 }
 
 /// Evaluates the runs of one seed, one per setting. A run in which the simulator failed is given as its error message.
-pub(super) fn judge_seed(
+pub(super) fn evaluate_seed(
     campaign: &Campaign,
     checks: &Arc<Checks>,
     seed: u64,
@@ -93,11 +93,11 @@ pub(super) fn judge_seed(
 ) -> Vec<SeedResult> {
     let Campaign { loaded, expectations, .. } = campaign;
     let summarize = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
-        Ok(run) => run.kept(),
+        Ok(run) => run.summary(),
         Err(error) => RunSummary::failed(setting.number, seed, checks, error.clone()),
     };
-    let summaries = RunSummaries::collect(checks, runs.iter().zip(&loaded.settings).map(summarize));
-    let is_per_run = |expectation: &&Expectation| !is_over_seeds(expectation) && !is_about_nines(expectation);
+    let summaries = RunSummaries::from_runs(checks, runs.iter().zip(&loaded.settings).map(summarize));
+    let is_per_run = |expectation: &&Expectation| !is_cross_seed(expectation) && !refers_to_nines(expectation);
     let metric_expectations: Vec<Expectation> = expectations
         .iter()
         .filter(is_per_run)
@@ -124,28 +124,28 @@ pub(super) fn judge_seed(
                 broken: Vec::new(),
                 has_failed: false,
                 is_audited: false,
-                number: run.setting,
+                setting_number: run.setting,
                 properties: Vec::new(),
-                unjudged: Vec::new(),
-                left_out: Vec::new(),
-                marks: run.marks.clone(),
-                answers: BTreeMap::new(),
+                inconclusive: Vec::new(),
+                excluded_bounds: Vec::new(),
+                coverage: run.coverage.clone(),
+                values: BTreeMap::new(),
                 facts: BTreeMap::new(),
                 findings: BTreeMap::new(),
                 opportunities: run.opportunities(),
                 survey: None,
             };
-            result.judge_properties(&setting.spec, config, run, expectations);
-            result.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
+            result.check_properties(&setting.spec, config, run, expectations);
+            result.inconclusive.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
             for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
                 let expectation = &metric_expectations[judgement.expectation as usize];
-                if is_left_out(loaded, expectation, &JudgedRun { runs: &summaries, setting: run.setting, seed: 0 }) {
-                    result.left_out.push(judgement.text.clone());
+                if is_excluded(loaded, expectation, &RunRef { runs: &summaries, setting: run.setting, seed: 0 }) {
+                    result.excluded_bounds.push(judgement.text.clone());
                     continue;
                 }
                 match judgement.verdict {
                     Verdict::Held => {}
-                    Verdict::NotJudged => result.unjudged.push((judgement.text.clone(), judgement.because.clone())),
+                    Verdict::NotJudged => result.inconclusive.push((judgement.text.clone(), judgement.because.clone())),
                     Verdict::Broken => result.broken.push(Violation {
                         what: judgement.text.clone(),
                         example: judgement.because.clone(),
@@ -162,7 +162,7 @@ pub(super) fn judge_seed(
                     });
                 }
             }
-            result.keep(run, expectations);
+            result.store_cross_seed_data(run, expectations);
             result
         })
         .collect()
@@ -181,12 +181,12 @@ impl SeedResult {
             broken: vec![Violation { what: what.into(), example: error, violations: None }],
             has_failed: true,
             is_audited: false,
-            number: setting_number,
+            setting_number,
             properties: Vec::new(),
-            unjudged: Vec::new(),
-            left_out: Vec::new(),
-            marks: None,
-            answers: BTreeMap::new(),
+            inconclusive: Vec::new(),
+            excluded_bounds: Vec::new(),
+            coverage: None,
+            values: BTreeMap::new(),
             facts: BTreeMap::new(),
             findings: BTreeMap::new(),
             opportunities: Opportunities::ALL,
@@ -194,18 +194,18 @@ impl SeedResult {
         }
     }
 
-    fn judge_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
-        let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
+    fn check_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
+        let asserted = asserted_properties(run, expectations.iter().filter(|expectation| !is_cross_seed(expectation)));
         let has_quorum = has_quorum_at_end(config, &run.end);
         if !has_quorum {
-            self.unjudged.push(("liveness".into(), NO_CORE.into()));
+            self.inconclusive.push(("liveness".into(), NO_QUORUM_REASON.into()));
         }
         for (&property, finding) in &run.findings {
             let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
-                _ if !has_quorum && is_liveness(property) => Finding::NotJudged(NO_CORE),
-                Finding::Violated { .. } if is_asserted && lacks_time(spec, property, run) => {
-                    Finding::NotJudged(UNSETTLED)
+                _ if !has_quorum && is_liveness(property) => Finding::NotJudged(NO_QUORUM_REASON),
+                Finding::Violated { .. } if is_asserted && is_settle_too_short(spec, property, run) => {
+                    Finding::NotJudged(UNSETTLED_REASON)
                 }
                 other => other.clone(),
             };
@@ -216,7 +216,7 @@ impl SeedResult {
                     violations: Some(*violations),
                 }),
                 Finding::NotJudged(reason) if is_asserted => {
-                    self.unjudged.push((property.name().into(), reason.to_string()));
+                    self.inconclusive.push((property.name().into(), reason.to_string()));
                 }
                 _ => {}
             }
@@ -225,15 +225,15 @@ impl SeedResult {
     }
 
     /// Stores the values, facts and findings that expectations over several seeds need.
-    fn keep(&mut self, run: &RunResult, expectations: &[Expectation]) {
-        for expectation in expectations.iter().filter(|expectation| is_over_seeds(expectation)) {
+    fn store_cross_seed_data(&mut self, run: &RunResult, expectations: &[Expectation]) {
+        for expectation in expectations.iter().filter(|expectation| is_cross_seed(expectation)) {
             self.facts.clone_from(&run.facts);
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let queries = [Some(query), versus.as_ref().map(|versus| &versus.query)];
                     for query in queries.into_iter().flatten() {
-                        if let Some(value) = run.answers.get(query) {
-                            self.answers.insert(query.clone(), *value);
+                        if let Some(value) = run.values.get(query) {
+                            self.values.insert(query.clone(), *value);
                         }
                     }
                 }
@@ -280,7 +280,7 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
 }
 
 super::wire::wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, left_out, marks, answers,
+    seed, setting, digest, events, lasted, broken, has_failed, is_audited, setting_number, properties, inconclusive, excluded_bounds, coverage, values,
     facts, findings, opportunities, survey
 } }
 super::wire::wire!(Violation { what, example, violations });

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::amounts::Run;
+use super::amounts::MeasuredRun;
 use super::faults::TriedFaults;
-use super::harms::{CheckHarm, HarmedRun, Harms};
+use super::harms::{CheckHarm, HarmTotals, HarmedRun};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::RunResult;
@@ -19,7 +19,7 @@ use crate::version::Scheme;
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Survey {
     /// The harms by setting number. Harms of different settings are never summed.
-    harms: BTreeMap<u32, Harms>,
+    harms: BTreeMap<u32, HarmTotals>,
     pub faults: TriedFaults,
     /// A bit for each property whose mechanism was in use in at least one run.
     relevant: u128,
@@ -37,11 +37,15 @@ const fn bit(property: Property) -> u128 {
 impl Survey {
     /// Surveys a run and then drops its measurements to save memory. Returns `None` if the run kept none. `guaranteed`
     /// is indexed by property.
-    pub fn take(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
+    pub fn extract(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
         let spec = &setting.spec;
         let measured = run.measured.as_ref()?;
         let faults = TriedFaults::from_run(spec, config, &run.end, measured);
-        let harms = Harms::from_run(describe(&setting.values), &Run { spec, config, result: run, measured }, &faults);
+        let harms = HarmTotals::from_run(
+            describe(&setting.values),
+            &MeasuredRun { spec, config, result: run, measured },
+            &faults,
+        );
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
         let has_quorum = has_quorum_at_end(config, &run.end);
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_quorum || !is_liveness(**property)) {
@@ -62,11 +66,11 @@ impl Survey {
     }
 
     /// Merges in the survey of later runs.
-    pub fn add(&mut self, other: &Survey) {
+    pub fn merge(&mut self, other: &Survey) {
         for (setting, harms) in &other.harms {
-            self.harms.entry(*setting).or_default().add(harms);
+            self.harms.entry(*setting).or_default().merge(harms);
         }
-        self.faults.add(&other.faults);
+        self.faults.merge(&other.faults);
         self.relevant |= other.relevant;
         self.guaranteed |= other.guaranteed;
         other.violated.iter().for_each(|(property, seed)| _ = self.violated.entry(*property).or_insert(*seed));
@@ -85,20 +89,20 @@ impl Survey {
 
     /// Returns the harms that occurred, by kind and then by setting. `command` gives the command that repeats a seed.
     pub fn harms(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
-        let mut harms: Vec<CheckHarm> = self.harms.values().flat_map(|harms| harms.seen(command)).collect();
+        let mut harms: Vec<CheckHarm> = self.harms.values().flat_map(|harms| harms.observed(command)).collect();
         sort::by_key(&mut harms, |harm| harm.kind);
         harms
     }
 
     /// Returns the runs of a setting that had some harm, in seed order.
     pub(super) fn harmed_runs(&self, setting: u32) -> &[HarmedRun] {
-        self.harms.get(&setting).map_or(&[], |harms| &harms.harmed)
+        self.harms.get(&setting).map_or(&[], |harms| &harms.harmed_runs)
     }
 
     /// Returns the harms that no run could have shown, for lack of the necessary operations or replicas.
-    pub fn untested(&self) -> Vec<CheckHarmKind> {
-        let is_tested = |kind: &CheckHarmKind| self.harms.values().any(|harms| harms.has_tested(*kind));
-        CheckHarmKind::usual().filter(|kind| !is_tested(kind)).collect()
+    pub fn untested_harms(&self) -> Vec<CheckHarmKind> {
+        let is_tested = |kind: &CheckHarmKind| self.harms.values().any(|harms| harms.could_show(*kind));
+        CheckHarmKind::always_reported().filter(|kind| !is_tested(kind)).collect()
     }
 
     /// Returns the number of runs that ended with differing replicas while repairs were still possible.

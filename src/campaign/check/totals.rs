@@ -1,18 +1,18 @@
 //! Accumulates the results of a check's seeds, and computes the overall verdict.
 
-use crate::campaign::nines::is_about_nines;
+use crate::campaign::nines::refers_to_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, Omission, handling_of};
+use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, handling_from_judgements};
 use std::collections::BTreeMap;
 
-use super::result::{SeedResult, Violation, is_over_seeds};
+use super::result::{SeedResult, Violation, is_cross_seed};
 use super::survey::Survey;
 use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
 use crate::campaign::runs::status::Status;
-use crate::campaign::verdicts::ruling::{Decision, Ruling};
-use crate::campaign::verdicts::uneventful::NO_FAULT;
+use crate::campaign::verdicts::ruling::{Decision, ExpectationDecision};
+use crate::campaign::verdicts::uneventful::NO_FAULT_REASON;
 use crate::campaign::verdicts::untested;
-use crate::campaign::verdicts::untested::Tested;
+use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Judgement, Property, Runs, evaluate};
@@ -43,7 +43,7 @@ pub(crate) struct Failure {
     /// Whether the program or a policy failed.
     pub has_aborted: bool,
     pub digest: u128,
-    pub broken: Vec<Violation>,
+    pub violations: Vec<Violation>,
 }
 
 /// The running totals over all seeds checked so far.
@@ -61,19 +61,19 @@ pub struct Seeds {
     pub(crate) audited_runs: u64,
     events: u64,
     /// The total simulated time of all runs.
-    lasted_ms: f64,
+    simulated_ms: f64,
     /// For each inconclusive property or expectation: the number of runs, and the reason given by the first run.
-    pub(crate) unjudged: BTreeMap<String, (u64, String)>,
+    pub(crate) inconclusive: BTreeMap<String, (u64, String)>,
     /// The first seed for each entry of `inconclusive`.
-    pub(crate) first_unjudged_seeds: BTreeMap<String, u64>,
+    pub(crate) first_inconclusive_seeds: BTreeMap<String, u64>,
     /// By setting and bound: the number of runs excluded because they had no fault.
-    left_out: BTreeMap<(u32, String), u32>,
+    excluded_runs: BTreeMap<(u32, String), u32>,
     /// By coverage point: the number of runs that reached it, and the total number of hits.
-    pub(crate) marks: BTreeMap<CoveragePoint, (u64, u64)>,
+    pub(crate) coverage: BTreeMap<CoveragePoint, (u64, u64)>,
     hasher: xxhash_rust::xxh3::Xxh3Default,
-    one_digest: u128,
+    last_digest: u128,
     /// By setting, then by seed: the data for expectations over several seeds.
-    kept: BTreeMap<u32, Vec<RunAnswers>>,
+    run_values: BTreeMap<u32, Vec<RunValues>>,
     /// By setting: the runs' opportunities to violate a named property.
     opportunities: BTreeMap<u32, Opportunities>,
     /// The combined survey of the runs that kept their measurements.
@@ -81,7 +81,7 @@ pub struct Seeds {
 }
 
 /// The values and findings of one run that expectations over several seeds need.
-type RunAnswers = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, Finding>);
+type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, Finding>);
 
 /// The overall verdict of a check.
 #[derive(Debug)]
@@ -90,9 +90,9 @@ pub struct Outcome {
     pub status: u8,
     pub(crate) verdict: Status,
     /// The decisions on expectations over several seeds.
-    pub(crate) rulings: Vec<Ruling>,
+    pub(crate) decisions: Vec<ExpectationDecision>,
     /// Coverage points that no run reached.
-    pub(crate) missing: Vec<CoveragePoint>,
+    pub(crate) unreached: Vec<CoveragePoint>,
     /// Whether every coverage point must be reached.
     coverage_needed: bool,
     checklist: Checklist,
@@ -111,8 +111,8 @@ impl Seeds {
             self.failed_runs += u64::from(run.has_failed);
             self.audited_runs += u64::from(run.is_audited);
             self.events += run.events;
-            self.lasted_ms += run.lasted.as_ms();
-            self.one_digest = run.digest;
+            self.simulated_ms += run.lasted.as_ms();
+            self.last_digest = run.digest;
             self.hasher.update(&run.digest.to_le_bytes());
             for (property, is_asserted, finding) in &run.properties {
                 let changes_row = *is_asserted || matches!(finding, Finding::Violated { .. });
@@ -130,38 +130,38 @@ impl Seeds {
                 };
                 *column += 1;
             }
-            for (name, reason) in run.unjudged {
-                self.first_unjudged_seeds.entry(name.clone()).or_insert(seed);
-                self.unjudged.entry(name).or_insert((0, reason)).0 += 1;
+            for (name, reason) in run.inconclusive {
+                self.first_inconclusive_seeds.entry(name.clone()).or_insert(seed);
+                self.inconclusive.entry(name).or_insert((0, reason)).0 += 1;
             }
-            for bound in run.left_out {
-                *self.left_out.entry((run.number, bound)).or_default() += 1;
+            for bound in run.excluded_bounds {
+                *self.excluded_runs.entry((run.setting_number, bound)).or_default() += 1;
             }
-            if let Some(coverage) = &run.marks {
+            if let Some(coverage) = &run.coverage {
                 // The first run creates an entry for every coverage point.
-                let is_first = self.marks.is_empty();
+                let is_first = self.coverage.is_empty();
                 for &point in CoveragePoint::ALL.iter().filter(|point| is_first || coverage.count(**point) > 0) {
-                    let (runs, hits) = self.marks.entry(point).or_default();
+                    let (runs, hits) = self.coverage.entry(point).or_default();
                     *runs += u64::from(coverage.count(point) > 0);
                     *hits += coverage.count(point);
                 }
             }
             if let Some(survey) = &run.survey {
-                self.survey.get_or_insert_default().add(survey);
+                self.survey.get_or_insert_default().merge(survey);
             }
-            let opportunities = self.opportunities.entry(run.number).or_default();
+            let opportunities = self.opportunities.entry(run.setting_number).or_default();
             *opportunities = opportunities.union(run.opportunities);
-            self.kept.entry(run.number).or_default().push((run.answers, run.facts, run.findings));
+            self.run_values.entry(run.setting_number).or_default().push((run.values, run.facts, run.findings));
             if !run.broken.is_empty() {
                 has_violation = true;
-                let SeedResult { seed, setting, number, has_failed, digest, broken, .. } = run;
+                let SeedResult { seed, setting, setting_number: number, has_failed, digest, broken, .. } = run;
                 self.failures.push(Failure {
                     seed,
                     setting,
                     setting_number: number,
                     has_aborted: has_failed,
                     digest,
-                    broken,
+                    violations: broken,
                 });
             }
         }
@@ -173,7 +173,7 @@ impl Seeds {
     pub(crate) fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
         let mut by_name: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for failure in &self.failures {
-            for violation in &failure.broken {
+            for violation in &failure.violations {
                 by_name.entry(&violation.what).or_default().push((failure, violation));
             }
         }
@@ -194,12 +194,12 @@ impl Seeds {
 
     /// Returns the total number of events, and the total simulated time in milliseconds.
     pub fn work(&self) -> (u64, f64) {
-        (self.events, self.lasted_ms)
+        (self.events, self.simulated_ms)
     }
 
     /// Returns the hash of all runs' digests in hex, or the run's own digest if there is only one.
     pub(crate) fn digest(&self) -> String {
-        format!("{:032x}", if self.runs == 1 { self.one_digest } else { self.hasher.digest128() })
+        format!("{:032x}", if self.runs == 1 { self.last_digest } else { self.hasher.digest128() })
     }
 
     /// Evaluates the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the
@@ -207,78 +207,72 @@ impl Seeds {
     pub(super) fn finish(&self, campaign: &Campaign, user_expectations: usize, coverage_needed: bool) -> Outcome {
         let expectations = &campaign.expectations;
         let cross_seed: Vec<Expectation> =
-            expectations.iter().filter(|expectation| is_over_seeds(expectation)).cloned().collect();
+            expectations.iter().filter(|expectation| is_cross_seed(expectation)).cloned().collect();
         let mut judgements = evaluate(&cross_seed, self);
         crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
-        let mut decisions = self.rulings(campaign, &cross_seed, judgements);
+        let mut decisions = self.decisions(campaign, &cross_seed, judgements);
         // Violations were already reported per run, so only report properties that no run tested.
         let named: Vec<_> = expectations
             .iter()
-            .filter(|expectation| !is_over_seeds(expectation) && untested::names_a_property(expectation))
+            .filter(|expectation| !is_cross_seed(expectation) && untested::is_named_property(expectation))
             .cloned()
             .collect();
-        let mut named_judgements = evaluate(&named, &Unviolated(self));
+        let mut named_judgements = evaluate(&named, &MergedFindings(self));
         // Check reports label such an expectation with its property's name.
         for judgement in &mut named_judgements {
             let expectation = &named[judgement.expectation as usize];
-            judgement.text = untested::property_in(expectation, judgement.setting).map_or("", Property::name).into();
+            judgement.text = untested::named_property(expectation, judgement.setting).map_or("", Property::name).into();
         }
-        let is_reported = |entry: &Ruling| entry.decision != Decision::Violated && !entry.because.is_empty();
-        decisions.extend(self.rulings(campaign, &named, named_judgements).into_iter().filter(is_reported));
-        decisions.extend(self.bounds_without_a_run());
+        let is_reported =
+            |entry: &ExpectationDecision| entry.decision != Decision::Violated && !entry.reason.is_empty();
+        decisions.extend(self.decisions(campaign, &named, named_judgements).into_iter().filter(is_reported));
+        decisions.extend(self.bounds_without_runs());
         let unreached: Vec<CoveragePoint> =
-            self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(point, _)| *point).collect();
+            self.coverage.iter().filter(|(_, (runs, _))| *runs == 0).map(|(point, _)| *point).collect();
         let any = |decision: Decision| decisions.iter().any(|entry| entry.decision == decision);
         let status = if self.failed_runs > 0 {
             Status::Failed
         } else if self.failing_seeds > 0 || any(Decision::Violated) || (coverage_needed && !unreached.is_empty()) {
             Status::Violated
-        } else if !self.unjudged.is_empty() || any(Decision::Inconclusive) {
+        } else if !self.inconclusive.is_empty() || any(Decision::Inconclusive) {
             Status::Inconclusive
         } else {
             Status::Passed
         };
         let checklist = self.checklist(campaign, &expectations[..user_expectations]);
         let status = checklist.status(status);
-        Outcome {
-            status: status.exit_code(),
-            verdict: status,
-            rulings: decisions,
-            missing: unreached,
-            coverage_needed,
-            checklist,
-        }
+        Outcome { status: status.exit_code(), verdict: status, decisions, unreached, coverage_needed, checklist }
     }
 
-    fn rulings(
+    fn decisions(
         &self,
         campaign: &Campaign,
         expectations: &[Expectation],
         mut judgements: Vec<Judgement>,
-    ) -> Vec<Ruling> {
+    ) -> Vec<ExpectationDecision> {
         let opportunities = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
-        let opportunity_check = Tested { expectations, of_setting: &opportunities };
-        opportunity_check.qualify(&campaign.loaded, &mut judgements);
+        let opportunity_check = OpportunityCheck { expectations, opportunities: &opportunities };
+        opportunity_check.apply(&campaign.loaded, &mut judgements);
         judgements
             .into_iter()
-            .map(|judgement| Ruling {
+            .map(|judgement| ExpectationDecision {
                 decision: opportunity_check.decision(&judgement),
                 text: judgement.text,
                 setting: judgement.setting,
-                because: judgement.because,
+                reason: judgement.because,
             })
             .collect()
     }
 
-    fn bounds_without_a_run(&self) -> Vec<Ruling> {
+    fn bounds_without_runs(&self) -> Vec<ExpectationDecision> {
         let mut decisions = Vec::new();
-        for (&(setting, ref bound), &runs) in &self.left_out {
+        for (&(setting, ref bound), &runs) in &self.excluded_runs {
             if runs >= Runs::seeds(self, setting) {
-                decisions.push(Ruling {
+                decisions.push(ExpectationDecision {
                     decision: Decision::Inconclusive,
                     text: bound.clone(),
                     setting,
-                    because: NO_FAULT.into(),
+                    reason: NO_FAULT_REASON.into(),
                 });
             }
         }
@@ -287,10 +281,10 @@ impl Seeds {
 
     fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
         // Which entries get a verdict does not depend on the runs.
-        let default_handling = handling_of(&evaluate(expectations, &Unviolated(self)));
+        let default_handling = handling_from_judgements(&evaluate(expectations, &MergedFindings(self)));
         let handling = |index: usize, setting| {
-            if is_about_nines(&expectations[index]) {
-                Handling::Beyond("no seed decides nines; `sweep` judges it")
+            if refers_to_nines(&expectations[index]) {
+                Handling::Unsupported("no seed decides nines; `sweep` judges it")
             } else {
                 default_handling(index, setting)
             }
@@ -298,7 +292,7 @@ impl Seeds {
         Checklist::new(
             &campaign.loaded,
             expectations,
-            &Command { handling: &handling, without_steps: None, removed: &campaign.options.left_out },
+            &CommandScope { handling: &handling, steps_skip_reason: None, removed: &campaign.options.left_out },
         )
     }
 }
@@ -310,37 +304,37 @@ impl Outcome {
 
     /// Returns the required coverage points that were not reached.
     pub fn coverage_broken(&self) -> &[CoveragePoint] {
-        if self.coverage_needed { &self.missing } else { &[] }
+        if self.coverage_needed { &self.unreached } else { &[] }
     }
 }
 
 impl Runs for Seeds {
     fn seeds(&self, setting: u32) -> u32 {
-        self.kept.get(&setting).map_or(0, |runs| runs.len() as u32)
+        self.run_values.get(&setting).map_or(0, |runs| runs.len() as u32)
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
+        let run = self.run_values.get(&setting).and_then(|runs| runs.get(seed as usize));
         run.and_then(|(values, ..)| values.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
-        let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
+        let run = self.run_values.get(&setting).and_then(|runs| runs.get(seed as usize));
         run.and_then(|(.., findings)| findings.get(&property)).cloned().unwrap_or(Finding::NotJudged("no run"))
     }
 }
 
 impl RunsWithFacts for Seeds {
     fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue> {
-        let (_, facts, _) = self.kept.get(&setting)?.get(seed as usize)?;
+        let (_, facts, _) = self.run_values.get(&setting)?.get(seed as usize)?;
         facts.get(fact).copied()
     }
 }
 
 /// A view of all seeds as one run, in which a property holds unless some run violated it.
-struct Unviolated<'a>(&'a Seeds);
+struct MergedFindings<'a>(&'a Seeds);
 
-impl Runs for Unviolated<'_> {
+impl Runs for MergedFindings<'_> {
     fn seeds(&self, _: u32) -> u32 {
         1
     }

@@ -83,7 +83,7 @@ macro_rules! wire {
         };
     };
     ($type:ident::$all:ident) => {
-        sent_as!(
+        wire_via!(
             $type,
             usize,
             |value| $type::$all.iter().position(|variant| variant == value).expect("the list has every variant"),
@@ -94,7 +94,7 @@ macro_rules! wire {
 pub(super) use wire;
 
 /// Implements [`Wire`] for a type by converting it to another type and back.
-macro_rules! sent_as {
+macro_rules! wire_via {
     ($type:ty, $other:ty, |$value:ident| $encode:expr, |$sent:ident| $decode:expr) => {
         impl Wire for $type {
             fn write_to(&self, out: &mut Vec<u8>) {
@@ -110,17 +110,17 @@ macro_rules! sent_as {
     };
 }
 
-sent_as!(Opportunities, u32, |opportunities| opportunities.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
+wire_via!(Opportunities, u32, |opportunities| opportunities.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
 wire!(Query { metric, narrow });
 wire!(Narrow { window, client, nodes, step });
 wire!(Span { 0 });
-wire!(Fact: Opportunities | LateWrite | Backlog | IsRough(query) | ForBound(query) | Reads(query));
+wire!(Fact: Opportunities | LateWrite | Backlog | IsImprecise(query) | ValueForBound(query) | Reads(query));
 wire! { FactValue:
-    Opportunities(opportunities) | LateWrite(late) | Backlog(backlog) | IsRough(is_rough)
-    | ForBound(value) | Reads(reads) | Absent | NotStored
+    Opportunities(opportunities) | LateWrite(late) | Backlog(backlog) | IsImprecise(is_imprecise)
+    | ValueForBound(value) | Reads(reads) | Absent | NotStored
 }
 wire!(LateWrite: None | Some | WithVectorClocks);
-wire!(Backlog: Grew(requests) | ClosedClients | Unknown);
+wire!(Backlog: Grew(requests) | ClosedLoop | Unknown);
 wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));
 wire!(Option<T>: None | Some(value));
@@ -131,13 +131,13 @@ wire!(FaultKind::ALL);
 wire!(LossCause::EACH);
 wire!(Property::ALL);
 
-sent_as!(bool, u128, |value| u128::from(*value), |number| Some(number != 0));
-sent_as!(u32, u128, |value| u128::from(*value), |number| number.try_into().ok());
-sent_as!(u64, u128, |value| u128::from(*value), |number| number.try_into().ok());
-sent_as!(usize, u128, |value| *value as u128, |number| number.try_into().ok());
-sent_as!(f64, u64, |value| value.to_bits(), |bits| Some(f64::from_bits(bits)));
-sent_as!(Metric, String, |metric| metric.to_string(), |path| Metric::from_path(&path));
-sent_as!(
+wire_via!(bool, u128, |value| u128::from(*value), |number| Some(number != 0));
+wire_via!(u32, u128, |value| u128::from(*value), |number| number.try_into().ok());
+wire_via!(u64, u128, |value| u128::from(*value), |number| number.try_into().ok());
+wire_via!(usize, u128, |value| *value as u128, |number| number.try_into().ok());
+wire_via!(f64, u64, |value| value.to_bits(), |bits| Some(f64::from_bits(bits)));
+wire_via!(Metric, String, |metric| metric.to_string(), |path| Metric::from_path(&path));
+wire_via!(
     Coverage,
     Vec<u64>,
     |coverage| CoveragePoint::ALL.iter().map(|point| coverage.count(*point)).collect(),

@@ -4,7 +4,7 @@ use super::delay::Delay;
 use super::forecast::Forecasts;
 use super::problem::{Driver, FitError, Problem};
 use super::result::{
-    ComparedMean, ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, spread_factor,
+    ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, min_max, percentile_label, spread_factor,
 };
 use super::sample::Latencies;
 use super::{Solution, forecast, warnings};
@@ -12,7 +12,7 @@ use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
-use crate::scenario::build::typical;
+use crate::scenario::build::representative_dist;
 use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
@@ -25,33 +25,42 @@ impl Problem<'_> {
     /// Fails if the driver fails.
     pub fn compare(
         &self,
-        Solution { found: mut search_result, forecasts }: Solution,
+        Solution { mut search_result, forecasts }: Solution,
         driver: &dyn Driver,
-    ) -> Result<Fitted, FitError> {
-        let Forecasts { all: forecasts, saturated } = forecasts;
-        let fits: Vec<_> = search_result.fits.iter().map(|parameters| self.results(parameters)).collect();
+    ) -> Result<FitResult, FitError> {
+        let Forecasts { quantiles: forecasts, saturated } = forecasts;
+        let fits: Vec<_> = search_result.fits.iter().map(|parameters| self.output_delays(parameters)).collect();
         let latencies = search_result
-            .compared
+            .validation_latencies
             .take()
-            .map_or_else(|| driver.simulate(&self.for_comparison(&search_result.fits[0])), Ok)?;
+            .map_or_else(|| driver.simulate(&self.validation_batches(&search_result.fits[0])), Ok)?;
         let mut delays = Vec::new();
         for (index, (delay, _)) in self.free.iter().enumerate() {
             let values: Vec<_> = fits.iter().map(|fit| fit[index].clone()).collect();
-            let dists = values.iter().map(|value| typical(value, self.files)).collect::<Result<Vec<_>, _>>()?;
+            let dists =
+                values.iter().map(|value| representative_dist(value, self.files)).collect::<Result<Vec<_>, _>>()?;
             let medians: Vec<f64> = dists.iter().map(|dist| dist.quantile(0.5) / 1e6).collect();
             let p50_ms = medians[0];
             let p99_ms = dists[0].quantile(0.99) / 1e6;
-            let p50_range_ms = if fits.len() > 1 { Some(range(&medians)) } else { None };
+            let p50_range_ms = if fits.len() > 1 { Some(min_max(&medians)) } else { None };
             let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| spread_factor(p50_ms, range));
             let path = delay.to_string();
             let matters = search_result.depends_on(self.parameter_ranges()[index].clone());
-            delays.push(FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, matters, values });
+            delays.push(FittedDelay {
+                path,
+                p50_ms,
+                p99_ms,
+                uncertainty,
+                p50_range_ms,
+                affects_measurements: matters,
+                values,
+            });
         }
-        let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
-        let advice = forecast::advice(&forecasts, self.last_fraction());
+        let series = (0..self.measured.len()).map(|series| self.compare_series(series, &latencies)).collect();
+        let advice = forecast::suggest_measurement(&forecasts, self.max_common_quantile());
         let notes = self.notes(search_result.evaluations);
-        let mut fitted = Fitted { delays, series, forecasts, advice, warnings: Vec::new(), notes };
-        fitted.warnings = warnings::all(self, &search_result, &fitted, &latencies, &saturated);
+        let mut fitted = FitResult { delays, series, forecasts, advice, warnings: Vec::new(), notes };
+        fitted.warnings = warnings::collect_warnings(self, &search_result, &fitted, &latencies, &saturated);
         Ok(fitted)
     }
 
@@ -60,14 +69,14 @@ impl Problem<'_> {
     /// # Errors
     /// Fails if `latencies` has too few requests for a series.
     pub(super) fn tolerances(&self, latencies: &[Latencies]) -> Result<Vec<f64>, InputError> {
-        const COUNT_MIN: usize = 50;
+        const MIN_SAMPLES: usize = 50;
         let mut tolerances = Vec::new();
         for (series_index, (series, &(condition, selection_index))) in
             self.measured.iter().zip(&self.series_indices).enumerate()
         {
             let simulated = latencies[condition].count(selection_index);
-            if simulated < COUNT_MIN {
-                let name = self.name(series_index);
+            if simulated < MIN_SAMPLES {
+                let name = self.series_name(series_index);
                 let source = &series.source;
                 let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
                 return Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`, or raise --samples"));
@@ -79,41 +88,41 @@ impl Problem<'_> {
                 let model_error = if fraction > 0.995 { 0.05 } else { 0.02 };
                 let parts = [
                     model_error,
-                    steepness(&series.points, point_index) * standard_error,
+                    log_slope(&series.points, point_index) * standard_error,
                     series.rounding_error(value),
                 ];
                 sqrt(parts.iter().map(|part| part * part).sum())
             }));
             if let Some(mean) = series.mean {
-                tolerances.push(tolerance_of_mean(series, mean, inverse_count));
+                tolerances.push(mean_tolerance(series, mean, inverse_count));
             }
         }
         Ok(tolerances)
     }
 
-    pub(super) fn kind(&self, series: usize) -> OpKind {
+    pub(super) fn op_kind(&self, series: usize) -> OpKind {
         let (condition, selection_index) = self.series_indices[series];
         self.conditions[condition].selections[selection_index].kind
     }
 
-    pub(super) fn name(&self, series: usize) -> String {
-        let name = self.unnumbered_name(series);
-        match (0..series).filter(|earlier| self.unnumbered_name(*earlier) == name).count() {
+    pub(super) fn series_name(&self, series: usize) -> String {
+        let name = self.base_series_name(series);
+        match (0..series).filter(|earlier| self.base_series_name(*earlier) == name).count() {
             0 => name,
             earlier => format!("{name} #{}", earlier + 1),
         }
     }
 
-    fn unnumbered_name(&self, series: usize) -> String {
+    fn base_series_name(&self, series: usize) -> String {
         let measurement = &self.measured[series];
-        let kind = self.kind(series);
+        let kind = self.op_kind(series);
         let setup: Vec<&str> =
             measurement.setup.level_for(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
         let client = measurement.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
         format!("{}{client}{}{}", op_kind_name(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
     }
 
-    fn series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {
+    fn compare_series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {
         let measured = &self.measured[series];
         let (condition, selection_index) = self.series_indices[series];
         let simulated = |fraction: f64| latencies[condition].quantile_ms(selection_index, fraction);
@@ -129,10 +138,10 @@ impl Problem<'_> {
         sort::by(&mut fractions, f64::total_cmp);
         fractions.dedup();
         ComparedSeries {
-            name: self.name(series),
-            operation: op_kind_name(self.kind(series)),
+            name: self.series_name(series),
+            operation: op_kind_name(self.op_kind(series)),
             client: measured.client.clone(),
-            level: measured.setup.level_for(self.kind(series)).map(String::from),
+            level: measured.setup.level_for(self.op_kind(series)).map(String::from),
             rate: measured.setup.rate.clone(),
             is_at_coordinator: measured.measured_at == MeasurementPoint::Coordinator,
             quantiles: measured.points.iter().map(compare_quantile).collect(),
@@ -145,7 +154,7 @@ impl Problem<'_> {
     }
 
     /// Returns the highest quantile that every measured series reaches.
-    fn last_fraction(&self) -> f64 {
+    fn max_common_quantile(&self) -> f64 {
         self.measured.iter().filter_map(|series| series.points.last()).map(|point| point.0).fold(1.0, f64::min)
     }
 
@@ -155,7 +164,7 @@ impl Problem<'_> {
             notes.push(format!(
                 "the fit ends at {}: higher percentiles of this model are assumptions, and its ranges cover only the \
                  free delays. It took {}",
-                percentile(self.last_fraction()),
+                percentile_label(self.max_common_quantile()),
                 pluralize(evaluations, "evaluation")
             ));
         }
@@ -177,8 +186,8 @@ impl Problem<'_> {
 }
 
 /// Returns the tolerance for a mean. Its sampling error assumes that a latency's standard deviation equals its mean.
-fn tolerance_of_mean(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64 {
-    const OF_MODEL: f64 = 0.02;
+fn mean_tolerance(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64 {
+    const MODEL_ERROR: f64 = 0.02;
     // Tools that count in buckets of a millisecond still sum the exact latencies.
     let is_rounded = matches!(series.resolution, Resolution::Step(step) if step < Span::from_ms(1));
     let rounding_error = if is_rounded { series.rounding_error(mean) } else { 0.0 };
@@ -186,15 +195,15 @@ fn tolerance_of_mean(series: &LatencySeries, mean: Span, inverse_count: f64) -> 
         (Some(max), Some(count @ 1..)) => max.as_ms() / count as f64 / mean.as_ms(),
         _ => 0.0,
     };
-    sqrt(OF_MODEL * OF_MODEL + inverse_count + rounding_error * rounding_error + outlier_error * outlier_error)
+    sqrt(MODEL_ERROR * MODEL_ERROR + inverse_count + rounding_error * rounding_error + outlier_error * outlier_error)
 }
 
 /// Returns the slope of ln(latency) against the normal quantile at point `index`, taken on its steeper side. The slope
 /// is large at a knee of the distribution.
-fn steepness(points: &[(f64, Span)], index: usize) -> f64 {
-    const LEAST: f64 = 0.25;
+fn log_slope(points: &[(f64, Span)], index: usize) -> f64 {
+    const MIN_SLOPE: f64 = 0.25;
     let slopes = points[index.saturating_sub(1)..points.len().min(index + 2)].windows(2).map(|ends| {
         ln(ends[1].1.0 as f64 / ends[0].1.0 as f64) / (normal_quantile(ends[1].0) - normal_quantile(ends[0].0))
     });
-    slopes.fold(LEAST, f64::max)
+    slopes.fold(MIN_SLOPE, f64::max)
 }

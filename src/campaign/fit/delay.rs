@@ -38,7 +38,7 @@ impl Delay {
     }
 
     /// Returns the delays common to all scenarios, followed by the link delays in `spec`.
-    pub(super) fn of_scenario(spec: &Spec) -> impl Iterator<Item = Delay> {
+    pub(super) fn all_in(spec: &Spec) -> impl Iterator<Item = Delay> {
         let links = spec.network.links.iter().enumerate().filter(|(_, link)| link.delay.is_some());
         PATHS.iter().map(|(_, delay)| *delay).chain(links.map(|(index, _)| Delay::Link(index)))
     }
@@ -47,9 +47,9 @@ impl Delay {
     ///
     /// # Errors
     /// Fails if the scenario has no such delay.
-    pub fn named(name: &str, spec: &Spec) -> Result<Vec<Delay>, InputError> {
+    pub fn resolve(name: &str, spec: &Spec) -> Result<Vec<Delay>, InputError> {
         let network = &spec.network;
-        let delays: Vec<Delay> = Delay::of_scenario(spec).collect();
+        let delays: Vec<Delay> = Delay::all_in(spec).collect();
         match delays.iter().find(|delay| delay.to_string() == name) {
             Some(Delay::BetweenRegions) if network.round_trips.is_some() => {
                 Err(InputError::new(format!("{name} cannot be free, since network.round_trips gives these delays")))
@@ -58,7 +58,10 @@ impl Delay {
             None if name == "storage" => Ok(vec![Delay::Read, Delay::Write]),
             None if name == "network" => {
                 let is_between_nodes = |delay: &Delay| !delay.is_storage() && *delay != Delay::Client;
-                Ok(delays.into_iter().filter(|delay| is_between_nodes(delay) && delay.own(spec).is_some()).collect())
+                Ok(delays
+                    .into_iter()
+                    .filter(|delay| is_between_nodes(delay) && delay.configured(spec).is_some())
+                    .collect())
             }
             None => {
                 let paths: Vec<String> = delays.iter().map(Delay::to_string).collect();
@@ -73,7 +76,7 @@ impl Delay {
         matches!(self, Delay::Read | Delay::Write)
     }
 
-    fn own(self, spec: &Spec) -> Option<&DistSpec<Span>> {
+    fn configured(self, spec: &Spec) -> Option<&DistSpec<Span>> {
         let network = &spec.network;
         match self {
             Delay::WithinRegion => Some(&network.within_region),
@@ -88,7 +91,7 @@ impl Delay {
 
     /// Returns this delay's distribution in `spec`, or `network.within_region` if it is not set.
     pub(super) fn get(self, spec: &Spec) -> &DistSpec<Span> {
-        self.own(spec).unwrap_or(&spec.network.within_region)
+        self.configured(spec).unwrap_or(&spec.network.within_region)
     }
 
     pub(super) fn set(self, spec: &mut Spec, value: DistSpec<Span>) {

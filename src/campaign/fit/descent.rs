@@ -7,51 +7,51 @@ use super::matrix::{Matrix, NormalEquations, dot};
 use crate::kernel::math::sqrt;
 
 /// The largest change of any parameter in one step.
-const RADIUS_MAX: f64 = 1.0;
+const MAX_TRUST_RADIUS: f64 = 1.0;
 
 /// An error beyond this many tolerances counts linearly (the pseudo-Huber loss), so that one unreachable quantile does
 /// not distort the fit of the others.
-const LINEAR_FROM: f64 = 3.0;
+const HUBER_THRESHOLD: f64 = 3.0;
 
 /// A parameter vector and its errors.
 #[derive(Clone, Debug)]
-pub(super) struct Estimate {
+pub(super) struct Evaluation {
     pub parameters: Vec<f64>,
     pub errors: Vec<f64>,
 }
 
-pub(super) struct Descent {
-    pub best: Estimate,
+pub(super) struct Optimizer {
+    pub best: Evaluation,
     /// The latest evaluation, if it is worse than `best`. The search continues from it, since in a curved valley the
     /// next steps may descend further ahead.
-    uphill: Option<Estimate>,
+    uphill: Option<Evaluation>,
     /// The Jacobian, with a row for each error and a column for each parameter.
-    derivatives: Matrix,
+    jacobian: Matrix,
     /// The target errors, and the mean of the prior.
-    goal: Estimate,
+    target: Evaluation,
     /// The trust radius: the largest change of any parameter in the next step.
-    radius: f64,
+    trust_radius: f64,
 }
 
-impl Descent {
-    pub fn new(start: Estimate, jacobian: Matrix, target: Estimate) -> Descent {
-        Descent { best: start, uphill: None, derivatives: jacobian, goal: target, radius: RADIUS_MAX }
+impl Optimizer {
+    pub fn new(start: Evaluation, jacobian: Matrix, target: Evaluation) -> Optimizer {
+        Optimizer { best: start, uphill: None, jacobian, target, trust_radius: MAX_TRUST_RADIUS }
     }
 
-    pub fn cost(&self, evaluation: &Estimate) -> f64 {
-        let displacement = difference(&evaluation.parameters, &self.goal.parameters);
-        difference(&evaluation.errors, &self.goal.errors).into_iter().map(loss).sum::<f64>()
+    pub fn cost(&self, evaluation: &Evaluation) -> f64 {
+        let displacement = difference(&evaluation.parameters, &self.target.parameters);
+        difference(&evaluation.errors, &self.target.errors).into_iter().map(huber_loss).sum::<f64>()
             + dot(&displacement, &displacement)
     }
 
     /// Returns the parameters to try next, or `None` if the expected gain is within the noise.
-    pub fn proposal(&self) -> Option<Vec<f64>> {
-        const GAIN_MIN: f64 = 0.2;
+    pub fn propose(&self) -> Option<Vec<f64>> {
+        const MIN_GAIN: f64 = 0.2;
         let current = self.uphill.as_ref().unwrap_or(&self.best);
-        let errors = difference(&current.errors, &self.goal.errors);
-        let mut downhill = difference(&self.goal.parameters, &current.parameters);
+        let errors = difference(&current.errors, &self.target.errors);
+        let mut downhill = difference(&self.target.parameters, &current.parameters);
         let mut rows = Matrix::new();
-        for (row, error) in self.derivatives.iter().zip(errors) {
+        for (row, error) in self.jacobian.iter().zip(errors) {
             for (sum, entry) in downhill.iter_mut().zip(row) {
                 *sum -= entry * error / huber_scale(error);
             }
@@ -60,8 +60,8 @@ impl Descent {
         // Double the damping until the step is short enough. A damping of 1 corresponds to the prior alone.
         let mut steps =
             (0..40).map(|doublings| NormalEquations::new(&rows, (1_u64 << doublings) as f64).solve(&downhill));
-        let step = steps.find(|step| max_abs(step) <= self.radius)?;
-        if dot(&step, &downhill) > GAIN_MIN {
+        let step = steps.find(|step| max_abs(step) <= self.trust_radius)?;
+        if dot(&step, &downhill) > MIN_GAIN {
             Some(current.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
         } else {
             None
@@ -69,9 +69,9 @@ impl Descent {
     }
 
     /// Updates the Jacobian and the trust radius from the evaluation of a proposal.
-    pub fn learn(&mut self, next: Estimate) {
+    pub fn update(&mut self, next: Evaluation) {
         /// A shorter step shows mostly noise.
-        const SQUARED_STEP_MIN: f64 = 0.01;
+        const MIN_SQUARED_STEP: f64 = 0.01;
         let current = self.uphill.as_ref().unwrap_or(&self.best);
         let cost = self.cost(&next);
         let best_cost = self.cost(&self.best);
@@ -80,8 +80,8 @@ impl Descent {
         let is_overloaded = cost > 300.0 + 10.0 * best_cost;
         let step = difference(&next.parameters, &current.parameters);
         if !is_overloaded {
-            for (row, change) in self.derivatives.iter_mut().zip(difference(&next.errors, &current.errors)) {
-                let correction = (change - dot(row, &step)) / (dot(&step, &step) + SQUARED_STEP_MIN);
+            for (row, change) in self.jacobian.iter_mut().zip(difference(&next.errors, &current.errors)) {
+                let correction = (change - dot(row, &step)) / (dot(&step, &step) + MIN_SQUARED_STEP);
                 for (entry, step) in row.iter_mut().zip(&step) {
                     *entry += correction * step;
                 }
@@ -90,22 +90,22 @@ impl Descent {
         if cost < best_cost {
             self.best = next;
             self.uphill = None;
-            self.radius = RADIUS_MAX.min(1.5 * self.radius);
+            self.trust_radius = MAX_TRUST_RADIUS.min(1.5 * self.trust_radius);
         } else if is_downhill {
             self.uphill = Some(next);
         } else {
-            self.radius = 0.6 * max_abs(&step);
+            self.trust_radius = 0.6 * max_abs(&step);
             self.uphill = if self.uphill.is_none() && !is_overloaded { Some(next) } else { None };
         }
     }
 }
 
-pub(super) fn loss(error: f64) -> f64 {
+pub(super) fn huber_loss(error: f64) -> f64 {
     2.0 * error * error / (1.0 + huber_scale(error))
 }
 
 fn huber_scale(error: f64) -> f64 {
-    sqrt(1.0 + error * error / (LINEAR_FROM * LINEAR_FROM))
+    sqrt(1.0 + error * error / (HUBER_THRESHOLD * HUBER_THRESHOLD))
 }
 
 pub(super) fn difference(left: &[f64], right: &[f64]) -> Vec<f64> {
@@ -122,20 +122,20 @@ mod tests {
     use crate::kernel::math::{exp, ln};
 
     #[test]
-    fn where_only_a_sum_is_measured_the_prior_decides_its_parts() {
+    fn prior_resolves_underdetermined_parameters() {
         // The measurement says that e^x + e^y is 2, within 2 %. On that curve, (0.511, -1.099) is nearest to (1, -1).
-        let evaluate = |parameters: Vec<f64>| Estimate {
+        let evaluate = |parameters: Vec<f64>| Evaluation {
             errors: vec![50.0 * ln((exp(parameters[0]) + exp(parameters[1])) / 2.0)],
             parameters,
         };
-        let target = Estimate { parameters: vec![1.0, -1.0], errors: vec![0.0] };
-        let mut optimizer = Descent::new(evaluate(vec![0.0, 0.0]), vec![vec![25.0, 25.0]], target);
+        let target = Evaluation { parameters: vec![1.0, -1.0], errors: vec![0.0] };
+        let mut optimizer = Optimizer::new(evaluate(vec![0.0, 0.0]), vec![vec![25.0, 25.0]], target);
         for _ in 0..8 {
-            if let Some(parameters) = optimizer.proposal() {
-                optimizer.learn(evaluate(parameters));
+            if let Some(parameters) = optimizer.propose() {
+                optimizer.update(evaluate(parameters));
             }
         }
-        let Estimate { parameters, errors } = &optimizer.best;
+        let Evaluation { parameters, errors } = &optimizer.best;
         assert!(errors[0].abs() < 1.0 && max_abs(&difference(parameters, &[0.511, -1.099])) < 0.3, "{parameters:?}");
     }
 }

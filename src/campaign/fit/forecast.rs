@@ -2,29 +2,29 @@
 //! forecasts most.
 
 use super::problem::{Driver, FitError, Problem};
-use super::result::{Forecast, range, spread_factor};
-use super::sample::{Batch, Selection};
-use super::search::{Ending, SearchResult};
+use super::result::{Forecast, min_max, spread_factor};
+use super::sample::{Batch, RequestFilter};
+use super::search::{SearchResult, StopReason};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::ln;
 use crate::scenario::files::latencies::op_kind_name;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::workload::OpKind;
 
 /// The quantiles that are forecast.
-pub const FORECAST: [f64; 3] = [0.5, 0.95, 0.99];
+pub const FORECAST_QUANTILES: [f64; 3] = [0.5, 0.95, 0.99];
 
 #[derive(Default)]
 pub(super) struct Forecasts {
-    pub all: Vec<Forecast>,
+    pub quantiles: Vec<Forecast>,
     /// The levels at which some fits saturate a node, each with the number of those fits.
     pub saturated: Vec<(&'static str, usize)>,
 }
 
 /// Simulates each fit at each of `levels`. Returns no forecasts if interrupted.
-pub(super) fn forecasts(
+pub(super) fn simulate_forecasts(
     problem: &Problem<'_>,
     levels: &[(&'static str, Spec)],
     search_result: &mut SearchResult,
@@ -33,16 +33,16 @@ pub(super) fn forecasts(
     let mut forecasts = Forecasts::default();
     if search_result.fits.len() > 1 {
         for (level, spec) in levels {
-            let selections = unmeasured(problem, spec);
+            let selections = unmeasured_requests(problem, spec);
             let batch = |parameters: &Vec<f64>| {
-                let spec = problem.with_delays(spec, &problem.results(parameters));
-                Batch { spec, files: problem.files, selections: &selections, number: 1, size: problem.samples / 2 }
+                let spec = problem.with_delays(spec, &problem.output_delays(parameters));
+                Batch { spec, files: problem.files, selections: &selections, seed_index: 1, size: problem.samples / 2 }
             };
             let batches: Vec<Batch<'_>> =
                 if selections.is_empty() { Vec::new() } else { search_result.fits.iter().map(batch).collect() };
             let results = match driver.simulate(&batches) {
                 Err(FitError::Aborted(Abort::Stopped)) => {
-                    search_result.ending = Ending::Interrupted;
+                    search_result.stop_reason = StopReason::Interrupted;
                     return Ok(Forecasts::default());
                 }
                 results => results?,
@@ -52,7 +52,7 @@ pub(super) fn forecasts(
                 forecasts.saturated.push((*level, saturated));
             }
             for (selection_index, selection) in selections.iter().enumerate() {
-                forecasts.all.extend(FORECAST.map(|fraction| {
+                forecasts.quantiles.extend(FORECAST_QUANTILES.map(|fraction| {
                     let quantiles_ms: Vec<f64> =
                         results.iter().map(|latencies| latencies.quantile_ms(selection_index, fraction)).collect();
                     Forecast {
@@ -60,7 +60,7 @@ pub(super) fn forecasts(
                         operation: op_kind_name(selection.kind),
                         fraction,
                         best_ms: quantiles_ms[0],
-                        range_ms: range(&quantiles_ms),
+                        range_ms: min_max(&quantiles_ms),
                     }
                 }));
             }
@@ -71,33 +71,36 @@ pub(super) fn forecasts(
 
 /// Returns the kinds of request to forecast in `level_spec`: each measured kind, unless it was already measured with
 /// the same R and W.
-fn unmeasured(problem: &Problem<'_>, level_spec: &Spec) -> Vec<Selection> {
+fn unmeasured_requests(problem: &Problem<'_>, level_spec: &Spec) -> Vec<RequestFilter> {
     let measured_selections = || {
         problem
             .conditions
             .iter()
             .flat_map(|condition| condition.selections.iter().map(move |selection| (&condition.spec, selection)))
     };
-    let mut selections: Vec<Selection> = Vec::new();
+    let mut selections: Vec<RequestFilter> = Vec::new();
     for (_, selection) in measured_selections() {
         let is_measured = measured_selections()
-            .any(|(spec, measured)| measured.kind == selection.kind && is_at_level(level_spec, spec, measured));
+            .any(|(spec, measured)| measured.kind == selection.kind && has_same_quorums(level_spec, spec, measured));
         if !is_measured && selections.iter().all(|existing| existing.kind != selection.kind) {
-            selections.push(Selection { group: None, ..*selection });
+            selections.push(RequestFilter { group: None, ..*selection });
         }
     }
     selections
 }
 
 /// Returns whether each selected client group waits for as many responses in `spec` as in `level_spec`.
-fn is_at_level(level_spec: &Spec, spec: &Spec, selection: &Selection) -> bool {
+fn has_same_quorums(level_spec: &Spec, spec: &Spec, selection: &RequestFilter) -> bool {
     let mut groups = (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|selected| selected == *group));
-    groups.all(|group| answers(spec, group, selection.kind) == answers(level_spec, group, selection.kind))
+    groups.all(|group| {
+        required_responses(spec, group, selection.kind) == required_responses(level_spec, group, selection.kind)
+    })
 }
 
 /// Returns the numbers of read and write responses that a group's requests of this kind wait for.
-fn answers(spec: &Spec, group: usize, kind: OpKind) -> (u32, u32) {
-    let [r, w] = Replicas::of(spec, &NameTable::of(spec)).answers(QuorumOverride::of_group(&spec.clients[group]));
+fn required_responses(spec: &Spec, group: usize, kind: OpKind) -> (u32, u32) {
+    let [r, w] = ReplicationFactors::new(spec, &NameTable::of(spec))
+        .required_responses(QuorumOverride::from_group(&spec.clients[group]));
     match kind {
         OpKind::Get => (r.count, 0),
         OpKind::Put | OpKind::Delete => (0, w.count),
@@ -112,7 +115,7 @@ pub(super) fn is_wide(forecast: &Forecast) -> bool {
 
 /// Suggests measuring at the level where the fits disagree most, since that distinguishes them best. The new
 /// measurement is assumed to end at `max_quantile`, like the existing ones.
-pub(super) fn advice(forecasts: &[Forecast], max_quantile: f64) -> Option<String> {
+pub(super) fn suggest_measurement(forecasts: &[Forecast], max_quantile: f64) -> Option<String> {
     let disagreement = |level: &str| {
         let covered =
             forecasts.iter().filter(|forecast| forecast.level == level && forecast.fraction <= max_quantile.max(0.5));

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_through_three_points_has_the_textbook_solution() {
+    fn fits_line_through_three_points() {
         // y = a + b x through (0, 1), (1, 2), (2, 4).
         let normal = NormalEquations::new(&vec![vec![1.0, 0.0], vec![1.0, 1.0], vec![1.0, 2.0]], 0.0);
         let solution = normal.solve(&[7.0, 10.0]);

@@ -18,15 +18,15 @@ mod shape;
 mod warnings;
 
 pub use delay::Delay;
-pub use pauses::known_pauses;
+pub use pauses::background_stalls;
 pub(crate) use problem::FitError;
-pub use problem::{Driver, Effort, Problem, SERIES_MAX};
-pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast};
+pub use problem::{Driver, FitLimits, MAX_SERIES, Problem};
+pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast};
 pub use sample::{Batch, Latencies};
-pub use search::Ending;
+pub use search::StopReason;
 pub use warnings::{Warning, WarningKind};
 #[cfg(feature = "cli")]
-pub use {forecast::FORECAST, result::percentile};
+pub use {forecast::FORECAST_QUANTILES, result::percentile_label};
 
 use forecast::Forecasts;
 use search::SearchResult;
@@ -35,13 +35,13 @@ use crate::scenario::spec::Spec;
 
 /// The fits and their forecasts, before the comparison with the measurements.
 pub struct Solution {
-    found: SearchResult,
+    search_result: SearchResult,
     forecasts: Forecasts,
 }
 
 impl Solution {
-    pub fn ending(&self) -> Ending {
-        self.found.ending
+    pub fn stop_reason(&self) -> StopReason {
+        self.search_result.stop_reason
     }
 }
 
@@ -53,7 +53,7 @@ impl Problem<'_> {
     /// error only during the first evaluation.
     pub fn solve(&self, levels: &[(&'static str, Spec)], driver: &dyn Driver) -> Result<Solution, FitError> {
         let mut search_result = search::search(self, driver)?;
-        let forecasts = forecast::forecasts(self, levels, &mut search_result, driver)?;
-        Ok(Solution { found: search_result, forecasts })
+        let forecasts = forecast::simulate_forecasts(self, levels, &mut search_result, driver)?;
+        Ok(Solution { search_result, forecasts })
     }
 }

@@ -4,14 +4,14 @@ use crate::kernel::time::Span;
 use crate::scenario::spec::{Action, Spec, Step};
 
 /// Returns the script's timed pauses, and its slowdowns that repeat or last for the whole run.
-pub fn known_pauses(spec: &Spec) -> Vec<Step> {
-    spec.script.iter().filter(|step| is_known_stall(spec, step)).cloned().collect()
+pub fn background_stalls(spec: &Spec) -> Vec<Step> {
+    spec.script.iter().filter(|step| is_background_stall(spec, step)).cloned().collect()
 }
 
-fn is_known_stall(spec: &Spec, step: &Step) -> bool {
+fn is_background_stall(spec: &Spec, step: &Step) -> bool {
     match step.action {
         Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
-        Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || is_lasting(step, spec),
+        Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || lasts_whole_run(step, spec),
         Action::Get(_)
         | Action::Put(_)
         | Action::Delete(_)
@@ -35,13 +35,13 @@ fn is_known_stall(spec: &Spec, step: &Step) -> bool {
     }
 }
 
-fn is_lasting(step: &Step, spec: &Spec) -> bool {
+fn lasts_whole_run(step: &Step, spec: &Spec) -> bool {
     step.for_.is_none() && step.at.is_some_and(|at| at <= spec.warmup)
 }
 
 /// Returns the common period of the script's steps, or the whole measured duration if they have none. Batches measure
 /// whole periods, since a partial period has too many or too few pauses.
-pub(super) fn period(spec: &Spec) -> Span {
+pub(super) fn script_period(spec: &Spec) -> Span {
     let end = spec.duration.map_or(0, |duration| duration.0);
     let measured_ns = end.saturating_sub(spec.warmup.0).max(1);
     let combine = |period: u64, step: &Step| {
@@ -57,7 +57,7 @@ pub(super) fn period(spec: &Spec) -> Span {
         }
         (period / divisor).checked_mul(every).filter(|multiple| is_steady && *multiple <= measured_ns)
     };
-    Span(spec.script.iter().filter(|step| !is_lasting(step, spec)).try_fold(1, combine).unwrap_or(measured_ns))
+    Span(spec.script.iter().filter(|step| !lasts_whole_run(step, spec)).try_fold(1, combine).unwrap_or(measured_ns))
 }
 
 #[cfg(test)]
@@ -67,7 +67,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     #[test]
-    fn the_period_is_the_common_multiple_of_steady_pauses_or_else_the_whole_run() {
+    fn period_is_lcm_of_steady_pauses_or_whole_run() {
         let seconds = |repeats: &[(u32, u32)]| {
             let step = |(every, times): &(u32, u32)| {
                 let repeat = format!(r#""repeat": {{ "every": "{every}s", "times": {times} }}"#);
@@ -76,7 +76,7 @@ mod tests {
             let script = repeats.iter().map(step).collect::<Vec<_>>().join(",");
             let text =
                 format!(r#"{{ "version": 1, "duration": "60s", "cluster": {{ "nodes": 6 }}, "script": [{script}] }}"#);
-            period(&load(&Memory::new("a.json", &text), &[]).expect("a scenario").base).as_secs()
+            script_period(&load(&Memory::new("a.json", &text), &[]).expect("a scenario").base).as_secs()
         };
         assert_eq!([seconds(&[(4, 15), (6, 10)]), seconds(&[(4, 15), (6, 3)])], [12.0, 60.0]);
     }

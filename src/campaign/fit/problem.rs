@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use super::delay::Delay;
-use super::sample::{Batch, Latencies, Selection};
-use super::shape::{Form, Shape};
+use super::sample::{Batch, Latencies, RequestFilter};
+use super::shape::{DistForm, ParametricDist};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::time::Span;
-use crate::scenario::build::typical;
+use crate::scenario::build::representative_dist;
 use crate::scenario::files::Files;
 use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, op_kind_name};
 use crate::scenario::input_error::InputError;
@@ -15,10 +15,10 @@ use crate::scenario::spec::{DistSpec, Spec, ValueOrigin};
 use crate::workload::OpKind;
 
 /// The maximum number of free delays. Each adds up to five evaluations to every round of the search.
-const FREE_MAX: usize = 8;
+const MAX_FREE_DELAYS: usize = 8;
 
 /// The maximum number of measured series.
-pub const SERIES_MAX: usize = 24;
+pub const MAX_SERIES: usize = 24;
 
 /// The reason why a fit produced no result.
 #[derive(Debug)]
@@ -43,18 +43,18 @@ pub trait Driver {
     fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError>;
 
     /// Called after each round of the search with the largest remaining error, as the logarithm of a ratio.
-    fn report(&self, error: f64);
+    fn report_progress(&self, error: f64);
 }
 
 /// The scenario with the consistency level and the load under which some series were measured.
-pub(super) struct Condition {
+pub(super) struct MeasurementCondition {
     pub(super) spec: Spec,
-    pub(super) selections: Vec<Selection>,
+    pub(super) selections: Vec<RequestFilter>,
 }
 
 /// Limits on how much a fit may simulate.
 #[derive(Clone, Copy)]
-pub struct Effort {
+pub struct FitLimits {
     /// The number of requests per series in one evaluation.
     pub samples: usize,
     /// The maximum number of evaluations.
@@ -66,10 +66,10 @@ pub struct Problem<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
     pub(super) measured: &'a [LatencySeries],
-    pub(super) conditions: Vec<Condition>,
+    pub(super) conditions: Vec<MeasurementCondition>,
     /// For each measured series: the index of its condition, and its index among that condition's selections.
     pub(super) series_indices: Vec<(usize, usize)>,
-    pub(super) free: Vec<(Delay, Shape)>,
+    pub(super) free: Vec<(Delay, ParametricDist)>,
     pub(super) samples: usize,
     pub(super) budget: usize,
 }
@@ -84,18 +84,18 @@ impl<'a> Problem<'a> {
         (spec, files): (&'a Spec, &'a Files),
         (measured, specs): (&'a [LatencySeries], Vec<Spec>),
         names: &[String],
-        Effort { samples, budget }: Effort,
+        FitLimits { samples, budget }: FitLimits,
     ) -> Result<Problem<'a>, InputError> {
         if spec.clients.is_empty() {
             return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
         }
-        let mut conditions = Vec::<Condition>::new();
+        let mut conditions = Vec::<MeasurementCondition>::new();
         let mut series_indices = Vec::new();
         for (series, spec) in measured.iter().zip(specs) {
-            let selection = selection(series, &spec)?;
+            let selection = select_requests(series, &spec)?;
             let index = conditions.iter().position(|condition| condition.spec == spec).unwrap_or(conditions.len());
             if index == conditions.len() {
-                conditions.push(Condition { spec, selections: Vec::new() });
+                conditions.push(MeasurementCondition { spec, selections: Vec::new() });
             }
             series_indices.push((index, conditions[index].selections.len()));
             conditions[index].selections.push(selection);
@@ -105,13 +105,13 @@ impl<'a> Problem<'a> {
     }
 
     /// Returns the maximum number of batches: those of a search that uses its whole budget, plus the final comparisons.
-    pub fn runs_max(&self) -> u64 {
+    pub fn max_batches(&self) -> u64 {
         ((self.budget + if self.free.is_empty() { 0 } else { 3 }) * self.conditions.len()) as u64
     }
 
     /// Returns the range of each free delay's parameters in the parameter vector.
     pub(super) fn parameter_ranges(&self) -> Vec<Range<usize>> {
-        let next = |end: &mut usize, (_, shape): &(Delay, Shape)| {
+        let next = |end: &mut usize, (_, shape): &(Delay, ParametricDist)| {
             *end += shape.form as usize;
             Some(*end - shape.form as usize..*end)
         };
@@ -123,7 +123,7 @@ impl<'a> Problem<'a> {
     }
 
     /// Returns the mean of the prior, but with almost no pauses in the delays whose `fitted` parameters are non-zero.
-    pub(super) fn without_pauses(&self, fitted: &[f64]) -> Vec<f64> {
+    pub(super) fn prior_without_pauses(&self, fitted: &[f64]) -> Vec<f64> {
         let mut parameters = vec![0.0; fitted.len()];
         for ((_, shape), range) in self.free.iter().zip(self.parameter_ranges()) {
             if fitted[range.clone()].iter().any(|parameter| *parameter != 0.0) {
@@ -138,13 +138,13 @@ impl<'a> Problem<'a> {
         self.free
             .iter()
             .zip(self.parameter_ranges())
-            .map(|((_, shape), range)| shape.delay(&parameters[range]))
+            .map(|((_, shape), range)| shape.to_spec(&parameters[range]))
             .collect()
     }
 
     /// Returns the free delays as written to the result. A delay that the search did not change keeps its original
     /// distribution.
-    pub(super) fn results(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
+    pub(super) fn output_delays(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
         let mut delays = self.delays(parameters);
         for ((value, (delay, _)), range) in delays.iter_mut().zip(&self.free).zip(self.parameter_ranges()) {
             if parameters[range].iter().all(|parameter| *parameter == 0.0) {
@@ -164,17 +164,15 @@ impl<'a> Problem<'a> {
     }
 
     /// Builds the batches that validate `parameters`, with more requests and different random numbers than the search.
-    pub(super) fn for_comparison(&self, parameters: &[f64]) -> Vec<Batch<'_>> {
-        self.batches(&self.results(parameters), 2, 4 * self.samples)
+    pub(super) fn validation_batches(&self, parameters: &[f64]) -> Vec<Batch<'_>> {
+        self.batches(&self.output_delays(parameters), 2, 4 * self.samples)
     }
 
     /// Builds one batch per condition.
     pub(super) fn batches(&self, delays: &[DistSpec<Span>], seed_index: u64, size: usize) -> Vec<Batch<'_>> {
         let conditions =
             self.conditions.iter().map(|condition| (self.with_delays(&condition.spec, delays), &condition.selections));
-        conditions
-            .map(|(spec, selections)| Batch { spec, files: self.files, selections, number: seed_index, size })
-            .collect()
+        conditions.map(|(spec, selections)| Batch { spec, files: self.files, selections, seed_index, size }).collect()
     }
 }
 
@@ -183,18 +181,20 @@ fn free_delays(
     files: &Files,
     measured: &[LatencySeries],
     names: &[String],
-) -> Result<Vec<(Delay, Shape)>, InputError> {
+) -> Result<Vec<(Delay, ParametricDist)>, InputError> {
     let mut free = Vec::new();
     for name in names {
-        let resolved = Delay::named(name, spec)?;
+        let resolved = Delay::resolve(name, spec)?;
         free.extend(resolved.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
     }
-    if free.len() > FREE_MAX {
-        return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
+    if free.len() > MAX_FREE_DELAYS {
+        return Err(
+            InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {MAX_FREE_DELAYS}"))
+        );
     }
     // A load generator's latencies include its own overhead, which the other free delays would otherwise absorb.
     let is_timed_at_client = measured.iter().any(|series| series.measured_at == MeasurementPoint::Client);
-    let is_known = spec.origin_of(&Delay::Client.to_string()) == Some(ValueOrigin::Measured);
+    let is_known = spec.value_origin(&Delay::Client.to_string()) == Some(ValueOrigin::Measured);
     if is_timed_at_client && !is_known && !free.is_empty() && !free.contains(&Delay::Client) {
         free.push(Delay::Client);
     }
@@ -208,19 +208,19 @@ fn free_delays(
     let has_storage = free.iter().any(|delay| delay.is_storage());
     let shape = |delay: Delay| {
         let form = match delay {
-            Delay::Client => Form::Constant,
-            Delay::Read | Delay::Write => Form::WithPauses,
+            Delay::Client => DistForm::Constant,
+            Delay::Read | Delay::Write => DistForm::WithPauses,
             // At least one delay needs pauses, to explain a knee in the measured distribution.
-            Delay::WithinRegion if !has_storage => Form::WithPauses,
-            _ => Form::Smooth,
+            Delay::WithinRegion if !has_storage => DistForm::WithPauses,
+            _ => DistForm::Smooth,
         };
-        Ok((delay, Shape::around(&typical(delay.get(spec), files)?, form, fastest, longest)))
+        Ok((delay, ParametricDist::centered_on(&representative_dist(delay.get(spec), files)?, form, fastest, longest)))
     };
     free.iter().copied().map(shape).collect()
 }
 
 /// Returns the selection of simulated requests that corresponds to a measured series.
-fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputError> {
+fn select_requests(series: &LatencySeries, spec: &Spec) -> Result<RequestFilter, InputError> {
     let source = &series.source;
     let names = spec.clients.iter().map(|group| group.name.0.as_str());
     let mut group = None;
@@ -235,7 +235,7 @@ fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputErro
     let groups = group.map_or(&spec.clients[..], |index| &spec.clients[index..=index]);
     let issues = |kind: OpKind| {
         groups.iter().any(|group| {
-            let mix = group.shares();
+            let mix = group.normalized_mix();
             let cycles = mix.update + mix.remove;
             let weight = match kind {
                 OpKind::Get => mix.get + mix.write_then_read + cycles,
@@ -262,5 +262,5 @@ fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputErro
         let error = InputError::new(format!("{source} has {}s, and the scenario makes none", op_kind_name(kind)));
         return Err(error.hint(format!("add `{}` to the clients' `mix`", op_kind_name(kind))));
     }
-    Ok(Selection { kind, group, vantage: series.measured_at })
+    Ok(RequestFilter { kind, group, measured_at: series.measured_at })
 }

@@ -7,7 +7,7 @@ use crate::scenario::spec::DistSpec;
 
 /// The result of a fit.
 #[derive(Clone, Debug)]
-pub struct Fitted {
+pub struct FitResult {
     /// The free delays.
     pub delays: Vec<FittedDelay>,
     /// The measured and the simulated quantiles of each series.
@@ -21,7 +21,7 @@ pub struct Fitted {
     pub notes: Vec<String>,
 }
 
-impl Fitted {
+impl FitResult {
     /// Returns the largest relative error of any quantile or mean.
     pub fn largest_error(&self) -> f64 {
         self.series.iter().flat_map(ComparedSeries::errors).map(|(_, error)| error.abs()).fold(0.0, f64::max)
@@ -43,7 +43,7 @@ pub struct FittedDelay {
     /// The minimum and maximum median among the equally good fits, in milliseconds.
     pub p50_range_ms: Option<(f64, f64)>,
     /// Whether the measured latencies depend on this delay. If not, its value is still a guess.
-    pub(crate) matters: bool,
+    pub(crate) affects_measurements: bool,
     /// The delay's distribution in each fit, best first.
     pub(crate) values: Vec<DistSpec<Span>>,
 }
@@ -113,7 +113,8 @@ pub struct ComparedSeries {
 impl ComparedSeries {
     /// Returns the label and relative error of each quantile, followed by those of the mean.
     pub(super) fn errors(&self) -> impl Iterator<Item = (String, f64)> {
-        let quantile_errors = self.quantiles.iter().map(|quantile| (percentile(quantile.fraction), quantile.error()));
+        let quantile_errors =
+            self.quantiles.iter().map(|quantile| (percentile_label(quantile.fraction), quantile.error()));
         quantile_errors.chain(self.mean.map(|mean| ("mean".into(), mean.error())))
     }
 }
@@ -136,12 +137,12 @@ pub struct Forecast {
 }
 
 /// Formats a quantile as a percentile label, such as `P99.9` for 0.999.
-pub fn percentile(fraction: f64) -> String {
+pub fn percentile_label(fraction: f64) -> String {
     format!("P{}", plain((fraction * 1e6).round() / 1e4))
 }
 
 /// Returns the minimum and maximum of non-negative values.
-pub(super) fn range(values: &[f64]) -> (f64, f64) {
+pub(super) fn min_max(values: &[f64]) -> (f64, f64) {
     values.iter().fold((f64::INFINITY, 0.0), |(low, high), value| (value.min(low), value.max(high)))
 }
 

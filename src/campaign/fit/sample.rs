@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use super::pauses::period;
+use super::pauses::script_period;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
@@ -14,7 +14,7 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, Place, Site};
 use crate::protocol::operation::Outcome;
-use crate::scenario::build::config_or_error;
+use crate::scenario::build::build_run_config;
 use crate::scenario::files::Files;
 use crate::scenario::files::latencies::MeasurementPoint;
 use crate::scenario::input_error::InputError;
@@ -23,13 +23,13 @@ use crate::workload::OpKind;
 
 /// Selects the simulated requests that correspond to one measured series.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Selection {
+pub struct RequestFilter {
     /// The kind of operation.
     pub kind: OpKind,
     /// The index of the client group; `None` for all groups.
     pub group: Option<usize>,
     /// Whether the requests are timed at the client or at the coordinator.
-    pub vantage: MeasurementPoint,
+    pub measured_at: MeasurementPoint,
 }
 
 /// One unit of parallel work: runs a scenario until each series has `size` latencies and there are at least `2 * size`
@@ -38,9 +38,9 @@ pub struct Selection {
 pub struct Batch<'a> {
     pub(super) spec: Spec,
     pub(super) files: &'a Files,
-    pub(super) selections: &'a [Selection],
+    pub(super) selections: &'a [RequestFilter],
     /// Batches with the same index use the same random numbers, so they differ only in their delays.
-    pub(super) number: u64,
+    pub(super) seed_index: u64,
     pub(super) size: usize,
 }
 
@@ -59,7 +59,7 @@ pub struct Latencies {
 }
 
 /// The maximum number of runs in a batch, which matters for scenarios with few requests.
-const RUNS_MAX: u64 = 4_000;
+const MAX_RUNS_PER_BATCH: u64 = 4_000;
 
 impl Batch<'_> {
     /// Simulates the batch, ending early if `is_stopped` returns true.
@@ -69,23 +69,26 @@ impl Batch<'_> {
     pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, InputError> {
         let mut latencies = Latencies { series: vec![Vec::new(); self.selections.len()], ..Latencies::default() };
         let warmup = self.spec.warmup.0;
-        let period = period(&self.spec).0;
+        let period = script_period(&self.spec).0;
         let length = self.spec.duration.map_or(0, |duration| duration.0.saturating_sub(warmup));
-        for run in 0..RUNS_MAX {
-            let config =
-                config_or_error(&self.spec, derive(self.spec.seed.0, self.number * RUNS_MAX + run), self.files)?;
+        for run in 0..MAX_RUNS_PER_BATCH {
+            let config = build_run_config(
+                &self.spec,
+                derive(self.spec.seed.0, self.seed_index * MAX_RUNS_PER_BATCH + run),
+                self.files,
+            )?;
             let previous_requests = latencies.requests;
             let is_done = Cell::new(false);
-            let mut recorder = Timer {
+            let mut recorder = LatencyRecorder {
                 batch: self,
                 config: &config,
                 latencies: &mut latencies,
-                open: BTreeMap::new(),
+                in_flight: BTreeMap::new(),
                 period,
-                until: warmup + length / period * period,
+                record_until: warmup + length / period * period,
                 slowest: 0,
                 is_full: false,
-                is_over: &is_done,
+                is_done: &is_done,
             };
             let mut observers: [&mut dyn Observer; 1] = [&mut recorder];
             let mut simulation = Simulation::new(&config, &mut observers);
@@ -103,23 +106,24 @@ impl Batch<'_> {
 }
 
 /// An observer that records the latencies of a batch's requests. Times are in nanoseconds.
-struct Timer<'a> {
+struct LatencyRecorder<'a> {
     batch: &'a Batch<'a>,
     config: &'a RunConfig,
     latencies: &'a mut Latencies,
     /// For each in-flight request: when it reached its node, and how long the node took to respond.
-    open: BTreeMap<OpId, (SimTime, Option<Span>)>,
+    in_flight: BTreeMap<OpId, (SimTime, Option<Span>)>,
     period: u64,
     /// Only requests that start before this time are recorded. Always the end of a period.
-    until: u64,
+    record_until: u64,
     slowest: u64,
     is_full: bool,
-    is_over: &'a Cell<bool>,
+    is_done: &'a Cell<bool>,
 }
 
-impl Observer for Timer<'_> {
+impl Observer for LatencyRecorder<'_> {
     fn interest(&self) -> Interest {
-        let messages = self.batch.selections.iter().any(|selection| selection.vantage == MeasurementPoint::Coordinator);
+        let messages =
+            self.batch.selections.iter().any(|selection| selection.measured_at == MeasurementPoint::Coordinator);
         Interest { operations: true, messages, ..Interest::default() }
     }
 
@@ -128,27 +132,27 @@ impl Observer for Timer<'_> {
             Observation::Arrived { header, .. }
                 if matches!(header.leg, Leg::ClientRequest) && now.0 >= self.batch.spec.warmup.0 =>
             {
-                self.open.insert(header.op, (now, None));
+                self.in_flight.insert(header.op, (now, None));
             }
             Observation::Sent { header, .. } if matches!(header.leg, Leg::ClientResponse) => {
-                if let Some((arrived_at, elapsed)) = self.open.get_mut(&header.op) {
+                if let Some((arrived_at, elapsed)) = self.in_flight.get_mut(&header.op) {
                     *elapsed = Some(now.since(*arrived_at));
                 }
             }
-            Observation::Finished(finished) => self.finish(finished),
+            Observation::Finished(finished) => self.record_finished(finished),
             _ => {}
         }
     }
 }
 
-impl Timer<'_> {
-    fn finish(&mut self, finished: &Finished<'_>) {
-        let coordinator_latency = self.open.remove(&finished.op).and_then(|(_, elapsed)| elapsed);
+impl LatencyRecorder<'_> {
+    fn record_finished(&mut self, finished: &Finished<'_>) {
+        let coordinator_latency = self.in_flight.remove(&finished.op).and_then(|(_, elapsed)| elapsed);
         let Batch { selections, size, spec, .. } = self.batch;
         let now = finished.ended_at.0;
         // Keep running after the last period, or its slowest requests would be missed.
-        self.is_over.set(self.is_full && now > self.until + self.slowest);
-        if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.until {
+        self.is_done.set(self.is_full && now > self.record_until + self.slowest);
+        if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.record_until {
             return;
         }
         if self.latencies.requests % 256 == 255 {
@@ -167,7 +171,7 @@ impl Timer<'_> {
             {
                 // A client that coordinates sends no request to a node.
                 let latency = match coordinator_latency {
-                    Some(coordinator_latency) if selection.vantage == MeasurementPoint::Coordinator => {
+                    Some(coordinator_latency) if selection.measured_at == MeasurementPoint::Coordinator => {
                         coordinator_latency.0
                     }
                     _ => client_latency.0,
@@ -184,7 +188,8 @@ impl Timer<'_> {
         // Accept fewer latencies for a rare kind of request, which would otherwise make every run long.
         if !self.is_full && (is_full || *requests >= (selections.len() + 2) * size) {
             self.is_full = true;
-            self.until = self.until.min(spec.warmup.0 + (now - spec.warmup.0).next_multiple_of(self.period));
+            self.record_until =
+                self.record_until.min(spec.warmup.0 + (now - spec.warmup.0).next_multiple_of(self.period));
         }
     }
 
@@ -220,7 +225,7 @@ impl Latencies {
     }
 
     /// Returns each region with enough latencies in `series`, and their geometric mean in milliseconds.
-    pub(super) fn by_region(&self, series: usize) -> impl Iterator<Item = (usize, f64)> {
+    pub(super) fn region_means_ms(&self, series: usize) -> impl Iterator<Item = (usize, f64)> {
         let by_region = self.regions.range((series, 0)..(series + 1, 0)).filter(|(_, (count, _))| *count >= 50);
         by_region.map(|((_, region), (count, sum))| (*region as usize, exp(sum / *count as f64) / 1e6))
     }
@@ -246,7 +251,7 @@ impl Latencies {
     /// follow whichever delay happens to dominate that one request.
     pub(super) fn log_quantile(&self, series: usize, fraction: f64) -> f64 {
         /// A lower limit, because a latency of zero has no logarithm.
-        const SHORTEST_NS: u64 = 100;
+        const MIN_LATENCY_NS: u64 = 100;
         let latencies = &self.series[series];
         let count = latencies.len() as f64;
         let middle = fraction * count - 0.5;
@@ -256,9 +261,9 @@ impl Latencies {
         let first = (middle - half_width).max(0.0) as usize;
         for (rank, latency) in latencies.iter().enumerate().take((middle + half_width) as usize + 1).skip(first) {
             let weight = (1.0 - (rank as f64 - middle).abs() / half_width).max(0.0);
-            sum += weight * ln(*latency.max(&SHORTEST_NS) as f64);
+            sum += weight * ln(*latency.max(&MIN_LATENCY_NS) as f64);
             weights += weight;
         }
-        if weights > 0.0 { sum / weights } else { ln(SHORTEST_NS as f64) }
+        if weights > 0.0 { sum / weights } else { ln(MIN_LATENCY_NS as f64) }
     }
 }

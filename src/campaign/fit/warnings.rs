@@ -3,9 +3,9 @@
 use super::assumptions;
 use super::forecast::is_wide;
 use super::problem::Problem;
-use super::result::{ComparedSeries, Fitted, Forecast, percentile, spread_factor};
+use super::result::{ComparedSeries, FitResult, Forecast, percentile_label, spread_factor};
 use super::sample::Latencies;
-use super::search::{Ending, SearchResult};
+use super::search::{SearchResult, StopReason};
 
 /// The category of a fit warning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,31 +69,33 @@ pub struct Warning {
     pub level: Option<&'static str>,
 }
 
-pub(super) fn warning(kind: WarningKind, text: String) -> Warning {
+pub(super) fn new_warning(kind: WarningKind, text: String) -> Warning {
     Warning { kind, text, level: None }
 }
 
 /// Collects all warnings about a fit. `latencies` come from the final comparison, and `saturated` gives, for each
 /// level, the number of fits that saturate a node.
-pub(super) fn all(
+pub(super) fn collect_warnings(
     problem: &Problem<'_>,
     search_result: &SearchResult,
-    fitted: &Fitted,
+    fitted: &FitResult,
     latencies: &[Latencies],
     saturated: &[(&'static str, usize)],
 ) -> Vec<Warning> {
-    let mut warnings: Vec<_> =
-        unfinished(problem, search_result).into_iter().chain(mismatch(problem, search_result, fitted)).collect();
+    let mut warnings: Vec<_> = early_stop_warning(problem, search_result)
+        .into_iter()
+        .chain(mismatch_warning(problem, search_result, fitted))
+        .collect();
     let failure_rate =
         latencies.iter().map(|latency| latency.failures as f64 / latency.requests.max(1) as f64).fold(0.0, f64::max);
     if failure_rate > 0.01 {
         let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failure_rate);
-        warnings.push(warning(WarningKind::Failures, text));
+        warnings.push(new_warning(WarningKind::Failures, text));
     }
-    warnings.extend(measured_failures(problem));
+    warnings.extend(measured_failures_warning(problem));
     for series in problem.measured {
         for message in &series.failure_warnings {
-            let warning = warning(WarningKind::MeasuredFailures, format!("{}: {message}", series.source));
+            let warning = new_warning(WarningKind::MeasuredFailures, format!("{}: {message}", series.source));
             if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
@@ -105,9 +107,9 @@ pub(super) fn all(
              requests took, which wrk2, hey and vegeta do not",
             series.source
         );
-        warning(WarningKind::SyntheticSamples, text)
+        new_warning(WarningKind::SyntheticSamples, text)
     }));
-    warnings.extend(assumptions::all(problem, search_result));
+    warnings.extend(assumptions::assumption_warnings(problem, search_result));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
             "at level {level} a node is over 95% busy in {count} of {} fits. Its queue may grow without end, so the true \
@@ -116,17 +118,19 @@ pub(super) fn all(
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
     }));
-    warnings.extend(pauses(problem, fitted));
+    warnings.extend(unscripted_pauses_warning(problem, fitted));
     if search_result.fits.len() > 1 {
-        warnings.extend(undetermined_delays(problem, search_result, fitted));
+        warnings.extend(undetermined_delay_warnings(problem, search_result, fitted));
     }
-    warnings.extend(fitted.forecasts.chunk_by(|left, right| left.level == right.level).filter_map(uncertain_level));
+    warnings.extend(
+        fitted.forecasts.chunk_by(|left, right| left.level == right.level).filter_map(uncertain_forecast_warning),
+    );
     warnings
 }
 
-fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
+fn measured_failures_warning(problem: &Problem<'_>) -> Option<Warning> {
     let failure_rates = problem.measured.iter().enumerate().filter_map(|(index, series)| {
-        Some(format!("{:.2}% of {} in {}", 100.0 * series.failure_rate?, problem.name(index), series.source))
+        Some(format!("{:.2}% of {} in {}", 100.0 * series.failure_rate?, problem.series_name(index), series.source))
     });
     let failure_rates = Vec::from_iter(failure_rates).join(", ");
     let text = format!(
@@ -136,27 +140,27 @@ fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
     if failure_rates.is_empty() {
         return None;
     }
-    Some(warning(WarningKind::MeasuredFailures, text))
+    Some(new_warning(WarningKind::MeasuredFailures, text))
 }
 
-fn unfinished(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
+fn early_stop_warning(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
     let has_range = search_result.fits.len() > 1 || problem.free.is_empty();
     let range = if has_range { "" } else { ", and it has no range" };
-    let text = match search_result.ending {
-        Ending::Converged if has_range => return None,
-        Ending::Converged => format!("the budget of {} is too small for a range. Raise --budget", problem.budget),
-        Ending::Budget => {
+    let text = match search_result.stop_reason {
+        StopReason::Converged if has_range => return None,
+        StopReason::Converged => format!("the budget of {} is too small for a range. Raise --budget", problem.budget),
+        StopReason::BudgetExhausted => {
             format!(
                 "the budget of {} has ended the search: this is the best fit so far{range}. Raise --budget",
                 problem.budget
             )
         }
-        Ending::Interrupted => format!("the search was interrupted: this is the best fit so far{range}"),
+        StopReason::Interrupted => format!("the search was interrupted: this is the best fit so far{range}"),
     };
-    Some(warning(WarningKind::Unfinished, text))
+    Some(new_warning(WarningKind::Unfinished, text))
 }
 
-fn mismatch(problem: &Problem<'_>, search_result: &SearchResult, fitted: &Fitted) -> Option<Warning> {
+fn mismatch_warning(problem: &Problem<'_>, search_result: &SearchResult, fitted: &FitResult) -> Option<Warning> {
     let mut tolerances = search_result.tolerances.iter();
     let misses = fitted.series.iter().filter_map(|series| {
         let errors = series.errors().zip(&mut tolerances);
@@ -174,10 +178,10 @@ fn mismatch(problem: &Problem<'_>, search_result: &SearchResult, fitted: &Fitted
     if misses.is_empty() {
         return None;
     }
-    Some(warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
+    Some(new_warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
 }
 
-fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
+fn unscripted_pauses_warning(problem: &Problem<'_>, fitted: &FitResult) -> Option<Warning> {
     let has_scripted_pauses = problem.spec.script.iter().any(|step| step.for_.is_some());
     let text = "forecasts with hedges (speculative retry) are unknown: the slowest requests wait for pauses, which the fit \
                 takes for those of single accesses or messages. If whole nodes pause, as a GC log shows, add `pause` steps \
@@ -185,27 +189,31 @@ fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
     if has_scripted_pauses || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
         return None;
     }
-    Some(warning(WarningKind::Pauses, text.into()))
+    Some(new_warning(WarningKind::Pauses, text.into()))
 }
 
 fn has_long_tail(series: &ComparedSeries) -> bool {
     /// A quantile above this multiple of the median is attributed to pauses.
-    const TAIL: f64 = 5.0;
+    const TAIL_FACTOR: f64 = 5.0;
     let median = series.curve.iter().find(|(fraction, _)| *fraction >= 0.5).map_or(0.0, |(_, ms)| *ms);
-    series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL * median)
+    series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL_FACTOR * median)
 }
 
-fn undetermined_delays(problem: &Problem<'_>, search_result: &SearchResult, fitted: &Fitted) -> Vec<Warning> {
+fn undetermined_delay_warnings(
+    problem: &Problem<'_>,
+    search_result: &SearchResult,
+    fitted: &FitResult,
+) -> Vec<Warning> {
     let free = &problem.free;
     let ranges = problem.parameter_ranges();
     let is_uncertain = |delay: usize| fitted.delays[delay].uncertainty > 1.3;
-    let matters = |delay: usize| fitted.delays[delay].matters;
+    let matters = |delay: usize| fitted.delays[delay].affects_measurements;
     let mut confounded = Vec::from_iter(0..free.len());
     confounded.retain(|&delay| {
         (0..free.len()).any(|other| {
             let is_pair = free[delay].0.is_storage() != free[other].0.is_storage() && matters(delay) && matters(other);
             is_pair
-                && trade_off(search_result, ranges[delay].start, ranges[other].start)
+                && are_anticorrelated(search_result, ranges[delay].start, ranges[other].start)
                 && (is_uncertain(delay) || is_uncertain(other))
         })
     });
@@ -218,18 +226,18 @@ fn undetermined_delays(problem: &Problem<'_>, search_result: &SearchResult, fitt
              tablehistograms` measures the storage, and `ping` the round trip between nodes",
             paths.join(", ")
         );
-        warnings.push(warning(WarningKind::NetworkOrStorage, text));
+        warnings.push(new_warning(WarningKind::NetworkOrStorage, text));
     }
     for index in (0..free.len()).filter(|delay| is_uncertain(*delay) && !confounded.contains(delay)) {
         let delay = free[index].0;
         let finding = if matters(index) { "do not decide" } else { "hardly depend on" };
-        warnings.push(warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
+        warnings.push(new_warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
     }
     warnings
 }
 
 /// Returns whether two parameters are negatively correlated across the fits.
-fn trade_off(search_result: &SearchResult, first: usize, second: usize) -> bool {
+fn are_anticorrelated(search_result: &SearchResult, first: usize, second: usize) -> bool {
     let products = search_result
         .fits
         .iter()
@@ -237,13 +245,14 @@ fn trade_off(search_result: &SearchResult, first: usize, second: usize) -> bool 
     products.sum::<f64>() < 0.0
 }
 
-fn uncertain_level(forecasts: &[Forecast]) -> Option<Warning> {
+fn uncertain_forecast_warning(forecasts: &[Forecast]) -> Option<Warning> {
     let factor = |forecast: &Forecast| spread_factor(forecast.best_ms, forecast.range_ms);
     let worst = forecasts
         .iter()
         .filter(|forecast| is_wide(forecast))
         .max_by(|left, right| factor(left).total_cmp(&factor(right)))?;
     let Forecast { level, operation, fraction, .. } = *worst;
-    let text = format!("a forecast at level {level} is uncertain, most of all {operation} {}", percentile(fraction));
+    let text =
+        format!("a forecast at level {level} is uncertain, most of all {operation} {}", percentile_label(fraction));
     Some(Warning { kind: WarningKind::Forecast, text, level: Some(level) })
 }

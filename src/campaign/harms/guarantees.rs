@@ -73,12 +73,12 @@ impl Origin {
 
 /// Returns the guarantees of a setting.
 pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
-    guarantees_of(spec, &[None]).remove(0)
+    guarantees_by_group(spec, &[None]).remove(0)
 }
 
 /// Returns the guarantees for each of these client groups. `None` means all clients.
-pub(crate) fn guarantees_of(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
-    let healthy = spec.healthy();
+pub(crate) fn guarantees_by_group(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
+    let healthy = spec.without_faults();
     let threats = spec.threats();
     let when_healthy = healthy.threats();
     groups.iter().map(|group| group_guarantees(*group, &threats, &when_healthy)).collect()
@@ -88,14 +88,14 @@ fn group_guarantees(group: Option<&str>, threats: &Threats<'_>, when_healthy: &T
     let reason = |threat: Threat| {
         let origin = match threat {
             Threat::FewRepairRounds | Threat::FewGossipRounds => Origin::Settle,
-            _ if when_healthy.reach(group, threat) => Origin::Configuration,
+            _ if when_healthy.affects_group(group, threat) => Origin::Configuration,
             _ => Origin::Faults,
         };
         Reason { kind: threat.name().into(), origin, text: threat.reason().into() }
     };
     let guarantee = |property: Property| {
         let reasons: Vec<Reason> =
-            property.threats().filter(|threat| threats.reach(group, *threat)).map(reason).collect();
+            property.threats().filter(|threat| threats.affects_group(group, *threat)).map(reason).collect();
         let because = reasons.first().map_or_else(String::new, |first| first.text.clone());
         PropertyGuarantee { property: property.name().into(), guaranteed: reasons.is_empty(), because, reasons }
     };

@@ -24,7 +24,7 @@ impl HarmKind {
     pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
 
     /// Returns this kind's entry in the catalogue of all harms.
-    pub(crate) const fn in_catalogue(self) -> CheckHarmKind {
+    pub(crate) const fn to_check_kind(self) -> CheckHarmKind {
         match self {
             HarmKind::LostWrites => CheckHarmKind::LostWrites,
             HarmKind::StaleReads => CheckHarmKind::StaleReads,
@@ -33,36 +33,36 @@ impl HarmKind {
     }
 
     /// Returns all kinds with the permanent ones last, because grids first show the harms that depend on R and W.
-    pub(crate) fn in_grids() -> Vec<HarmKind> {
+    pub(crate) fn grid_order() -> Vec<HarmKind> {
         let mut kinds = Vec::from(HarmKind::ALL);
-        sort::by_key(&mut kinds, |kind| kind.in_catalogue().declaration().is_permanent);
+        sort::by_key(&mut kinds, |kind| kind.to_check_kind().declaration().is_permanent);
         kinds
     }
 
     /// Returns the name of this kind in result files.
     pub const fn key(self) -> &'static str {
-        self.in_catalogue().key()
+        self.to_check_kind().key()
     }
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    pub(crate) fn counted(self, total: u64) -> String {
-        self.in_catalogue().counted(total)
+    pub(crate) fn format_count(self, total: u64) -> String {
+        self.to_check_kind().format_count(total)
     }
 
     /// Returns the name of this kind in prose.
     pub const fn words(self) -> &'static str {
-        self.in_catalogue().words()
+        self.to_check_kind().words()
     }
 }
 
 impl CheckHarmKind {
     /// Returns whether the harm is a [`HarmKind`], which results report with an interval even when it is zero.
     pub(crate) fn is_headline(self) -> bool {
-        HarmKind::ALL.iter().any(|kind| kind.in_catalogue() == self)
+        HarmKind::ALL.iter().any(|kind| kind.to_check_kind() == self)
     }
 
     /// Returns the harms that results report only as a count, and only if they occur.
-    pub(crate) fn others() -> impl Iterator<Item = CheckHarmKind> {
+    pub(crate) fn non_headline() -> impl Iterator<Item = CheckHarmKind> {
         CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
     }
 }

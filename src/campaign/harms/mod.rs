@@ -8,7 +8,7 @@ mod headline;
 pub(crate) mod refutation;
 pub mod total;
 
-use super::statistics::estimate::Events;
+use super::statistics::estimate::EventCount;
 use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;
@@ -24,14 +24,14 @@ pub(crate) const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does
 /// One entry in the catalogue of harms.
 pub(crate) struct Declaration {
     key: &'static str,
-    words: &'static str,
+    label: &'static str,
     /// The singular and plural noun.
     pub noun: [&'static str; 2],
     /// The metric that counts the harm, or the success rate whose complement does.
     pub metric: Metric,
     /// Another metric that is zero without the harm, such as its fraction.
     pub related: Option<Metric>,
-    pub among: Among,
+    pub denominator: Denominator,
     /// The property whose guarantee rules the harm out.
     pub ruled_out_by: Option<Property>,
     /// The sentence for a configuration that allows the harm.
@@ -48,7 +48,7 @@ pub(crate) struct Declaration {
 
 /// The population that a harm affects, which is the denominator of its fraction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Among {
+pub(crate) enum Denominator {
     AcknowledgedWrites,
     SuccessfulReads,
     Operations,
@@ -77,50 +77,50 @@ macro_rules! harms {
 harms! {
     /// Acknowledged writes that no node holds at the end.
     LostWrites {
-        key: "lost_writes", words: "lost writes", noun: ["lost write", "lost writes"],
-        metric: Metric::LostWrites, related: Some(Metric::LostFraction), among: Among::AcknowledgedWrites,
+        key: "lost_writes", label: "lost writes", noun: ["lost write", "lost writes"],
+        metric: Metric::LostWrites, related: Some(Metric::LostFraction), denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost",
         is_permanent: true, needs_settle: false, is_special_case: false,
         sentence: ("acknowledged write", "got lost"),
     }
     /// Values from before the run that no node holds at the end, although no write replaced them.
     LostInitialValues {
-        key: "lost_initial_values", words: "lost initial values", noun: ["lost initial value", "lost initial values"],
-        metric: Metric::LostInitialValues, related: None, among: Among::StoredData,
+        key: "lost_initial_values", label: "lost initial values", noun: ["lost initial value", "lost initial values"],
+        metric: Metric::LostInitialValues, related: None, denominator: Denominator::StoredData,
         ruled_out_by: None, risk: "existing data can be lost",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("initial value", "got lost"),
     }
     /// Acknowledged writes that only crashed or paused nodes hold at the end.
     UnreachableWrites {
-        key: "unreachable_writes", words: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
-        metric: Metric::UnreachableWrites, related: None, among: Among::AcknowledgedWrites,
+        key: "unreachable_writes", label: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
+        metric: Metric::UnreachableWrites, related: None, denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: None, risk: "writes can be left only on nodes that are down",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("write", "ended up only on nodes that are down or paused"),
     }
     /// Reads that miss a write that was acknowledged before they began.
     StaleReads {
-        key: "stale_reads", words: "stale reads", noun: ["stale read", "stale reads"],
-        metric: Metric::StaleReads, related: Some(Metric::StaleFraction), among: Among::SuccessfulReads,
+        key: "stale_reads", label: "stale reads", noun: ["stale read", "stale reads"],
+        metric: Metric::StaleReads, related: Some(Metric::StaleFraction), denominator: Denominator::SuccessfulReads,
         ruled_out_by: Some(Property::Regular), risk: "reads can be stale",
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("read", "returned stale data"),
     }
     /// Reads that miss an acknowledged write of their own session.
     OwnWritesMissed {
-        key: "own_writes_missed", words: "read-your-writes violations",
+        key: "own_writes_missed", label: "read-your-writes violations",
         noun: ["read-your-writes violation", "read-your-writes violations"],
         metric: Metric::SessionViolations(ReadYourWrites), related: Some(Metric::SessionPerMillion(ReadYourWrites)),
-        among: Among::SuccessfulReads,
+        denominator: Denominator::SuccessfulReads,
         ruled_out_by: Some(Property::ReadYourWrites), risk: "clients can miss their own writes",
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("read-your-writes violation", "occurred"),
     }
     /// Deleted keys and removed items that are back in the cluster, and not only in a stale read.
     ReturningDeletes {
-        key: "returning_deletes", words: "deletes that return", noun: ["undone delete", "undone deletes"],
-        metric: Metric::ResurrectedLasting, related: Some(Metric::ResurrectedItems), among: Among::StoredData,
+        key: "returning_deletes", label: "deletes that return", noun: ["undone delete", "undone deletes"],
+        metric: Metric::ResurrectedLasting, related: Some(Metric::ResurrectedItems), denominator: Denominator::StoredData,
         // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
         ruled_out_by: None, risk: "deleted data can come back",
         is_permanent: true, needs_settle: false, is_special_case: false,
@@ -128,40 +128,40 @@ harms! {
     }
     /// Keys whose replicas differ at the end, after time to recover.
     Divergence {
-        key: "divergence", words: "replicas that stay different", noun: ["divergent key", "divergent keys"],
-        metric: Metric::DivergentKeysLasting, related: Some(Metric::DivergentKeysEnd), among: Among::StoredData,
+        key: "divergence", label: "replicas that stay different", noun: ["divergent key", "divergent keys"],
+        metric: Metric::DivergentKeysLasting, related: Some(Metric::DivergentKeysEnd), denominator: Denominator::StoredData,
         ruled_out_by: Some(Property::Convergence), risk: "replicas can stay different",
         is_permanent: false, needs_settle: true, is_special_case: false,
         sentence: ("key", "differed between replicas at the end"),
     }
     /// Operations that failed or never ended.
     FailedOperations {
-        key: "failed_operations", words: "failed operations", noun: ["failed operation", "failed operations"],
-        metric: Metric::Success(MetricOp::Ops), related: None, among: Among::Operations,
+        key: "failed_operations", label: "failed operations", noun: ["failed operation", "failed operations"],
+        metric: Metric::Success(MetricOp::Ops), related: None, denominator: Denominator::Operations,
         ruled_out_by: None, risk: "operations can fail",
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("operation", "failed"),
     }
     /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
     LostItems {
-        key: "lost_items", words: "lost items", noun: ["lost item", "lost items"],
-        metric: Metric::LostItems, related: None, among: Among::StoredData,
+        key: "lost_items", label: "lost items", noun: ["lost item", "lost items"],
+        metric: Metric::LostItems, related: None, denominator: Denominator::StoredData,
         ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
         is_permanent: true, needs_settle: false, is_special_case: false,
         sentence: ("item", "got lost in merges of siblings"),
     }
     /// Acknowledged writes that lose to an earlier write's timestamp, excluding those counted as lost writes.
     ShadowedWrites {
-        key: "shadowed_writes", words: "shadowed writes", noun: ["shadowed write", "shadowed writes"],
-        metric: Metric::ShadowedWrites, related: Some(Metric::ShadowedFraction), among: Among::AcknowledgedWrites,
+        key: "shadowed_writes", label: "shadowed writes", noun: ["shadowed write", "shadowed writes"],
+        metric: Metric::ShadowedWrites, related: Some(Metric::ShadowedFraction), denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be without effect",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("shadowed write", "had no effect, since an earlier write had a higher timestamp"),
     }
     /// Other acknowledged writes that were lost until a later write replaced them.
     MaskedWrites {
-        key: "masked_writes", words: "masked writes", noun: ["masked write", "masked writes"],
-        metric: Metric::MaskedWrites, related: None, among: Among::AcknowledgedWrites,
+        key: "masked_writes", label: "masked writes", noun: ["masked write", "masked writes"],
+        metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost for a time",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("masked write", "got lost before a later write covered that up"),
@@ -173,10 +173,10 @@ keyed!(CheckHarmKind, CheckHarmKind::ALL, CheckHarmKind::key);
 impl CheckHarmKind {
     /// The kinds of lost write that the final state does not show. If any occurred, reports must not say that no write
     /// was lost.
-    pub(crate) const COVERED_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
+    pub(crate) const HIDDEN_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
 
     /// Returns the metric that counts those events of this harm which are also counted as lost writes.
-    pub(crate) fn overlap(self) -> Option<Metric> {
+    pub(crate) fn overlap_metric(self) -> Option<Metric> {
         (self == Self::ShadowedWrites).then_some(Metric::ShadowedLost)
     }
 
@@ -187,7 +187,7 @@ impl CheckHarmKind {
             // Results before format 14 do not record which resurrections were lasting.
             events = events.or_else(|| number(&Metric::ResurrectedItems));
         }
-        Some(events? - self.overlap().and_then(|metric| number(&metric)).unwrap_or(0.0))
+        Some(events? - self.overlap_metric().and_then(|metric| number(&metric)).unwrap_or(0.0))
     }
 
     /// Returns the name of this kind in JSON.
@@ -197,11 +197,11 @@ impl CheckHarmKind {
 
     /// Returns the name of this kind in prose.
     pub const fn words(self) -> &'static str {
-        self.declaration().words
+        self.declaration().label
     }
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    pub(crate) fn counted(self, total: u64) -> String {
+    pub(crate) fn format_count(self, total: u64) -> String {
         format!("{} {}", with_commas(total), self.declaration().noun[usize::from(total != 1)])
     }
 
@@ -222,18 +222,18 @@ impl CheckHarmKind {
     }
 
     /// Returns the kinds that a check reports even when their count is zero.
-    pub(crate) fn usual() -> impl Iterator<Item = CheckHarmKind> {
+    pub(crate) fn always_reported() -> impl Iterator<Item = CheckHarmKind> {
         Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
     }
 
     /// Returns the harm that a metric measures, as a count or a fraction.
-    pub(crate) fn of_metric(metric: &Metric) -> Option<CheckHarmKind> {
+    pub(crate) fn from_metric(metric: &Metric) -> Option<CheckHarmKind> {
         let measures = |harm: &Declaration| harm.metric == *metric || harm.related.as_ref() == Some(metric);
         Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
     }
 
     /// Returns the harm that a property rules out.
-    pub(crate) fn of_property(property: Property) -> Option<CheckHarmKind> {
+    pub(crate) fn from_property(property: Property) -> Option<CheckHarmKind> {
         Self::ALL.into_iter().find(|kind| kind.declaration().ruled_out_by == Some(property))
     }
 
@@ -244,14 +244,14 @@ impl CheckHarmKind {
     }
 
     /// Returns whether `settle` is long enough to distinguish the harm from replication in progress.
-    pub(crate) fn is_judged_after(self, settle: Span) -> bool {
+    pub(crate) fn is_measurable_after(self, settle: Span) -> bool {
         !self.declaration().needs_settle || settle >= MIN_SETTLE
     }
 
     /// Counts the harm in a run, looking up metrics with `number`. Returns `None` if the run did not measure it. A harm
     /// to stored data has 0 operations.
-    pub(crate) fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<Events> {
-        let Declaration { metric, among, .. } = self.declaration();
+    pub(crate) fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount> {
+        let Declaration { metric, denominator: among, .. } = self.declaration();
         let count = match *metric {
             Metric::Success(op) => {
                 let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(op, *reason));
@@ -261,7 +261,7 @@ impl CheckHarmKind {
         };
         let successes = |op| Some(number(&Metric::Count(op))? * number(&Metric::Success(op))?);
         let operations = match among {
-            Among::AcknowledgedWrites => {
+            Denominator::AcknowledgedWrites => {
                 // The exact number of acknowledged writes can be derived only if some were lost. Otherwise use the
                 // number of successful writes, which excludes the warm-up.
                 let lost =
@@ -270,16 +270,16 @@ impl CheckHarmKind {
                 let successful = [MetricOp::Put, MetricOp::Delete].into_iter().filter_map(successes);
                 lost.map_or_else(|| successful.sum::<f64>().max(1.0), |(lost, fraction)| lost / fraction)
             }
-            Among::SuccessfulReads => successes(MetricOp::Get)?,
-            Among::Operations => number(&Metric::Count(MetricOp::Ops))?,
-            Among::StoredData => return Some(Events { count: count as u64, operations: 0 }),
+            Denominator::SuccessfulReads => successes(MetricOp::Get)?,
+            Denominator::Operations => number(&Metric::Count(MetricOp::Ops))?,
+            Denominator::StoredData => return Some(EventCount { count: count as u64, operations: 0 }),
         };
-        Some(Events { count: count as u64, operations: operations.max(count).round() as u64 })
+        Some(EventCount { count: count as u64, operations: operations.max(count).round() as u64 })
     }
 }
 
 /// Returns the properties whose guarantees together meet a bound of zero on a metric; empty if none do.
-pub(crate) fn guarantees_of_zero(metric: &Metric) -> Vec<Property> {
+pub(crate) fn zero_guarantees(metric: &Metric) -> Vec<Property> {
     // A user who forbids lost items also means the items of lost writes, which the metric omits.
     let write_guarantee = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
     ruled_out_by(metric).into_iter().chain(write_guarantee).collect()
@@ -295,14 +295,14 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
         RegularViolations => Some(Property::Regular),
         LinearizableViolations => Some(Property::Linearizable),
         SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),
-        _ => CheckHarmKind::of_metric(metric)?.declaration().ruled_out_by,
+        _ => CheckHarmKind::from_metric(metric)?.declaration().ruled_out_by,
     }
 }
 
 /// Returns a caveat for a bound on `metric` that was met, if the metric omits some losses. `total` counts each harm.
-pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
-    let hidden: u64 = CheckHarmKind::COVERED_LOSSES.into_iter().map(total).sum();
-    let (omitted, explanation) = match CheckHarmKind::of_metric(metric)? {
+pub(crate) fn uncounted_losses_note(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
+    let hidden: u64 = CheckHarmKind::HIDDEN_LOSSES.into_iter().map(total).sum();
+    let (omitted, explanation) = match CheckHarmKind::from_metric(metric)? {
         CheckHarmKind::LostWrites => (hidden, "sees only the final state, and omits"),
         CheckHarmKind::LostItems => {
             (hidden + total(CheckHarmKind::LostWrites), "sees only merges, and omits the items of")

@@ -7,11 +7,11 @@ use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::Metric;
 use crate::measure::metrics::SessionGuarantee;
 
-const VIOLATED: &str = "a run has violated it";
+const VIOLATED_REASON: &str = "a run has violated it";
 
 /// Returns each count metric with the property that rules its events out. Runs record most of them even if the property
 /// is not checked.
-pub(crate) fn evidence() -> impl Iterator<Item = (Property, Metric)> {
+pub(crate) fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
     let harms = CheckHarmKind::ALL.into_iter().map(|kind| kind.declaration().metric.clone());
     let sessions = SessionGuarantee::ALL.iter().map(|guarantee| Metric::SessionViolations(*guarantee));
     let metrics = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
@@ -23,7 +23,7 @@ pub(crate) fn evidence() -> impl Iterator<Item = (Property, Metric)> {
 
 /// Returns whether the counts of one or more runs show a violation of the property.
 pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
-    evidence().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
+    refuting_metrics().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
 }
 
 /// Withdraws the guarantees that runs have violated, and returns a notice for each rule that was wrong.
@@ -34,14 +34,14 @@ pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn F
             continue;
         };
         guarantee.guaranteed = false;
-        guarantee.because = VIOLATED.into();
-        guarantee.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED.into() });
-        notices.push(Notice::new(NoticeKind::Other, wrong_rule(property)));
+        guarantee.because = VIOLATED_REASON.into();
+        guarantee.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED_REASON.into() });
+        notices.push(Notice::new(NoticeKind::Other, wrong_rule_message(property)));
     }
     notices
 }
 
-pub(crate) fn wrong_rule(property: Property) -> String {
+pub(crate) fn wrong_rule_message(property: Property) -> String {
     match property {
         // The rules leave queues to the run.
         Property::Convergence => {

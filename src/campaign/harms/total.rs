@@ -3,8 +3,8 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::HarmKind;
-use crate::campaign::statistics::cell::{Cell, Statistic, Zero};
-use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
+use crate::campaign::statistics::cell::{Cell, Statistic, ZeroMeaning};
+use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 use crate::encoding::record;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::measure::share::exact;
@@ -40,15 +40,15 @@ record! {
 
 impl Harm {
     /// Sums a harm over runs. `sample_factor` is the number of real operations per simulated one.
-    pub(crate) fn of_runs(setting: usize, kind: HarmKind, runs: &[Events], sample_factor: u64) -> Option<Harm> {
-        let Events { count: total, operations } = Events::sum(runs);
+    pub(crate) fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm> {
+        let EventCount { count: total, operations } = EventCount::sum(runs);
         if runs.is_empty() {
             return None;
         }
-        let simulated: Vec<Events> = runs.iter().map(|run| run.simulated(sample_factor)).collect();
+        let simulated: Vec<EventCount> = runs.iter().map(|run| run.to_simulated(sample_factor)).collect();
         let (fraction, interval) = match total {
-            0 => (0.0, Some((0.0, unseen(runs.len())))),
-            _ => Some(pooled(&simulated, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
+            0 => (0.0, Some((0.0, unseen_upper_limit(runs.len())))),
+            _ => Some(pooled_fraction(&simulated, TAIL_95)).map(|estimate| (estimate.value, estimate.interval))?,
         };
         let (low, high) = interval.unwrap_or((0.0, 1.0));
         let runs_with = runs.iter().filter(|run| run.count > 0).count();
@@ -59,16 +59,16 @@ impl Harm {
     /// operations.
     pub(crate) fn cell(&self, is_ruled_out: bool) -> Cell {
         let interval = if self.total > 0 && self.runs > 1 { Some((self.low, self.high)) } else { None };
-        let zero = if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } };
+        let zero = if is_ruled_out { ZeroMeaning::Guaranteed } else { ZeroMeaning::NotObserved { runs: self.runs } };
         Cell {
-            if_zero: if self.total == 0 { Some(zero) } else { None },
+            meaning_if_zero: if self.total == 0 { Some(zero) } else { None },
             ..Cell::new((self.fraction, interval), Statistic::Pooled)
         }
     }
 
     /// Returns whether so few runs had this harm that the interval may miss a rare bad run.
     pub fn is_rough(&self) -> bool {
-        (1..RUNS_WITH_EVENTS_MIN).contains(&self.runs_with)
+        (1..MIN_RUNS_WITH_EVENTS).contains(&self.runs_with)
     }
 
     /// Describes the harm, as in `25,687 lost writes in 42 of 100 runs`. For a count of zero, gives an upper bound on
@@ -86,19 +86,19 @@ impl Harm {
             0 => format!("0 in {runs}{qualifier}; up to {} of runs may have some", precise_percent(self.high)),
             total => {
                 let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
-                format!("{} in {} of {runs}{rough}", self.kind.counted(total), with_commas(self.runs_with as u64))
+                format!("{} in {} of {runs}{rough}", self.kind.format_count(total), with_commas(self.runs_with as u64))
             }
         }
     }
 }
 
 /// Returns the upper 95 % confidence limit for the fraction of runs with a problem that none of `runs` runs showed.
-pub fn unseen(runs: usize) -> f64 {
+pub fn unseen_upper_limit(runs: usize) -> f64 {
     exact(0.0, runs as f64).1
 }
 
 /// Returns a warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
-pub(crate) fn few_seeds(runs: usize) -> Option<String> {
+pub(crate) fn few_seeds_warning(runs: usize) -> Option<String> {
     if runs >= 20 {
         return None;
     }
@@ -108,6 +108,6 @@ pub(crate) fn few_seeds(runs: usize) -> Option<String> {
 /// Returns a sentence that says how rare a problem must be for `runs` runs to have missed it.
 pub fn missed_problem_note(runs: usize) -> String {
     let basis = pluralize(runs, "run");
-    let one_in = (1.0 / unseen(runs)).round() as u64;
+    let one_in = (1.0 / unseen_upper_limit(runs)).round() as u64;
     format!("based on {basis}, a problem in under 1 run of {} could be missed", with_commas(one_in))
 }

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::row::{Bias, Finding, SettingRisks, TOO_CLOSE, distinct_messages, independence, margin};
-use super::runner::Runner;
-use super::{Episode, Experiment, KnownRepairs};
+use super::row::{
+    Bias, NEAR_LIMIT_MESSAGE, RiskOutcome, SettingRisks, distinct_messages, independence_note, safety_factor,
+};
+use super::runner::EpisodeRunner;
+use super::{Episode, RepairTimeCache, RiskAnalysis};
 use crate::campaign::runs::abort::Abort;
 use crate::check::expectation::{Query, Subject};
 use crate::check::{self, Expectation, Judgement, Property, Runs, Verdict};
@@ -14,28 +16,28 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::input_error::InputError;
 
-const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
+const IGNORES_W_NOTE: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
                          bound `loss.write_chance` to cover every acknowledged write";
 /// The computed risks of each setting that expectations about nines refer to, by setting number.
 #[derive(Clone, Debug, Default)]
 pub struct Risks(BTreeMap<u32, SettingRisks>);
 
 /// Returns the risks that an expectation refers to, each with its setting number.
-fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
+fn referenced_risks(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
     let Subject::Metric { query, versus, .. } = &expectation.subject else { return Vec::new() };
     let subjects = expectation.settings.iter().map(|setting| (*setting, query));
     let baselines =
         versus.iter().flat_map(|versus| versus.settings.iter().flatten().map(|other| (*other, &versus.query)));
-    subjects.chain(baselines).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
+    subjects.chain(baselines).filter_map(|(setting, query)| Some((setting, risk_kind(query)?))).collect()
 }
 
-pub(super) fn kind(query: &Query) -> Option<RiskKind> {
+pub(super) fn risk_kind(query: &Query) -> Option<RiskKind> {
     if let Metric::Nines(kind) = query.metric { Some(kind) } else { None }
 }
 
 /// Returns whether an expectation refers to nines, which cannot be evaluated from runs alone.
-pub fn is_about_nines(expectation: &Expectation) -> bool {
-    !asked(expectation).is_empty()
+pub fn refers_to_nines(expectation: &Expectation) -> bool {
+    !referenced_risks(expectation).is_empty()
 }
 
 impl Risks {
@@ -44,23 +46,23 @@ impl Risks {
     /// # Errors
     /// Fails if `nines` rejects a setting.
     pub fn compute(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, InputError> {
-        let required: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
+        let required: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(referenced_risks).collect();
         let mut rows = BTreeMap::new();
-        let mut repair_cache = KnownRepairs::default();
+        let mut repair_cache = RepairTimeCache::default();
         for setting in &loaded.settings {
             let setting_risks =
                 required.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
             let kinds: Vec<RiskKind> = setting_risks.map(|(_, kind)| *kind).collect();
             if !kinds.is_empty() {
-                let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &kinds)?;
+                let experiment = RiskAnalysis::new(setting, &loaded.files, loaded.base.seed.0, &kinds)?;
                 let Ok(mut row) = experiment.run(None, &mut repair_cache, &SequentialRunner) else {
                     unreachable!("nothing stops the pilots")
                 };
                 let ignores_w = kinds.iter().any(|kind| kind.is_loss()) && !kinds.contains(&RiskKind::LostWrite);
                 if ignores_w && experiment.has_partial_writes() {
-                    row.notes.push(IGNORES_W.into());
+                    row.notes.push(IGNORES_W_NOTE.into());
                 }
-                rows.insert(setting.number, SettingRisks { story: None, ..row });
+                rows.insert(setting.number, SettingRisks { loss_scenario: None, ..row });
             }
         }
         Ok(Risks(rows))
@@ -70,29 +72,33 @@ impl Risks {
     /// any factor.
     pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
         let row = self.0.get(&setting).filter(|row| !row.is_only_lower_bound[kind as usize])?;
-        match row.findings[kind as usize] {
+        match row.outcomes[kind as usize] {
             // Writes that need no owner are never unavailable for lack of one.
-            Finding::Impossible if !kind.is_loss() => Some((0.0, false)),
-            Finding::Impossible | Finding::Inconclusive => None,
-            Finding::Known(risk) => Some((risk.value, risk.bias == Some(Bias::MayBeLow))),
+            RiskOutcome::Impossible if !kind.is_loss() => Some((0.0, false)),
+            RiskOutcome::Impossible | RiskOutcome::Inconclusive => None,
+            RiskOutcome::Estimated(risk) => Some((risk.value, risk.bias == Some(Bias::MayBeLow))),
         }
     }
 
     /// Returns the caveats, biases and assumptions behind the values.
     pub fn notices(&self) -> Vec<String> {
         let rows: Vec<SettingRisks> = self.0.values().cloned().collect();
-        let texts = distinct_messages(&rows, |row| [row.doubts.clone(), row.biases(), row.notes.clone()].concat());
-        texts.into_iter().chain(independence(&rows)).collect()
+        let texts = distinct_messages(&rows, |row| {
+            [row.inconclusive_reasons.clone(), row.bias_notes(), row.notes.clone()].concat()
+        });
+        texts.into_iter().chain(independence_note(&rows)).collect()
     }
 
     /// Evaluates both kinds of expectation: those about runs and those about nines.
     pub fn evaluate(&self, expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement> {
-        let evaluate_with = |has_margin| check::evaluate(expectations, &WithRisks { runs, risks: self, has_margin });
+        let evaluate_with = |has_margin| {
+            check::evaluate(expectations, &RunsWithRisks { runs, risks: self, apply_safety_factor: has_margin })
+        };
         let mut judgements = evaluate_with(false);
         if self.0.is_empty() {
             return judgements;
         }
-        let is_about_risks: Vec<bool> = expectations.iter().map(is_about_nines).collect();
+        let is_about_risks: Vec<bool> = expectations.iter().map(refers_to_nines).collect();
         for (judgement, with_margin) in judgements
             .iter_mut()
             .zip(evaluate_with(true))
@@ -103,14 +109,14 @@ impl Risks {
                     .is_only_lower_bound
                     .iter()
                     .position(|is_only_lower_bound| *is_only_lower_bound)
-                    .and_then(|index| row.too_low[index]);
-                row.doubts.first().map(String::as_str).or(lower_bound_reason)
+                    .and_then(|index| row.underestimate_reasons[index]);
+                row.inconclusive_reasons.first().map(String::as_str).or(lower_bound_reason)
             });
             match (judgement.verdict, reason) {
                 (Verdict::NotJudged, Some(reason)) => judgement.because = reason.into(),
                 (verdict, _) if verdict != with_margin.verdict => {
                     judgement.verdict = Verdict::NotJudged;
-                    judgement.because = TOO_CLOSE.into();
+                    judgement.because = NEAR_LIMIT_MESSAGE.into();
                     judgement.broken_by = None;
                 }
                 // The violation comes from a computed value, so there is no seed to name.
@@ -126,23 +132,23 @@ impl Risks {
     }
 }
 
-struct WithRisks<'a> {
+struct RunsWithRisks<'a> {
     runs: &'a dyn Runs,
     risks: &'a Risks,
     /// Whether values that may be too low are multiplied by their [`safety_factor`].
-    has_margin: bool,
+    apply_safety_factor: bool,
 }
 
-impl Runs for WithRisks<'_> {
+impl Runs for RunsWithRisks<'_> {
     fn seeds(&self, setting: u32) -> u32 {
         self.runs.seeds(setting)
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let Some(kind) = kind(query) else { return self.runs.value(setting, seed, query) };
+        let Some(kind) = risk_kind(query) else { return self.runs.value(setting, seed, query) };
         match self.risks.value(setting, kind) {
             None => MetricValue::NothingToMeasure,
-            Some((value, true)) if self.has_margin => MetricValue::Number(value * margin(kind)),
+            Some((value, true)) if self.apply_safety_factor => MetricValue::Number(value * safety_factor(kind)),
             Some((value, _)) => MetricValue::Number(value),
         }
     }
@@ -155,7 +161,7 @@ impl Runs for WithRisks<'_> {
 /// A runner that simulates episodes sequentially.
 struct SequentialRunner;
 
-impl Runner for SequentialRunner {
+impl EpisodeRunner for SequentialRunner {
     fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort> {
         Ok(numbers.map(episode).collect())
     }

@@ -6,19 +6,19 @@
 use std::collections::BTreeSet;
 
 use super::episode::mean;
-use super::ranges::Ranges;
+use super::ranges::RangeTable;
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Deliver, Pairs};
 
 /// The maximum number of owner sets to sample.
-const SETS_MAX: usize = 64;
+const MAX_SAMPLED_SETS: usize = 64;
 
 /// Returns the mean catch-up time with hinted handoff. Each other owner has coordinated some writes, and scans its
 /// hints at an independent phase.
-pub(super) fn by_hints(ranges: &Ranges, deliver: Deliver, scan_every: Span) -> f64 {
+pub(super) fn hinted_handoff_lag(ranges: &RangeTable, deliver: Deliver, scan_every: Span) -> f64 {
     let period = scan_every.0 as f64;
-    let last_holder = last_of(ranges.copies() - 1);
+    let last_holder = expected_uniform_max(ranges.replication_factor() - 1);
     match deliver {
         Deliver::Recovery => 0.0,
         Deliver::Scan => last_holder * period,
@@ -27,18 +27,18 @@ pub(super) fn by_hints(ranges: &Ranges, deliver: Deliver, scan_every: Span) -> f
     }
 }
 
-pub(super) fn by_anti_entropy(ranges: &Ranges, pairs: Pairs, every: Span) -> f64 {
+pub(super) fn anti_entropy_lag(ranges: &RangeTable, pairs: Pairs, every: Span) -> f64 {
     let mut rounds = Vec::new();
-    for set in (0..ranges.sets.len()).step_by(ranges.sets.len().div_ceil(SETS_MAX)) {
+    for set in (0..ranges.sets.len()).step_by(ranges.sets.len().div_ceil(MAX_SAMPLED_SETS)) {
         let owners = &ranges.sets[set].owners;
         for &node in owners {
-            let lagging = Owner { ranges, set, node };
+            let lagging = LaggingOwner { ranges, set, node };
             rounds.push(match pairs {
                 _ if owners.len() == 1 => 0.0,
                 Pairs::Random => lagging.random_rounds(),
-                Pairs::InTurn => lagging.rounds_in_turn(),
-                Pairs::All => lagging.rounds_of_full_repairs(),
-                Pairs::OneRange => lagging.rounds_of_single_ranges(),
+                Pairs::InTurn => lagging.round_robin_rounds(),
+                Pairs::All => lagging.full_repair_rounds(),
+                Pairs::OneRange => lagging.single_range_rounds(),
             });
         }
     }
@@ -46,28 +46,28 @@ pub(super) fn by_anti_entropy(ranges: &Ranges, pairs: Pairs, every: Span) -> f64
 }
 
 /// Returns the expected maximum of `count` values that are uniform on [0, 1].
-fn last_of(count: usize) -> f64 {
+fn expected_uniform_max(count: usize) -> f64 {
     count as f64 / (count + 1) as f64
 }
 
 /// Integrates `function` from 0 to 1.
-fn integral(function: impl Fn(f64) -> f64) -> f64 {
+fn integrate(function: impl Fn(f64) -> f64) -> f64 {
     mean((0..100).map(|step| function((f64::from(step) + 0.5) / 100.0)))
 }
 
 /// A node that lags behind the other owners of a set.
-struct Owner<'a> {
-    ranges: &'a Ranges,
+struct LaggingOwner<'a> {
+    ranges: &'a RangeTable,
     set: usize,
     node: usize,
 }
 
-impl Owner<'_> {
+impl LaggingOwner<'_> {
     fn sources(&self) -> impl Iterator<Item = usize> {
         self.ranges.sets[self.set].owners.iter().copied().filter(|owner| *owner != self.node)
     }
 
-    fn ranges_of_set(&self) -> impl Iterator<Item = usize> {
+    fn shared_ranges(&self) -> impl Iterator<Item = usize> {
         self.ranges.owned[self.node].iter().copied().filter(|range| self.ranges.all[*range].set == self.set)
     }
 
@@ -78,39 +78,41 @@ impl Owner<'_> {
     }
 
     /// Returns the probability that `node` picks `peer` in a round.
-    fn chance(&self, node: usize, peer: usize) -> f64 {
+    fn pick_probability(&self, node: usize, peer: usize) -> f64 {
         mean(self.partners(node).iter().map(|partner| f64::from(*partner == peer)))
     }
 
     /// Returns the mean rounds with random peers. An exchange compares everything that two nodes share, so one with any
     /// source is enough, whichever side starts it.
     fn random_rounds(&self) -> f64 {
-        let mut chances: Vec<_> = self.sources().map(|source| self.chance(source, self.node)).collect();
-        chances.push(self.sources().map(|source| self.chance(self.node, source)).sum());
+        let mut chances: Vec<_> = self.sources().map(|source| self.pick_probability(source, self.node)).collect();
+        chances.push(self.sources().map(|source| self.pick_probability(self.node, source)).sum());
         let probability_behind = |time: f64| chances.iter().map(|chance| 1.0 - chance * time).product::<f64>();
-        integral(probability_behind) / (1.0 - probability_behind(1.0))
+        integrate(probability_behind) / (1.0 - probability_behind(1.0))
     }
 
     /// Returns the mean rounds with round-robin peers. A cycle has two exchanges with each source, and the first
     /// suffices.
-    fn rounds_in_turn(&self) -> f64 {
+    fn round_robin_rounds(&self) -> f64 {
         let cycle = BTreeSet::from_iter(self.partners(self.node)).len() as f64;
-        cycle * (1.0 - last_of(2 * self.sources().count()))
+        cycle * (1.0 - expected_uniform_max(2 * self.sources().count()))
     }
 
     /// Returns the mean rounds with full repairs, where each range waits for the round of its first owner.
-    fn rounds_of_full_repairs(&self) -> f64 {
-        last_of(BTreeSet::from_iter(self.ranges_of_set().map(|range| self.ranges.all[range].primary)).len())
+    fn full_repair_rounds(&self) -> f64 {
+        expected_uniform_max(
+            BTreeSet::from_iter(self.shared_ranges().map(|range| self.ranges.all[range].primary)).len(),
+        )
     }
 
     /// Returns the mean rounds with one range per round. The earlier owner starts an exchange, so a range is repaired
     /// once per cycle at its first owner, and twice at the others.
-    fn rounds_of_single_ranges(&self) -> f64 {
-        let primary_ranges = self.ranges_of_set().filter(|range| self.ranges.all[*range].primary == self.node).count();
-        let other_ranges = self.ranges_of_set().count() - primary_ranges;
+    fn single_range_rounds(&self) -> f64 {
+        let primary_ranges = self.shared_ranges().filter(|range| self.ranges.all[*range].primary == self.node).count();
+        let other_ranges = self.shared_ranges().count() - primary_ranges;
         let exchanges = self.sources().count().min(2) as f64;
         let probability_done =
             |time: f64| pow(time, primary_ranges as f64) * pow(1.0 - pow(1.0 - time, exchanges), other_ranges as f64);
-        self.partners(self.node).len() as f64 * (1.0 - integral(probability_done))
+        self.partners(self.node).len() as f64 * (1.0 - integrate(probability_done))
     }
 }

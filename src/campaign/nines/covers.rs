@@ -3,15 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ranges::Ranges;
+use super::ranges::RangeTable;
 
 /// The maximum number of covers to enumerate. For a ring with more, the counts are extrapolated from a sample of the
 /// ranges.
-const LISTED_MAX: usize = 1 << 16;
+const MAX_ENUMERATED: usize = 1 << 16;
 
 /// The level of a failure domain in the topology.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Width {
+pub enum DomainLevel {
     Node,
     Rack,
     Region,
@@ -19,42 +19,44 @@ pub enum Width {
 
 /// A node, a rack or a region.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct FailingDomain {
-    pub width: Width,
+pub struct DomainId {
+    pub level: DomainLevel,
     /// The index of the part's region; 0 if no consistency level distinguishes regions.
     pub region: u32,
     /// The index of the part's first node, which identifies the part.
-    pub name: usize,
+    pub first_node: usize,
 }
 
 /// The shape of a cover, without the identity of its parts. Covers with the same shape fail equally often.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Form {
+pub struct CoverShape {
     /// The level and region of each part, in ascending order.
-    pub parts: Vec<(Width, u32)>,
+    pub parts: Vec<(DomainLevel, u32)>,
     /// For each part, the number of owners in it. There may be several lists, since ranges with the same cover can
     /// differ in these numbers.
     pub owners: BTreeSet<Vec<u32>>,
 }
 
-pub struct Covers {
+pub struct CoverCounts {
     /// The number of distinct covers with each shape.
-    pub counts: BTreeMap<Form, f64>,
+    pub counts: BTreeMap<CoverShape, f64>,
     /// Whether the counts are from a sample, and so may be too high.
     pub are_upper_bounds: bool,
 }
 
 /// The parts of a cover, each with the number of owners in it.
-type Cover = Vec<(FailingDomain, u32)>;
+type Cover = Vec<(DomainId, u32)>;
 
-impl Covers {
+impl CoverCounts {
     /// Counts the covers of all ranges. `parts` lists, for each node, the failure domains that contain it and can fail,
     /// widest first. Returns `None` if a range has too many covers.
-    pub fn count(ranges: &Ranges, parts: &[Vec<FailingDomain>]) -> Option<Covers> {
-        let step = (ranges.sets.len() * covers(&ranges.sets[0].owners, parts, 0)?.len()).div_ceil(LISTED_MAX).max(1);
-        let mut distinct = BTreeMap::<Vec<FailingDomain>, BTreeSet<Vec<u32>>>::new();
+    pub fn count(ranges: &RangeTable, parts: &[Vec<DomainId>]) -> Option<CoverCounts> {
+        let step = (ranges.sets.len() * enumerate_covers(&ranges.sets[0].owners, parts, 0)?.len())
+            .div_ceil(MAX_ENUMERATED)
+            .max(1);
+        let mut distinct = BTreeMap::<Vec<DomainId>, BTreeSet<Vec<u32>>>::new();
         for set in ranges.sets.iter().step_by(step) {
-            for mut cover in covers(&set.votes, parts, 0)? {
+            for mut cover in enumerate_covers(&set.votes, parts, 0)? {
                 crate::kernel::sort::ascending(&mut cover);
                 let (parts, owners) = cover.into_iter().unzip();
                 distinct.entry(parts).or_default().insert(owners);
@@ -63,36 +65,39 @@ impl Covers {
         let mut counts = BTreeMap::new();
         let scale = ranges.sets.len() as f64 / ranges.sets.len().div_ceil(step) as f64;
         for (cover, owners) in distinct {
-            let parts = cover.iter().map(|part| (part.width, part.region)).collect();
-            *counts.entry(Form { parts, owners }).or_insert(0.0) += scale;
+            let parts = cover.iter().map(|part| (part.level, part.region)).collect();
+            *counts.entry(CoverShape { parts, owners }).or_insert(0.0) += scale;
         }
         // Ranges share the covers with racks and regions, so a sample has already seen most of those.
-        let domains: BTreeSet<FailingDomain> = parts.iter().flatten().copied().collect();
+        let domains: BTreeSet<DomainId> = parts.iter().flatten().copied().collect();
         if step > 1 {
             for (shape, count) in &mut counts {
-                let choices = |group: &[(Width, u32)]| {
-                    choose(domains.iter().filter(|part| (part.width, part.region) == group[0]).count(), group.len())
+                let choices = |group: &[(DomainLevel, u32)]| {
+                    binomial(domains.iter().filter(|part| (part.level, part.region) == group[0]).count(), group.len())
                 };
                 *count = shape.parts.chunk_by(|left, right| left == right).map(choices).product::<f64>().min(*count);
             }
         }
-        Some(Covers { counts, are_upper_bounds: step > 1 && domains.iter().any(|part| part.width != Width::Node) })
+        Some(CoverCounts {
+            counts,
+            are_upper_bounds: step > 1 && domains.iter().any(|part| part.level != DomainLevel::Node),
+        })
     }
 }
 
 /// Enumerates the covers of `owners` that use parts at nesting level `depth` or deeper. Parts are nested, so each owner
 /// is in exactly one part of a cover.
-fn covers(owners: &[usize], parts: &[Vec<FailingDomain>], depth: usize) -> Option<Vec<Cover>> {
-    let mut groups = BTreeMap::<FailingDomain, Vec<usize>>::new();
+fn enumerate_covers(owners: &[usize], parts: &[Vec<DomainId>], depth: usize) -> Option<Vec<Cover>> {
+    let mut groups = BTreeMap::<DomainId, Vec<usize>>::new();
     for &owner in owners {
         let Some(part) = parts[owner].get(depth) else { return Some(Vec::new()) };
         groups.entry(*part).or_default().push(owner);
     }
     let mut combinations = vec![Cover::new()];
     for (part, part_owners) in groups {
-        let mut options = covers(&part_owners, parts, depth + 1)?;
+        let mut options = enumerate_covers(&part_owners, parts, depth + 1)?;
         options.push(vec![(part, part_owners.len() as u32)]);
-        if combinations.len() * options.len() > LISTED_MAX {
+        if combinations.len() * options.len() > MAX_ENUMERATED {
             return None;
         }
         combinations = combinations
@@ -104,6 +109,6 @@ fn covers(owners: &[usize], parts: &[Vec<FailingDomain>], depth: usize) -> Optio
 }
 
 /// Returns the binomial coefficient "n choose k".
-pub fn choose(n: usize, k: usize) -> f64 {
+pub fn binomial(n: usize, k: usize) -> f64 {
     (0..k).map(|i| (n - i) as f64 / (i + 1) as f64).product()
 }

@@ -8,25 +8,25 @@
 //! Since true failures are never suppressed and forcing stops when all owners of a range have failed, weights stay
 //! moderate even when failures of other nodes are common.
 
-use super::ranges::Ranges;
+use super::ranges::RangeTable;
 use crate::kernel::math;
 use crate::kernel::rng::Stream;
 use crate::kernel::time::Span;
 use crate::scenario::build::failures::Failure;
 
 /// The number of failures after which an episode is cut off.
-pub const FAILURES_MAX: usize = 64;
+pub const MAX_FAILURES: usize = 64;
 /// The number of mean repair times after which an episode is cut off.
-pub const REPAIRS_MAX: f64 = 50.0;
+pub const MAX_REPAIR_TIMES: f64 = 50.0;
 /// The fraction of forced failures that go to the ranges with the most failed owners. The rest go to any range with a
 /// failed owner.
-const FOCUS: f64 = 0.8;
+const FOCUS_FRACTION: f64 = 0.8;
 /// The time of the first failure. A step at 0 would precede the start of the nodes' first incarnations.
-pub const START: Span = Span(1);
+pub const FIRST_FAILURE_TIME: Span = Span(1);
 
 /// The failures of an episode.
 #[derive(Clone, Debug)]
-pub struct Draw {
+pub struct FailureSchedule {
     /// The failures in chronological order. The first is at [`FIRST_FAILURE_TIME`].
     pub failures: Vec<Failure>,
     /// The time up to which failures were sampled.
@@ -37,7 +37,7 @@ pub struct Draw {
 
 #[derive(Clone, Copy, Debug)]
 struct Interval {
-    from: Span,
+    start: Span,
     weight: f64,
     /// The reciprocal of the forcing rate at the start of the interval; infinite without forcing.
     scale: f64,
@@ -45,27 +45,27 @@ struct Interval {
 
 impl Interval {
     fn weight_at(&self, time: Span) -> f64 {
-        self.weight * (1.0 + (time - self.from).0 as f64 / self.scale)
+        self.weight * (1.0 + (time - self.start).0 as f64 / self.scale)
     }
 }
 
-impl Draw {
+impl FailureSchedule {
     /// Creates a schedule with a single failure.
-    pub fn single(failure: Failure, horizon: Span) -> Draw {
-        let intervals = vec![Interval { from: failure.at, weight: 1.0, scale: f64::INFINITY }];
-        Draw { failures: vec![failure], horizon, intervals }
+    pub fn single(failure: Failure, horizon: Span) -> FailureSchedule {
+        let intervals = vec![Interval { start: failure.at, weight: 1.0, scale: f64::INFINITY }];
+        FailureSchedule { failures: vec![failure], horizon, intervals }
     }
 
     /// Returns the importance-sampling weight at `time`, including the effect of a failure at exactly that time.
     pub fn weight_at(&self, time: Span) -> f64 {
-        self.intervals[self.intervals.partition_point(|interval| interval.from <= time) - 1].weight_at(time)
+        self.intervals[self.intervals.partition_point(|interval| interval.start <= time) - 1].weight_at(time)
     }
 }
 
 /// Samples the failures of episodes by importance sampling.
 #[derive(Clone, Copy, Debug)]
-pub struct Forcing<'a> {
-    pub ranges: &'a Ranges,
+pub struct FailureSampler<'a> {
+    pub ranges: &'a RangeTable,
     /// The failure rate of one disk, per nanosecond.
     pub rate: f64,
     /// The fixed time until a failed disk is replaced. With random waits, the rare long ones that cause most losses
@@ -75,33 +75,34 @@ pub struct Forcing<'a> {
     pub copy_time: f64,
 }
 
-impl Forcing<'_> {
+impl FailureSampler<'_> {
     /// Returns the combined failure rate of all nodes, per nanosecond.
     pub fn total_rate(&self) -> f64 {
         self.ranges.members.len() as f64 * self.rate
     }
 
     /// Returns the time to repair a failure if nothing else fails.
-    fn length(&self) -> f64 {
+    fn repair_time(&self) -> f64 {
         self.wait.0 as f64 + self.copy_time
     }
 
     /// Samples the failures of one episode.
-    pub fn draw(&self, stream: &mut Stream) -> Draw {
+    pub fn sample(&self, stream: &mut Stream) -> FailureSchedule {
         // Cap the horizon so that time arithmetic cannot overflow.
-        let horizon = START + Span((REPAIRS_MAX * self.length()).min(Span::MAX.0 as f64 / 2.0) as u64);
-        let mut time = START;
-        let mut node = self.any_member(stream);
+        let horizon =
+            FIRST_FAILURE_TIME + Span((MAX_REPAIR_TIMES * self.repair_time()).min(Span::MAX.0 as f64 / 2.0) as u64);
+        let mut time = FIRST_FAILURE_TIME;
+        let mut node = self.random_member(stream);
         let mut weight = 1.0;
-        let mut schedule = Draw { failures: Vec::new(), horizon, intervals: Vec::new() };
-        let mut state = ForcingState { chances: Vec::new(), scale: 0.0, hits: 0 };
+        let mut schedule = FailureSchedule { failures: Vec::new(), horizon, intervals: Vec::new() };
+        let mut state = ForcingState { probabilities: Vec::new(), scale: 0.0, hits: 0 };
         loop {
-            if !schedule.failures.iter().any(|earlier| earlier.node == node && time <= earlier.until()) {
-                schedule.failures.push(Failure::of_disk(time, node, self.wait));
+            if !schedule.failures.iter().any(|earlier| earlier.node == node && time <= earlier.end_time()) {
+                schedule.failures.push(Failure::disk(time, node, self.wait));
                 self.retarget(&mut state, &schedule.failures);
             }
-            let scale = if state.chances.is_empty() { f64::INFINITY } else { state.scale };
-            let interval = Interval { from: time, weight, scale };
+            let scale = if state.probabilities.is_empty() { f64::INFINITY } else { state.scale };
+            let interval = Interval { start: time, weight, scale };
             schedule.intervals.push(interval);
 
             let natural_gap = -math::ln_1p(-stream.unit()) / self.total_rate();
@@ -109,42 +110,46 @@ impl Forcing<'_> {
             let forced_gap = if scale.is_finite() { scale * uniform / (1.0 - uniform) } else { f64::INFINITY };
             let gap = Span((natural_gap.min(forced_gap) as u64).max(1));
             time = time + gap;
-            if time >= horizon || schedule.intervals.len() == FAILURES_MAX {
-                return Draw { horizon: horizon.min(time), ..schedule };
+            if time >= horizon || schedule.intervals.len() == MAX_FAILURES {
+                return FailureSchedule { horizon: horizon.min(time), ..schedule };
             }
-            node = if forced_gap < natural_gap { pick(stream, &state.chances) } else { self.any_member(stream) };
+            node = if forced_gap < natural_gap {
+                sample_weighted(stream, &state.probabilities)
+            } else {
+                self.random_member(stream)
+            };
             state.scale += gap.0 as f64;
-            let forced_rate = state.chances.get(node).map_or(0.0, |chance| chance / state.scale);
+            let forced_rate = state.probabilities.get(node).map_or(0.0, |chance| chance / state.scale);
             weight = interval.weight_at(time) * self.rate / (self.rate + forced_rate);
         }
     }
 
-    fn any_member(&self, stream: &mut Stream) -> usize {
+    fn random_member(&self, stream: &mut Stream) -> usize {
         self.ranges.members[stream.below(self.ranges.members.len() as u64) as usize]
     }
 
     /// Updates the forcing rate and targets after the last of `failures`.
     fn retarget(&self, state: &mut ForcingState, failures: &[Failure]) {
         let last = failures[failures.len() - 1];
-        let copies = self.ranges.copies();
-        let is_hit = failures.len() == 1 || state.chances.get(last.node).is_some_and(|chance| *chance > 0.0);
+        let copies = self.ranges.replication_factor();
+        let is_hit = failures.len() == 1 || state.probabilities.get(last.node).is_some_and(|chance| *chance > 0.0);
         state.hits += usize::from(is_hit);
         // The remaining failures must all fit into a repair.
-        let scale = self.length() / (copies.max(2) - 1) as f64;
+        let scale = self.repair_time() / (copies.max(2) - 1) as f64;
         state.scale = if is_hit { scale } else { state.scale.max(scale) };
         // Allow one hit more than there are copies, in case a hit did not add to the worst range's failed owners.
         if state.hits > copies {
-            return state.chances.clear();
+            return state.probabilities.clear();
         }
         // Count every node that has failed so far, since repair times are not known before the run.
         let mut failed: Vec<usize> = failures.iter().map(|failure| failure.node).collect();
         failed.sort_unstable();
         failed.dedup();
-        state.chances = self.targets(&failed);
+        state.probabilities = self.target_probabilities(&failed);
     }
 
     /// Returns each node's probability of getting the next forced failure. Empty if all owners of a range have failed.
-    fn targets(&self, failed: &[usize]) -> Vec<f64> {
+    fn target_probabilities(&self, failed: &[usize]) -> Vec<f64> {
         // For each node, the largest number of failed owners in any of its ranges.
         let mut depths = vec![0; self.ranges.owned.len()];
         for owners in failed.iter().flat_map(|&node| &self.ranges.owned[node]).map(|&range| self.ranges.owners(range)) {
@@ -166,8 +171,8 @@ impl Forcing<'_> {
         }
         let deepest = depths.iter().copied().max().unwrap_or(0);
         let count = |min_depth: usize| depths.iter().filter(|&&depth| depth >= min_depth).count() as f64;
-        let base_probability = (1.0 - FOCUS) / count(1);
-        let focus_probability = FOCUS / count(deepest);
+        let base_probability = (1.0 - FOCUS_FRACTION) / count(1);
+        let focus_probability = FOCUS_FRACTION / count(deepest);
         let probability = |&depth: &usize| match depth {
             0 => 0.0,
             _ if depth == deepest => base_probability + focus_probability,
@@ -180,7 +185,7 @@ impl Forcing<'_> {
 /// The current rate and targets of forced failures.
 struct ForcingState {
     /// Each node's probability of getting the next forced failure; empty while nothing is forced.
-    chances: Vec<f64>,
+    probabilities: Vec<f64>,
     /// The reciprocal of the forcing rate, in nanoseconds.
     scale: f64,
     /// The number of failures of targeted nodes, counting the first failure as one.
@@ -188,7 +193,7 @@ struct ForcingState {
 }
 
 /// Samples an index with probability proportional to its weight.
-fn pick(stream: &mut Stream, weights: &[f64]) -> usize {
+fn sample_weighted(stream: &mut Stream, weights: &[f64]) -> usize {
     let mut remaining = stream.unit() * weights.iter().sum::<f64>();
     let mut picked = 0;
     for (index, weight) in weights.iter().enumerate().filter(|(_, weight)| **weight > 0.0) {

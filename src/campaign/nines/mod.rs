@@ -37,41 +37,41 @@ use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{FailureDomain, Failures, Storage};
-pub use bound::{Risks, is_about_nines};
-pub use check::Check;
+pub use bound::{Risks, refers_to_nines};
+pub use check::CrossCheck;
 pub use episode::Episode;
-use model::Model;
-use quorums::QuorumCase;
-pub use repairs::KnownRepairs;
-use repairs::Repairs;
-pub use row::{Bias, Cause, Finding, Risk, SettingRisks};
-pub use row::{TOO_CLOSE, margin};
+use model::RepairModel;
+use quorums::QuorumRequirement;
+pub use repairs::RepairTimeCache;
+use repairs::RepairTimes;
+pub use row::{Bias, Cause, Risk, RiskOutcome, SettingRisks};
+pub use row::{NEAR_LIMIT_MESSAGE, safety_factor};
 #[cfg(feature = "cli")]
-pub use row::{distinct_messages, independence};
-pub use runner::{BUDGET_MAX, Goal, Runner};
-use sum::{Estimate, Exposure};
-use writes::Writes;
+pub use row::{distinct_messages, independence_note};
+pub use runner::{EpisodeOptions, EpisodeRunner, MAX_EPISODES};
+use sum::{AnalyticEstimate, FaultTree};
+use writes::WriteLossModel;
 
 /// A setting prepared for estimating its risks, with its cut sets enumerated.
-pub struct Experiment<'a> {
+pub struct RiskAnalysis<'a> {
     setting: &'a Setting,
-    model: Model<'a>,
+    model: RepairModel<'a>,
     classes: Vec<FailureClass>,
     /// The requested risks that can occur, once for each distinct quorum requirement of the clients.
-    questions: Vec<Question>,
-    exposures: Vec<Exposure>,
+    queries: Vec<RiskQuery>,
+    fault_trees: Vec<FaultTree>,
     /// The model of lost writes, if that risk was requested.
-    writes: Option<Writes>,
+    write_loss: Option<WriteLossModel>,
 }
 
-struct Question {
+struct RiskQuery {
     kind: RiskKind,
-    case: QuorumCase,
+    case: QuorumRequirement,
     /// The index in `RiskAnalysis::fault_trees` of this query's cut sets, which other queries may share.
-    exposure: usize,
+    fault_tree: usize,
 }
 
-impl<'a> Experiment<'a> {
+impl<'a> RiskAnalysis<'a> {
     /// Validates a setting, and finds the cut sets for the `requested` risks on the ring generated from `seed`.
     ///
     /// # Errors
@@ -80,36 +80,36 @@ impl<'a> Experiment<'a> {
         let Some(failures) = &setting.spec.failures else {
             return Err(InputError::new(format!("`nines` needs failure rates, such as {}", Failures::EXAMPLE)));
         };
-        let classes = FailureClass::all(failures, files)?;
+        let classes = FailureClass::all_from_section(failures, files)?;
         if let Some(index) = classes.iter().position(|class| !class.down_for.mean().is_finite()) {
             let error = InputError::new("`nines` needs a distribution with a finite mean");
-            return Err(error.field(failures.entries()[index].wait_path()));
+            return Err(error.field(failures.entries()[index].downtime_path()));
         }
-        let model = Model::new(&setting.spec, seed, files)?;
-        let mut queries = Vec::<Question>::new();
+        let model = RepairModel::new(&setting.spec, seed, files)?;
+        let mut queries = Vec::<RiskQuery>::new();
         let mut fault_trees = Vec::new();
         for &kind in requested.iter().filter(|kind| failures.loses_disks() || !kind.is_loss()) {
             for case in
                 model.quorums.cases(kind).iter().filter(|case| case.levels.iter().any(|quotas| !quotas.is_empty()))
             {
                 let has_same_cut_sets =
-                    |other: &&Question| other.kind.is_loss() == kind.is_loss() && other.case.levels == case.levels;
+                    |other: &&RiskQuery| other.kind.is_loss() == kind.is_loss() && other.case.levels == case.levels;
                 let fault_tree =
-                    queries.iter().find(has_same_cut_sets).map_or(fault_trees.len(), |other| other.exposure);
+                    queries.iter().find(has_same_cut_sets).map_or(fault_trees.len(), |other| other.fault_tree);
                 if fault_tree == fault_trees.len() {
-                    fault_trees.push(Exposure::new(&model, &classes, kind, case).ok_or_else(too_many_cuts)?);
+                    fault_trees.push(FaultTree::new(&model, &classes, kind, case).ok_or_else(too_many_cut_sets_error)?);
                 }
-                queries.push(Question { kind, case: case.clone(), exposure: fault_tree });
+                queries.push(RiskQuery { kind, case: case.clone(), fault_tree });
             }
         }
         let has_writes = queries.iter().any(|query| query.kind == RiskKind::LostWrite);
-        let write_loss = has_writes.then(|| Writes::new(&setting.spec, files, &model, &classes));
-        Ok(Experiment { setting, model, classes, questions: queries, exposures: fault_trees, writes: write_loss })
+        let write_loss = has_writes.then(|| WriteLossModel::new(&setting.spec, files, &model, &classes));
+        Ok(RiskAnalysis { setting, model, classes, queries, fault_trees, write_loss })
     }
 
     /// Returns whether some clients' writes are acknowledged before all owners have them.
     pub fn has_partial_writes(&self) -> bool {
-        writes::fewest_copies(&self.model) < self.model.ranges.copies()
+        writes::min_acked_replicas(&self.model) < self.model.ranges.replication_factor()
     }
 
     /// Measures the repair times and computes the risks. Also simulates episodes if `options` requests a cross-check.
@@ -118,22 +118,22 @@ impl<'a> Experiment<'a> {
     /// Fails if the runner is aborted.
     pub fn run(
         &self,
-        options: Option<&Goal>,
-        repair_cache: &mut KnownRepairs,
-        runner: &dyn Runner,
+        options: Option<&EpisodeOptions>,
+        repair_cache: &mut RepairTimeCache,
+        runner: &dyn EpisodeRunner,
     ) -> Result<SettingRisks, Abort> {
-        let mut risks = self.empty_row();
+        let mut risks = self.empty_result();
         let repairs = match repair_cache.get_or_measure(&self.model, &self.classes, runner)? {
             Ok(repairs) => repairs,
             Err(reason) => {
                 for kind in self.kinds() {
-                    risks.findings[kind as usize] = Finding::Inconclusive;
+                    risks.outcomes[kind as usize] = RiskOutcome::Inconclusive;
                 }
-                risks.doubts.push(reason.to_string());
+                risks.inconclusive_reasons.push(reason.to_string());
                 return Ok(risks);
             }
         };
-        let worst: Vec<_> = RiskKind::ALL.iter().filter_map(|&kind| self.worst(kind, &repairs)).collect();
+        let worst: Vec<_> = RiskKind::ALL.iter().filter_map(|&kind| self.worst_estimate(kind, &repairs)).collect();
         let find_worst = |kind: RiskKind| worst.iter().find(|(estimate, _)| estimate.kind == kind);
         let estimate_for = |kind: RiskKind| find_worst(kind).map(|(estimate, _)| estimate);
         if let Some((any_loss, lost_share)) = estimate_for(RiskKind::AnyLoss).zip(estimate_for(RiskKind::LostShare)) {
@@ -141,11 +141,12 @@ impl<'a> Experiment<'a> {
             risks.loss_size = Some((lost_share.sum / any_loss.sum).min(1.0));
             risks.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
             let cause = self.classes.iter().find(|class| class.name == any_loss.cause.name).expect("it is one of them");
-            risks.story = Some(story::story(&self.model, cause, &repairs));
+            risks.loss_scenario = Some(story::build_loss_scenario(&self.model, cause, &repairs));
         }
         risks.time_scale = repairs.time_scale;
-        risks.independence = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes]
-            .map(|kind| find_worst(kind).and_then(|(_, case)| self.with_correlated_failures(kind, case, &repairs)));
+        risks.correlated_risks = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes].map(|kind| {
+            find_worst(kind).and_then(|(_, case)| self.risk_with_correlated_failures(kind, case, &repairs))
+        });
         for (requests, kinds) in [
             ("reads", [RiskKind::Reads, RiskKind::ReadOutages]),
             ("writes", [RiskKind::Writes, RiskKind::WriteOutages]),
@@ -161,9 +162,12 @@ impl<'a> Experiment<'a> {
             );
         }
         for (estimate, _) in worst {
-            risks.add(estimate);
+            risks.record_estimate(estimate);
         }
-        match (options.filter(|options| options.has_check), self.classes.iter().find(|class| class.name == "disk")) {
+        match (
+            options.filter(|options| options.simulate_episodes),
+            self.classes.iter().find(|class| class.name == "disk"),
+        ) {
             (Some(options), Some(disk)) => check::run(&self.model, disk, &repairs, options, runner, &mut risks)?,
             (Some(_), None) => risks.notes.push(check::NOTHING_TO_CHECK.into()),
             (None, _) => {}
@@ -173,11 +177,11 @@ impl<'a> Experiment<'a> {
 
     /// Returns the estimate for the clients with the highest risk, including the caveats of the estimates for other
     /// clients.
-    fn worst(&self, kind: RiskKind, repairs: &Repairs) -> Option<(Estimate, &QuorumCase)> {
-        let estimates = self.questions.iter().filter(|query| query.kind == kind).map(|query| {
-            let fault_tree = &self.exposures[query.exposure];
+    fn worst_estimate(&self, kind: RiskKind, repairs: &RepairTimes) -> Option<(AnalyticEstimate, &QuorumRequirement)> {
+        let estimates = self.queries.iter().filter(|query| query.kind == kind).map(|query| {
+            let fault_tree = &self.fault_trees[query.fault_tree];
             let estimate = fault_tree.estimate(&self.model, repairs, kind, &query.case);
-            match &self.writes {
+            match &self.write_loss {
                 Some(writes) if kind == RiskKind::LostWrite => {
                     (writes.estimate(estimate, fault_tree, (&self.model, &self.classes), repairs), &query.case)
                 }
@@ -186,25 +190,30 @@ impl<'a> Experiment<'a> {
         });
         estimates.reduce(|left, right| {
             let ((mut worse, case), (better, _)) = if right.0.sum > left.0.sum { (right, left) } else { (left, right) };
-            let may_be_worse =
-                better.is_only_lower_bound || better.too_low.is_some() && better.sum * margin(kind) > worse.sum;
+            let may_be_worse = better.is_only_lower_bound
+                || better.underestimate_reason.is_some() && better.sum * safety_factor(kind) > worse.sum;
             if may_be_worse && !worse.is_only_lower_bound {
-                worse.too_low = better.too_low;
+                worse.underestimate_reason = better.underestimate_reason;
                 worse.is_only_lower_bound = better.is_only_lower_bound;
             }
-            worse.doubt = worse.doubt.or(better.doubt);
+            worse.inconclusive_reason = worse.inconclusive_reason.or(better.inconclusive_reason);
             (worse, case)
         })
     }
 
     fn kinds(&self) -> impl Iterator<Item = RiskKind> {
-        self.questions.iter().map(|query| query.kind)
+        self.queries.iter().map(|query| query.kind)
     }
 
     /// Returns the risk after adding a correlated failure that field studies report, provided that all failures are of
     /// single nodes. For losses that is the power outage of Cidon et al. 2013, and for quorums the rack outage of Ford
     /// et al. 2010.
-    fn with_correlated_failures(&self, kind: RiskKind, case: &QuorumCase, repairs: &Repairs) -> Option<f64> {
+    fn risk_with_correlated_failures(
+        &self,
+        kind: RiskKind,
+        case: &QuorumRequirement,
+        repairs: &RepairTimes,
+    ) -> Option<f64> {
         if !self.classes.iter().all(|class| class.failure_domain == FailureDomain::Node) {
             return None;
         }
@@ -221,16 +230,23 @@ impl<'a> Experiment<'a> {
                 ..yearly
             }
         };
-        let fault_tree = Exposure::new(&self.model, &[&self.classes[..], &[correlated]].concat(), kind, case)?;
-        Some(row::risk_of(kind, fault_tree.sum(repairs, kind, None)))
+        let fault_tree = FaultTree::new(&self.model, &[&self.classes[..], &[correlated]].concat(), kind, case)?;
+        Some(row::sum_to_risk(kind, fault_tree.sum(repairs, kind, None)))
     }
 
-    fn empty_row(&self) -> SettingRisks {
+    fn empty_result(&self) -> SettingRisks {
         let values = self.setting.values.iter().map(|value| (value.axis.clone(), value.value.label()));
-        let data = model::data(&self.setting.spec);
+        let data = model::data_bytes(&self.setting.spec);
         let setting = self.setting.number;
         let values = values.collect();
-        SettingRisks { setting, values, data, time_scale: 1.0, notes: self.notes(), ..SettingRisks::default() }
+        SettingRisks {
+            setting,
+            values,
+            data_bytes: data,
+            time_scale: 1.0,
+            notes: self.notes(),
+            ..SettingRisks::default()
+        }
     }
 
     /// Returns notes on how the estimate simplifies the scenario.
@@ -238,22 +254,22 @@ impl<'a> Experiment<'a> {
         let spec = &self.setting.spec;
         let ranges = &self.model.ranges;
         let loses_disks = self.classes.iter().any(|class| class.loses_disks);
-        let has_data = model::data(spec) > 0.0;
+        let has_data = model::data_bytes(spec) > 0.0;
         let storage: &Storage = &spec.cluster.storage;
         let default_storage: Storage = defaults();
         let has_limits = spec.network.bandwidth.0.is_some()
             || spec.network.loss.0 > 0.0
             || spec.network.links.iter().any(|link| link.bandwidth.is_some() || link.loss.is_some())
             || (&storage.read, &storage.write) != (&default_storage.read, &default_storage.write);
-        let mechanism = if self.model.replaces() { "transfer" } else { "anti_entropy" };
+        let mechanism = if self.model.replaces_nodes() { "transfer" } else { "anti_entropy" };
         let unthrottled = format!(
             "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying the data takes no time"
         );
         let has_stand_ins =
-            ranges.has_stand_ins && self.questions.iter().any(|query| query.case.quorum == Quorum::Sloppy);
+            ranges.has_stand_ins && self.queries.iter().any(|query| query.case.quorum == Quorum::Sloppy);
         let notes = [
             (loses_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
-            (loses_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),
+            (loses_disks && has_data && model::refill_rate(spec).is_none(), unthrottled.as_str()),
             (
                 loses_disks && has_data && has_limits,
                 "only the throttle and `failures.receiver_limit` pace a repair here; bandwidth, lost messages and the \
@@ -270,11 +286,11 @@ impl<'a> Experiment<'a> {
             ),
         ];
         let notes = notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note);
-        notes.chain(self.writes.as_ref().and_then(Writes::note)).map(String::from).collect()
+        notes.chain(self.write_loss.as_ref().and_then(WriteLossModel::note)).map(String::from).collect()
     }
 }
 
-fn too_many_cuts() -> InputError {
+fn too_many_cut_sets_error() -> InputError {
     let reason =
         format!("too many ways to fail (`nines` allows {MAX_OWNERS} copies and {MAX_CUT_SETS} cuts of the ring)");
     InputError::new(reason).field("cluster.replication.n").hint("use fewer copies or tokens, or a local level")

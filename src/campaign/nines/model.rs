@@ -8,10 +8,10 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use super::episode::{Account, Episode};
-use super::forcing::Draw;
-use super::quorums::Quorums;
-use super::ranges::Ranges;
+use super::episode::{Episode, EpisodeTracker};
+use super::forcing::FailureSchedule;
+use super::quorums::QuorumRequirements;
+use super::ranges::RangeTable;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Interest, Observation, Observer};
@@ -23,8 +23,8 @@ use crate::network::Config as Network;
 use crate::protocol::config::Pairs;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::NodeEvent;
-use crate::scenario::build::failures::{Scripted, with_steps};
-use crate::scenario::build::{config_or_error, run_config};
+use crate::scenario::build::failures::{ExpandedFailures, script_failures};
+use crate::scenario::build::{build_run_config, run_config};
 use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
@@ -34,72 +34,73 @@ use crate::scenario::spec::{
 };
 
 /// Periods are not shortened below this, since that would cost events and gain no accuracy.
-const PERIOD_MIN: Span = Span::from_secs(1);
+const MIN_PERIOD: Span = Span::from_secs(1);
 /// The maximum number of ranges, since each episode places and loads all of them.
-const RANGES_MAX: u32 = 1 << 18;
+const MAX_RANGES: u32 = 1 << 18;
 /// The number of events between checks for the end of the episode.
-const SLICE: u64 = 256;
+const EVENTS_PER_POLL: u64 = 256;
 
 /// A setting stripped of its clients and faults, in which repairs are simulated.
-pub struct Model<'a> {
+pub struct RepairModel<'a> {
     /// The stripped scenario, before time is scaled. Its seed determines the ring.
     pub spec: Spec,
     files: &'a Files,
-    pub ranges: Ranges,
-    pub quorums: Quorums,
+    pub ranges: RangeTable,
+    pub quorums: QuorumRequirements,
     pub name_table: NameTable,
     /// The run configuration. If disks can be lost, it includes the keys that represent the data.
     config: RunConfig,
 }
 
 /// A time-scaled setting, in which one simulated second represents `factor` real seconds.
-pub struct Scaled {
+pub struct TimeScaledSetting {
     spec: Spec,
     factor: f64,
     precomputed: Arc<Precomputed>,
 }
 
-impl<'a> Model<'a> {
+impl<'a> RepairModel<'a> {
     /// Builds the model of a setting.
     ///
     /// # Errors
     /// Fails if the setting cannot be turned into a run, or `nines` does not support its ring.
-    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<Model<'a>, InputError> {
+    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<RepairModel<'a>, InputError> {
         if spec.cluster.ring == Ring::Modulo {
             return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
         }
         let original_spec = spec;
-        let spec = idle(spec, seed);
-        let mut config = config_or_error(&spec, seed, files)?;
+        let spec = strip_workload(spec, seed);
+        let mut config = build_run_config(&spec, seed, files)?;
         let layout = config.layout();
-        if layout.segments() > RANGES_MAX {
-            let reason = format!("{} ranges (`nines` allows at most {RANGES_MAX})", layout.segments());
+        if layout.segments() > MAX_RANGES {
+            let reason = format!("{} ranges (`nines` allows at most {MAX_RANGES})", layout.segments());
             return Err(InputError::new(reason).field("cluster.ring"));
         }
-        let ranges = Ranges::new(&layout, data(&spec) > 0.0);
+        let ranges = RangeTable::new(&layout, data_bytes(&spec) > 0.0);
         if spec.failures.as_ref().is_some_and(Failures::loses_disks) {
-            (config.keys, config.texts) = ranges.keys();
+            (config.keys, config.texts) = ranges.build_keys();
             config.precomputed = Arc::new(Precomputed::of(&config));
         }
-        let quorums = Quorums::new(original_spec, &config, &ranges)?;
-        Ok(Model { quorums, name_table: NameTable::of(&spec), spec, files, ranges, config })
+        let quorums = QuorumRequirements::new(original_spec, &config, &ranges)?;
+        Ok(RepairModel { quorums, name_table: NameTable::of(&spec), spec, files, ranges, config })
     }
 
     /// Returns whether failed nodes are replaced by new ones.
-    pub fn replaces(&self) -> bool {
-        self.spec.failures.as_ref().is_some_and(Failures::replaces)
+    pub fn replaces_nodes(&self) -> bool {
+        self.spec.failures.as_ref().is_some_and(Failures::replaces_nodes)
     }
 
     /// Estimates the time to refill a node in real nanoseconds, assuming one source that sends at its throttle.
-    pub fn guessed_copy_time(&self) -> f64 {
-        let node_bytes = data(&self.spec) * self.ranges.copies() as f64 / self.ranges.members.len() as f64;
+    pub fn estimate_copy_time(&self) -> f64 {
+        let node_bytes =
+            data_bytes(&self.spec) * self.ranges.replication_factor() as f64 / self.ranges.members.len() as f64;
         let cluster = &self.spec.cluster;
         let gossip = cluster.membership.gossip_every.0.map_or(0, |every| every.0);
         let mut waits = gossip as f64 + self.repair_period() * self.rounds_per_cycle();
-        if self.replaces() {
+        if self.replaces_nodes() {
             waits += (cluster.membership.replacement_wait + cluster.transfer.wait).0 as f64;
         }
-        throttle(&self.spec).map_or(0.0, |throttle| node_bytes / throttle * 1e9) + waits
+        refill_rate(&self.spec).map_or(0.0, |throttle| node_bytes / throttle * 1e9) + waits
     }
 
     fn repair_period(&self) -> f64 {
@@ -111,25 +112,25 @@ impl<'a> Model<'a> {
         if self.spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.pairs != Pairs::OneRange) {
             return 1.0;
         }
-        let copies = self.ranges.copies();
+        let copies = self.ranges.replication_factor();
         ((self.ranges.all.len() * copies * (copies - 1)) as f64 / self.ranges.members.len() as f64).max(1.0)
     }
 
     /// Returns the largest time scale at which the minimum period lengthens a copy by at most a tenth.
-    pub fn factor_max(&self, copy_time: f64) -> f64 {
-        self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / PERIOD_MIN.0 as f64
+    pub fn max_time_scale(&self, copy_time: f64) -> f64 {
+        self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / MIN_PERIOD.0 as f64
     }
 
     /// Scales the setting so that one second represents `factor` seconds, and sources are `slowdown` times slower.
-    pub fn scaled(&self, factor: f64, slowdown: f64) -> Scaled {
+    pub fn scale_time(&self, factor: f64, slowdown: f64) -> TimeScaledSetting {
         let mut spec = self.spec.clone();
-        let data = data(&spec);
-        let rate = match throttle(&spec) {
-            Some(rate) if data > 0.0 => Some(rate / slowdown * factor * self.ranges.bytes() / data),
+        let data = data_bytes(&spec);
+        let rate = match refill_rate(&spec) {
+            Some(rate) if data > 0.0 => Some(rate / slowdown * factor * self.ranges.total_bytes() / data),
             _ => None,
         };
         let wait = |wait: Span| Span((wait.0 as f64 / factor) as u64);
-        let period = |period: Span| wait(period).max(period.min(PERIOD_MIN));
+        let period = |period: Span| wait(period).max(period.min(MIN_PERIOD));
         let cluster = &mut spec.cluster;
         cluster.membership.replacement_wait = wait(cluster.membership.replacement_wait);
         cluster.transfer.wait = wait(cluster.transfer.wait);
@@ -147,12 +148,18 @@ impl<'a> Model<'a> {
         }
         let mut config = self.config.clone();
         scale_network(&mut config.network, factor);
-        Scaled { spec, factor, precomputed: Arc::new(Precomputed::of(&config)) }
+        TimeScaledSetting { spec, factor, precomputed: Arc::new(Precomputed::of(&config)) }
     }
 
     /// Simulates an episode, stopping early if `is_stopped` returns true.
-    pub fn episode(&self, scaled: &Scaled, schedule: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
-        let Scripted { mut spec, slots, .. } = with_steps(&scaled.spec, &schedule.failures, Span::MAX);
+    pub fn simulate_episode(
+        &self,
+        scaled: &TimeScaledSetting,
+        schedule: &FailureSchedule,
+        seed: u64,
+        is_stopped: &dyn Fn() -> bool,
+    ) -> Episode {
+        let ExpandedFailures { mut spec, slots, .. } = script_failures(&scaled.spec, &schedule.failures, Span::MAX);
         spec.duration = Some(schedule.horizon);
         let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
         scale_network(&mut config.network, scaled.factor);
@@ -164,18 +171,18 @@ impl<'a> Model<'a> {
         config.precomputed = Arc::clone(&scaled.precomputed);
         let is_finished = Cell::new(false);
         let mut observer = EpisodeObserver {
-            account: Account::new(&self.ranges, schedule),
+            tracker: EpisodeTracker::new(&self.ranges, schedule),
             serving: (0..self.ranges.owned.len()).collect(),
             is_up: vec![true; slots.len()],
             slots,
-            is_over: &is_finished,
+            is_finished: &is_finished,
         };
         {
             let mut observers: [&mut dyn Observer; 1] = [&mut observer];
             let mut simulation = Simulation::new(&config, &mut observers);
-            while simulation.steps(SLICE) && !is_finished.get() && !is_stopped() {}
+            while simulation.steps(EVENTS_PER_POLL) && !is_finished.get() && !is_stopped() {}
         }
-        observer.account.finish()
+        observer.tracker.finish()
     }
 }
 
@@ -195,22 +202,25 @@ fn scale_network(network: &mut Network, factor: f64) {
 }
 
 /// Returns the size of one copy of all data, in bytes.
-pub fn data(spec: &Spec) -> f64 {
+pub fn data_bytes(spec: &Spec) -> f64 {
     spec.cluster.data.or(spec.failures.as_ref().and_then(|failures| failures.data)).map_or(0.0, |size| size.0 as f64)
 }
 
 /// Returns the rate at which one source refills a node, in bytes per second: the lower of its throttle and the
 /// receiver's limit.
-pub fn throttle(spec: &Spec) -> Option<f64> {
+pub fn refill_rate(spec: &Spec) -> Option<f64> {
     let failures = spec.failures.as_ref()?;
-    let throttle =
-        if failures.replaces() { spec.cluster.transfer.throttle } else { spec.cluster.anti_entropy.as_on()?.throttle };
+    let throttle = if failures.replaces_nodes() {
+        spec.cluster.transfer.throttle
+    } else {
+        spec.cluster.anti_entropy.as_on()?.throttle
+    };
     throttle.into_iter().chain(failures.receiver_limit).reduce(f64::min)
 }
 
 /// Strips a setting of its clients and faults, of mechanisms that do nothing without writes, and of limits that would
 /// apply to the simulated keys instead of the real data.
-fn idle(spec: &Spec, seed: u64) -> Spec {
+fn strip_workload(spec: &Spec, seed: u64) -> Spec {
     let mut spec = Spec {
         warmup: Span::ZERO,
         duration: None,
@@ -234,7 +244,7 @@ fn idle(spec: &Spec, seed: u64) -> Spec {
     let Cluster { storage, hints, anti_entropy, detector, membership, .. } = &mut spec.cluster;
     *storage = defaults();
     *hints = Mechanism::Off;
-    if spec.failures.as_ref().is_some_and(Failures::replaces) {
+    if spec.failures.as_ref().is_some_and(Failures::replaces_nodes) {
         // A transfer leaves nothing to repair, and times its sources out by itself.
         *anti_entropy = Mechanism::Off;
         *detector = quiet_detector();
@@ -250,32 +260,32 @@ pub fn quiet_detector() -> Detector {
 }
 
 fn is_between_nodes(link: &Link) -> bool {
-    fn names_nodes(select: &Select) -> bool {
+    fn selects_nodes(select: &Select) -> bool {
         match select {
             Select::Client(_) | Select::Clients | Select::Replicas(_) => false,
-            Select::Some(_, inner) => names_nodes(inner),
+            Select::Some(_, inner) => selects_nodes(inner),
             Select::Node(_) | Select::All | Select::Rack(_) | Select::Region(_) => true,
         }
     }
-    link.between.iter().flatten().chain(&link.from).chain(&link.to).flat_map(|end| &end.0).all(names_nodes)
+    link.between.iter().flatten().chain(&link.from).chain(&link.to).flat_map(|end| &end.0).all(selects_nodes)
 }
 
 /// An observer that forwards a run's events to the `EpisodeTracker`.
 struct EpisodeObserver<'a> {
-    account: Account<'a>,
+    tracker: EpisodeTracker<'a>,
     /// For each node, its slot: the index of the initial member that it is or replaces.
     slots: Vec<usize>,
     /// For each slot, the node that currently occupies it in the ring.
     serving: Vec<usize>,
     is_up: Vec<bool>,
-    is_over: &'a Cell<bool>,
+    is_finished: &'a Cell<bool>,
 }
 
 impl EpisodeObserver<'_> {
-    fn set_up(&mut self, now: Span, node: usize, is_up: bool) {
+    fn set_node_up(&mut self, now: Span, node: usize, is_up: bool) {
         self.is_up[node] = is_up;
         let slot = self.slots[node];
-        self.account.set_serving(now, slot, self.is_up[self.serving[slot]]);
+        self.tracker.set_serving(now, slot, self.is_up[self.serving[slot]]);
     }
 }
 
@@ -288,12 +298,12 @@ impl Observer for EpisodeObserver<'_> {
         let now = Span(now.0);
         match *observation {
             Observation::Node { node, note: NodeEvent::Applied { key, .. }, .. } => {
-                self.account.on_copy(now, self.slots[node.index()], key.0);
+                self.tracker.on_copy(now, self.slots[node.index()], key.0);
             }
-            Observation::Down { node, .. } => self.set_up(now, node.index(), false),
-            Observation::Up { node, .. } => self.set_up(now, node.index(), true),
+            Observation::Down { node, .. } => self.set_node_up(now, node.index(), false),
+            Observation::Up { node, .. } => self.set_node_up(now, node.index(), true),
             Observation::DataLost { node, crash: Some(DiskFate::Lost), .. } => {
-                self.account.on_disk_lost(now, self.slots[node.index()]);
+                self.tracker.on_disk_lost(now, self.slots[node.index()]);
             }
             // A replacement starts serving as soon as any node has it in its ring.
             Observation::Placed { placement, .. } => {
@@ -301,12 +311,12 @@ impl Observer for EpisodeObserver<'_> {
                     let slot = self.slots[node];
                     if node > self.serving[slot] && placement.ring.is_member(NodeId(node as u32)) {
                         self.serving[slot] = node;
-                        self.account.set_serving(now, slot, self.is_up[node]);
+                        self.tracker.set_serving(now, slot, self.is_up[node]);
                     }
                 }
             }
             _ => return,
         }
-        self.is_over.set(self.account.is_over());
+        self.is_finished.set(self.tracker.is_finished());
     }
 }

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use super::ranges::Ranges;
+use super::ranges::RangeTable;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::RiskKind;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Level, Quota, Scope};
 use crate::scenario::input_error::InputError;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Among, ClientGroup, Location, Reach, Routing, Spec};
 
 /// The quorum requirement of some clients' reads or writes.
 #[derive(Clone, Debug)]
-pub struct QuorumCase {
+pub struct QuorumRequirement {
     /// The first client group with this requirement; `None` if no group sends such requests.
     pub group: Option<String>,
     /// The required responses for a coordinator in each region that sends requests, in equal shares. Holds a single
@@ -26,19 +26,19 @@ pub struct QuorumCase {
 }
 
 #[derive(Clone, Debug)]
-pub struct Quorums {
+pub struct QuorumRequirements {
     /// The region of each node.
     pub regions: Vec<u32>,
     /// The requirements of reads, of writes, and of keeping at least one copy.
-    cases: [Vec<QuorumCase>; 3],
+    cases: [Vec<QuorumRequirement>; 3],
 }
 
-impl Quorums {
+impl QuorumRequirements {
     /// Derives the requirements from the clients in `spec`. `config` describes the cluster without clients.
     ///
     /// # Errors
     /// Fails if a level cannot be met even while all nodes are up.
-    pub fn new(spec: &Spec, config: &RunConfig, ranges: &Ranges) -> Result<Quorums, InputError> {
+    pub fn new(spec: &Spec, config: &RunConfig, ranges: &RangeTable) -> Result<QuorumRequirements, InputError> {
         if let Some(group) = spec.clients.iter().find(|group| group.levels.is_some()) {
             let reason =
                 format!("clients.{}.levels: nines need a fixed R and W, and here a policy chooses them", group.name);
@@ -50,30 +50,31 @@ impl Quorums {
         let name_table = NameTable::of(spec);
 
         let build_cases = |for_writes: bool| {
-            let mut groups: Vec<_> = spec.clients.iter().filter(|group| sends(group, for_writes)).map(Some).collect();
+            let mut groups: Vec<_> =
+                spec.clients.iter().filter(|group| sends_requests(group, for_writes)).map(Some).collect();
             if groups.is_empty() {
                 groups.push(None);
             }
-            let mut cases: Vec<QuorumCase> = Vec::new();
+            let mut cases: Vec<QuorumRequirement> = Vec::new();
             for group in groups {
-                let case = case_of(spec, &name_table, ranges, &owner_regions, group, for_writes);
-                if cases.iter().any(|existing| existing.is_like(&case)) {
+                let case = build_requirement(spec, &name_table, ranges, &owner_regions, group, for_writes);
+                if cases.iter().any(|existing| existing.is_equivalent(&case)) {
                     continue;
                 }
-                if case.levels.iter().flatten().any(|quota| is_unmet(quota, ranges, &regions)) {
-                    return Err(unmet(group, for_writes));
+                if case.levels.iter().flatten().any(|quota| is_unsatisfiable(quota, ranges, &regions)) {
+                    return Err(unsatisfiable_level_error(group, for_writes));
                 }
                 cases.push(case);
             }
             Ok(cases)
         };
         let levels = vec![vec![Quota { count: 1, region: None, scope: Scope::Any }]];
-        let last_copy = QuorumCase { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
-        Ok(Quorums { cases: [build_cases(false)?, build_cases(true)?, vec![last_copy]], regions })
+        let last_copy = QuorumRequirement { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
+        Ok(QuorumRequirements { cases: [build_cases(false)?, build_cases(true)?, vec![last_copy]], regions })
     }
 
     /// Returns the distinct requirements that apply to a kind of risk.
-    pub fn cases(&self, kind: RiskKind) -> &[QuorumCase] {
+    pub fn cases(&self, kind: RiskKind) -> &[QuorumRequirement] {
         match kind {
             RiskKind::Reads | RiskKind::ReadOutages => &self.cases[0],
             RiskKind::Writes | RiskKind::WriteOutages => &self.cases[1],
@@ -82,26 +83,26 @@ impl Quorums {
     }
 }
 
-impl QuorumCase {
-    fn is_like(&self, other: &QuorumCase) -> bool {
+impl QuorumRequirement {
+    fn is_equivalent(&self, other: &QuorumRequirement) -> bool {
         (&self.levels, self.quorum, self.skips_owners) == (&other.levels, other.quorum, other.skips_owners)
     }
 
     /// Returns whether a single owner in any region is enough.
-    pub fn needs_one_of_all(&self) -> bool {
+    pub fn needs_single_owner(&self) -> bool {
         self.levels.iter().flatten().all(|quota| quota.count == 1 && quota.region.is_none())
     }
 }
 
-fn unmet(group: Option<&ClientGroup>, for_writes: bool) -> InputError {
+fn unsatisfiable_level_error(group: Option<&ClientGroup>, for_writes: bool) -> InputError {
     let parent_path = group
-        .filter(|group| has_own_quorum(for_writes, group))
+        .filter(|group| overrides_quorum(for_writes, group))
         .map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
     let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot estimate its availability";
     InputError::new(reason).field(format!("{parent_path}.{}", if for_writes { "w" } else { "r" }))
 }
 
-fn has_own_quorum(for_writes: bool, group: &ClientGroup) -> bool {
+fn overrides_quorum(for_writes: bool, group: &ClientGroup) -> bool {
     if for_writes {
         group.w.is_some() || group.write_level.is_some()
     } else {
@@ -109,12 +110,17 @@ fn has_own_quorum(for_writes: bool, group: &ClientGroup) -> bool {
     }
 }
 
-fn sends(group: &ClientGroup, for_writes: bool) -> bool {
+fn sends_requests(group: &ClientGroup, for_writes: bool) -> bool {
     if for_writes { group.writes() } else { group.reads() }
 }
 
 /// Returns the regions of a group's coordinators, or `None` if they may be anywhere.
-fn coordinators(spec: &Spec, name_table: &NameTable, group: &ClientGroup, for_writes: bool) -> Option<BTreeSet<u32>> {
+fn coordinator_regions(
+    spec: &Spec,
+    name_table: &NameTable,
+    group: &ClientGroup,
+    for_writes: bool,
+) -> Option<BTreeSet<u32>> {
     let region_index =
         |name: &str| name_table.regions.iter().position(|region| region == name).map(|index| index as u32);
     let is_forwarded = for_writes && spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted;
@@ -141,38 +147,38 @@ fn coordinators(spec: &Spec, name_table: &NameTable, group: &ClientGroup, for_wr
 }
 
 /// Builds the requirement for a group's reads or writes. `owner_regions` lists the regions that own data.
-fn case_of(
+fn build_requirement(
     spec: &Spec,
     name_table: &NameTable,
-    ranges: &Ranges,
+    ranges: &RangeTable,
     owner_regions: &BTreeSet<u32>,
     group: Option<&ClientGroup>,
     for_writes: bool,
-) -> QuorumCase {
-    let replicas = Replicas::of(spec, name_table);
-    let overrides = group.map_or_else(QuorumOverride::default, QuorumOverride::of_group);
-    let responses = replicas.answers(overrides)[usize::from(for_writes)];
+) -> QuorumRequirement {
+    let replicas = ReplicationFactors::new(spec, name_table);
+    let overrides = group.map_or_else(QuorumOverride::default, QuorumOverride::from_group);
+    let responses = replicas.required_responses(overrides)[usize::from(for_writes)];
     let level = responses.level.unwrap_or(Level::single(Count::Number(responses.count as u8), Scope::Any));
     let region_quotas = |&region: &u32| {
-        let quotas = level.quotas(replicas.copies(overrides.n), region).into_iter();
+        let quotas = level.quotas(replicas.replica_counts(overrides.n), region).into_iter();
         let is_narrower = |region: &u32| owner_regions.iter().any(|other| other != region);
         let owner_quotas = quotas.filter(|quota| quota.scope != Scope::HintsToo);
         owner_quotas.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
     };
-    let regions = group.and_then(|group| coordinators(spec, name_table, group, for_writes));
+    let regions = group.and_then(|group| coordinator_regions(spec, name_table, group, for_writes));
     let regions = regions.map(|regions| &regions & owner_regions).filter(|regions| !regions.is_empty());
     let mut levels: Vec<Vec<Quota>> = regions.as_ref().unwrap_or(owner_regions).iter().map(region_quotas).collect();
     levels.dedup();
-    QuorumCase {
+    QuorumRequirement {
         group: group.map(|group| group.name.to_string()),
         levels,
         quorum: overrides.quorum.unwrap_or(spec.cluster.replication.quorum),
-        skips_owners: overrides.n.is_some_and(|n| (n as usize) < ranges.copies()),
+        skips_owners: overrides.n.is_some_and(|n| (n as usize) < ranges.replication_factor()),
     }
 }
 
 /// Returns whether some range has too few owners for a quota, even while all nodes are up.
-fn is_unmet(quota: &Quota, ranges: &Ranges, regions: &[u32]) -> bool {
+fn is_unsatisfiable(quota: &Quota, ranges: &RangeTable, regions: &[u32]) -> bool {
     let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
     ranges.sets.iter().any(|set| set.votes.iter().filter(counts).count() < quota.count as usize)
 }

@@ -15,7 +15,7 @@ use crate::ring::Layout;
 /// The minimum number of pieces of the ring per member.
 const PIECES_PER_MEMBER: f64 = 4.0;
 /// The size of the largest piece, in steps of `STEP_BYTES`.
-const STEPS: f64 = 32.0;
+const MAX_PIECE_STEPS: f64 = 32.0;
 /// The unit of piece sizes. It is large compared with a key's headers.
 const STEP_BYTES: usize = 512;
 /// The approximate overhead of a key in a batch, besides its value.
@@ -29,7 +29,7 @@ pub struct OwnerSet {
     /// The owners, each repeated as often as its response counts, since a node may have several vnodes of a range.
     pub votes: Vec<usize>,
     /// The fraction of all data that this set owns.
-    pub share: f64,
+    pub data_fraction: f64,
 }
 
 /// A part of the ring with one preference list.
@@ -40,26 +40,26 @@ pub struct KeyRange {
     /// The first node of its preference list.
     pub primary: usize,
     /// The fraction of all data in this range.
-    pub share: f64,
+    pub data_fraction: f64,
     pub position: u128,
     pub keys: std::ops::Range<u32>,
 }
 
 /// A key that represents part of a range.
 #[derive(Clone, Copy, Debug)]
-pub struct Sample {
+pub struct SampleKey {
     pub range: usize,
     /// The fraction of all data that is lost with this key.
-    pub share: f64,
+    pub data_fraction: f64,
     pub bytes: usize,
 }
 
 #[derive(Clone, Debug)]
-pub struct Ranges {
+pub struct RangeTable {
     pub all: Vec<KeyRange>,
     pub sets: Vec<OwnerSet>,
     /// Indexed by key.
-    pub samples: Vec<Sample>,
+    pub sample_keys: Vec<SampleKey>,
     /// For each node, the ranges that it owns.
     pub owned: Vec<Vec<usize>>,
     /// Indices of the initial members.
@@ -68,9 +68,9 @@ pub struct Ranges {
     pub has_stand_ins: bool,
 }
 
-impl Ranges {
+impl RangeTable {
     /// Builds the ranges of the initial ring. Unless `has_data`, each range has a single empty key.
-    pub fn new(layout: &Layout, has_data: bool) -> Ranges {
+    pub fn new(layout: &Layout, has_data: bool) -> RangeTable {
         let members = &layout.config().initial_members;
         let ring = layout.initial_ring(members);
         let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
@@ -87,15 +87,15 @@ impl Ranges {
                 let pieces = (share / largest_piece).ceil().max(1.0);
                 let share = share / pieces;
                 let last = pieces as usize;
-                let bytes = (share / largest_piece * STEPS).round() as usize * STEP_BYTES;
+                let bytes = (share / largest_piece * MAX_PIECE_STEPS).round() as usize * STEP_BYTES;
                 // On average, half of the piece in transit has already arrived.
-                samples.extend((0..=last).map(|key| Sample {
+                samples.extend((0..=last).map(|key| SampleKey {
                     range,
-                    share: if key == 0 || key == last { share / 2.0 } else { share },
+                    data_fraction: if key == 0 || key == last { share / 2.0 } else { share },
                     bytes: if key == last { 0 } else { bytes },
                 }));
             } else {
-                samples.push(Sample { range, share, bytes: 0 });
+                samples.push(SampleKey { range, data_fraction: share, bytes: 0 });
             }
             let mut votes: Vec<usize> =
                 ring.votes_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
@@ -108,19 +108,26 @@ impl Ranges {
             }
             let set = *set_indices.entry(votes.clone()).or_insert(sets.len());
             if set == sets.len() {
-                sets.push(OwnerSet { owners, votes, share: 0.0 });
+                sets.push(OwnerSet { owners, votes, data_fraction: 0.0 });
             }
-            sets[set].share += share;
+            sets[set].data_fraction += share;
             all.push(KeyRange {
                 set,
                 primary,
-                share,
+                data_fraction: share,
                 position: layout.middle_of(segment),
                 keys: first_key..samples.len() as u32,
             });
         }
         let has_stand_ins = members.len() > sets[0].votes.len() || layout.config().has_vnodes();
-        Ranges { all, sets, has_stand_ins, samples, owned, members: members.iter().map(|node| node.index()).collect() }
+        RangeTable {
+            all,
+            sets,
+            has_stand_ins,
+            sample_keys: samples,
+            owned,
+            members: members.iter().map(|node| node.index()).collect(),
+        }
     }
 
     /// Returns the owners of the range with this index.
@@ -129,27 +136,27 @@ impl Ranges {
     }
 
     /// Returns, for each node, the fraction of all data that it stores.
-    pub fn shares(&self) -> Vec<f64> {
-        self.owned.iter().map(|owned| owned.iter().map(|&range| self.all[range].share).sum()).collect()
+    pub fn node_data_fractions(&self) -> Vec<f64> {
+        self.owned.iter().map(|owned| owned.iter().map(|&range| self.all[range].data_fraction).sum()).collect()
     }
 
     /// Returns the number of replicas per key.
-    pub fn copies(&self) -> usize {
+    pub fn replication_factor(&self) -> usize {
         self.sets[0].votes.len()
     }
 
     /// Returns the size of one copy of all keys, as a throttle counts it.
-    pub fn bytes(&self) -> f64 {
-        self.samples.iter().map(|sample| (sample.bytes + HEADER_BYTES) as f64).sum()
+    pub fn total_bytes(&self) -> f64 {
+        self.sample_keys.iter().map(|sample| (sample.bytes + HEADER_BYTES) as f64).sum()
     }
 
     /// Builds the keys of a run and their values. The keys of a range share one ring position, so that the tokens of
     /// spare nodes do not separate them and they are transferred in order.
-    pub fn keys(&self) -> (KnownKeys, Vec<String>) {
+    pub fn build_keys(&self) -> (KnownKeys, Vec<String>) {
         let mut keys = KnownKeys::default();
         let mut by_size = BTreeMap::<usize, Vec<KeyId>>::new();
-        keys.add_counted("k", self.samples.len() as u32);
-        for (sample, key) in self.samples.iter().zip((0..).map(KeyId)) {
+        keys.add_counted("k", self.sample_keys.len() as u32);
+        for (sample, key) in self.sample_keys.iter().zip((0..).map(KeyId)) {
             keys.put(key, Place::At(self.all[sample.range].position));
             by_size.entry(sample.bytes).or_default().push(key);
         }

@@ -1,7 +1,7 @@
 //! The estimated risks of a setting, with their biases and caveats.
 
-use super::check::Check;
-use super::sum::Estimate;
+use super::check::CrossCheck;
+use super::sum::AnalyticEstimate;
 use crate::campaign::runs::status::Status;
 use crate::kernel::math;
 use crate::kernel::time::Span;
@@ -45,7 +45,7 @@ pub struct Cause {
 }
 
 impl Risk {
-    pub(super) fn exactly(value: f64) -> Risk {
+    pub(super) fn from_value(value: f64) -> Risk {
         Risk { value, low: value, high: value, bias: None }
     }
 
@@ -71,7 +71,7 @@ fn nines(probability: f64) -> f64 {
 }
 
 /// Converts a sum over cut sets into a risk: a probability, a yearly count or a fraction of time, depending on `kind`.
-pub(super) fn risk_of(kind: RiskKind, sum: f64) -> f64 {
+pub(super) fn sum_to_risk(kind: RiskKind, sum: f64) -> f64 {
     match kind {
         _ if kind.is_loss() => -math::exp_m1(-sum),
         _ if kind.is_count() => sum,
@@ -81,14 +81,14 @@ pub(super) fn risk_of(kind: RiskKind, sum: f64) -> f64 {
 
 /// The outcome of estimating one risk.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub enum Finding {
+pub enum RiskOutcome {
     /// The risk cannot occur: no disk fails, or writes need no owner.
     #[default]
     Impossible,
     /// The estimate cannot be trusted.
     Inconclusive,
     /// The estimate can be trusted.
-    Known(Risk),
+    Estimated(Risk),
 }
 
 /// The results of one setting.
@@ -99,11 +99,11 @@ pub struct SettingRisks {
     /// The name of each sweep axis, with its value in this setting.
     pub values: Vec<(String, String)>,
     /// The outcome for each risk. This and the next three fields are indexed by [`RiskKind`].
-    pub findings: [Finding; RiskKind::ALL.len()],
+    pub outcomes: [RiskOutcome; RiskKind::ALL.len()],
     /// The main cause of each risk, if there are several kinds of failure.
     pub causes: [Option<Cause>; RiskKind::ALL.len()],
     /// The reason why each estimate may be too low, if any.
-    pub too_low: [Option<&'static str>; RiskKind::ALL.len()],
+    pub underestimate_reasons: [Option<&'static str>; RiskKind::ALL.len()],
     /// Whether each estimate may be too low by any factor, in which case it cannot satisfy a bound.
     pub is_only_lower_bound: [bool; RiskKind::ALL.len()],
     /// The expected number of losses per year.
@@ -111,27 +111,27 @@ pub struct SettingRisks {
     /// The mean fraction of the data destroyed by one loss.
     pub loss_size: Option<f64>,
     /// The size of one copy of all data in bytes; 0 if the scenario does not specify it.
-    pub data: f64,
+    pub data_bytes: f64,
     /// The mean time from the failure of a disk until all copies are restored.
     pub repair_time: Option<Span>,
     /// The risks of any loss, of reads and of writes after adding typical correlated failures. Set only if all failures
     /// are of single nodes.
-    pub independence: [Option<f64>; 3],
-    pub check: Option<Check>,
+    pub correlated_risks: [Option<f64>; 3],
+    pub cross_check: Option<CrossCheck>,
     /// The number of real seconds per simulated second.
     pub time_scale: f64,
     /// The reasons why estimates are inconclusive.
-    pub doubts: Vec<String>,
+    pub inconclusive_reasons: Vec<String>,
     /// Further caveats about the estimates.
     pub notes: Vec<String>,
     /// A scenario that demonstrates the most likely loss.
-    pub story: Option<Spec>,
+    pub loss_scenario: Option<Spec>,
 }
 
 impl SettingRisks {
     /// Returns `Inconclusive` if any estimate cannot be trusted, and `Passed` otherwise.
     pub fn status(&self) -> Status {
-        if self.doubts.is_empty() { Status::Passed } else { Status::Inconclusive }
+        if self.inconclusive_reasons.is_empty() { Status::Passed } else { Status::Inconclusive }
     }
 
     pub fn worst_status(rows: &[SettingRisks]) -> Status {
@@ -140,39 +140,42 @@ impl SettingRisks {
 
     /// Returns the estimate of a risk, if there is a trustworthy one.
     pub fn risk(&self, kind: RiskKind) -> Option<Risk> {
-        match self.findings[kind as usize] {
-            Finding::Known(risk) => Some(risk),
-            Finding::Impossible | Finding::Inconclusive => None,
+        match self.outcomes[kind as usize] {
+            RiskOutcome::Estimated(risk) => Some(risk),
+            RiskOutcome::Impossible | RiskOutcome::Inconclusive => None,
         }
     }
 
     /// Returns the distinct reasons why estimates may be too low.
-    pub fn biases(&self) -> Vec<String> {
-        let distinct =
-            self.too_low.iter().enumerate().filter(|(index, reason)| !self.too_low[..*index].contains(reason));
+    pub fn bias_notes(&self) -> Vec<String> {
+        let distinct = self
+            .underestimate_reasons
+            .iter()
+            .enumerate()
+            .filter(|(index, reason)| !self.underestimate_reasons[..*index].contains(reason));
         distinct.filter_map(|(_, reason)| reason.map(String::from)).collect()
     }
 
     /// Returns all caveats, for a report that shows only this setting.
     pub fn all_notes(&self) -> Vec<String> {
-        [self.biases(), self.notes.clone(), Vec::from_iter(independence(std::slice::from_ref(self)))].concat()
+        [self.bias_notes(), self.notes.clone(), Vec::from_iter(independence_note(std::slice::from_ref(self)))].concat()
     }
 
-    pub(super) fn add(&mut self, estimate: Estimate) {
-        let Estimate {
+    pub(super) fn record_estimate(&mut self, estimate: AnalyticEstimate) {
+        let AnalyticEstimate {
             kind,
             sum,
             cause,
             has_several_causes,
             is_upper_bound,
-            too_low: underestimate_reason,
+            underestimate_reason,
             is_only_lower_bound,
-            doubt: inconclusive_reason,
+            inconclusive_reason,
         } = estimate;
         if let Some(inconclusive_reason) = inconclusive_reason {
-            self.findings[kind as usize] = Finding::Inconclusive;
-            if self.doubts.is_empty() {
-                self.doubts.push(inconclusive_reason.into());
+            self.outcomes[kind as usize] = RiskOutcome::Inconclusive;
+            if self.inconclusive_reasons.is_empty() {
+                self.inconclusive_reasons.push(inconclusive_reason.into());
             }
             if kind == RiskKind::AnyLoss {
                 self.losses_per_year = None;
@@ -181,18 +184,19 @@ impl SettingRisks {
             return;
         }
         let bias = underestimate_reason.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
-        self.findings[kind as usize] = Finding::Known(Risk { bias, ..Risk::exactly(risk_of(kind, sum)) });
+        self.outcomes[kind as usize] =
+            RiskOutcome::Estimated(Risk { bias, ..Risk::from_value(sum_to_risk(kind, sum)) });
         self.causes[kind as usize] = has_several_causes.then_some(cause);
-        self.too_low[kind as usize] = underestimate_reason;
+        self.underestimate_reasons[kind as usize] = underestimate_reason;
         self.is_only_lower_bound[kind as usize] = is_only_lower_bound;
     }
 }
 
 /// Returns a note on how many nines these settings would lose to typical correlated failures.
-pub fn independence(rows: &[SettingRisks]) -> Option<String> {
-    let burst = nines_lost(rows, &[(0, RiskKind::AnyLoss)])
+pub fn independence_note(rows: &[SettingRisks]) -> Option<String> {
+    let burst = format_nines_lost(rows, &[(0, RiskKind::AnyLoss)])
         .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
-    let racks = nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
+    let racks = format_nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
         .map(|cost| format!("an hour's outage of each rack in ten years would cost {cost} nines of availability"));
     let costs: Vec<String> = burst.into_iter().chain(racks).collect();
     if costs.is_empty() {
@@ -219,21 +223,22 @@ pub fn distinct_messages(rows: &[SettingRisks], texts: impl Fn(&SettingRisks) ->
     messages.into_iter().map(line).collect()
 }
 
-pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
+pub const NEAR_LIMIT_MESSAGE: &str = "the sum may be too low, and is near the limit";
 
 /// Returns the safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
 /// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
-pub fn margin(kind: RiskKind) -> f64 {
+pub fn safety_factor(kind: RiskKind) -> f64 {
     if kind.is_loss() { 3.0 } else { 10.0 }
 }
 
 /// Formats the range, over all rows, of the most nines that any of `risks` would lose. Each risk comes with its index
 /// in `SettingRisks::correlated_risks`.
-fn nines_lost(rows: &[SettingRisks], risks: &[(usize, RiskKind)]) -> Option<String> {
+fn format_nines_lost(rows: &[SettingRisks], risks: &[(usize, RiskKind)]) -> Option<String> {
     let mut costs = Vec::new();
     for row in rows {
-        let lost =
-            risks.iter().filter_map(|&(index, kind)| Some(row.risk(kind)?.nines() - nines(row.independence[index]?)));
+        let lost = risks
+            .iter()
+            .filter_map(|&(index, kind)| Some(row.risk(kind)?.nines() - nines(row.correlated_risks[index]?)));
         if let Some(max) = lost.filter(|lost| lost.is_finite()).reduce(f64::max) {
             costs.push(max.max(0.0));
         }

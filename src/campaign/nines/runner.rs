@@ -7,16 +7,16 @@ use crate::campaign::runs::abort::Abort;
 use crate::kernel::rng::{Purpose, Stream};
 
 /// The first random stream ID for episodes, above those that `chaos` and the failures of ordinary runs use.
-const STREAMS: u64 = 1 << 60;
+const STREAM_ID_BASE: u64 = 1 << 60;
 
 /// The maximum number of episodes per setting.
-pub const BUDGET_MAX: u64 = 1 << 32;
+pub const MAX_EPISODES: u64 = 1 << 32;
 
 /// Options for checking the analytic estimate with simulated episodes.
 #[derive(Clone, Copy, Debug)]
-pub struct Goal {
+pub struct EpisodeOptions {
     /// Whether to simulate episodes at all.
-    pub has_check: bool,
+    pub simulate_episodes: bool,
     /// The target half-width of the 95 % interval, relative to the value.
     pub precision: f64,
     /// The maximum number of episodes per setting.
@@ -26,7 +26,7 @@ pub struct Goal {
 }
 
 /// An executor of episodes, sequential or parallel.
-pub trait Runner: Sync {
+pub trait EpisodeRunner: Sync {
     /// Calls `episode` for each of `numbers`, and returns the results in order.
     ///
     /// # Errors
@@ -38,6 +38,6 @@ pub trait Runner: Sync {
 }
 
 /// Returns the random stream of an episode. Series 0 is for the pilots, which measure repair times.
-pub(super) fn stream(seed: u64, series: u64, episode: u64) -> Stream {
-    Stream::new(seed, Purpose::Chaos, STREAMS | series << 40 | episode)
+pub(super) fn episode_stream(seed: u64, series: u64, episode: u64) -> Stream {
+    Stream::new(seed, Purpose::Chaos, STREAM_ID_BASE | series << 40 | episode)
 }

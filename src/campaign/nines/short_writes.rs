@@ -6,30 +6,30 @@
 
 use std::collections::BTreeMap;
 
-use super::covers::{Covers, FailingDomain, Form, Width, choose};
+use super::covers::{CoverCounts, CoverShape, DomainId, DomainLevel, binomial};
 use super::episode::mean;
-use super::model::Model;
-use super::repairs::{Repairs, Until};
+use super::model::RepairModel;
+use super::repairs::{RepairMilestone, RepairTimes};
 use crate::kernel::math;
 use crate::measure::metrics::RiskKind;
 use crate::protocol::config::Quorum;
 use crate::protocol::level::Quota;
-use crate::scenario::build::failures::{FailureClass, YEAR, domains};
+use crate::scenario::build::failures::{FailureClass, YEAR, domain_members};
 use crate::scenario::spec::FailureDomain;
 
 /// The maximum number of ways to split covers into the three steps, which limits the running time.
-const SPLITS_MAX: usize = 1 << 20;
+const MAX_SPLITS: usize = 1 << 20;
 
 /// The numbers of nodes, racks and regions, in that order.
-type Counts = [u32; 3];
+type DomainCounts = [u32; 3];
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Steps {
-    down: Counts,
+struct FailureSequence {
+    down: DomainCounts,
     /// The first failure: one part, or the nodes that one burst hits. `None` stands for any disk, namely that of the
     /// coordinator which holds the only hint.
-    first: Option<(Width, u32)>,
-    rest: Counts,
+    first: Option<(DomainLevel, u32)>,
+    rest: DomainCounts,
     /// Whether the `rest` alone still meet the write level. If so, they accept further writes, whose loss is counted by
     /// other sequences that have the first failure in `down`. This sequence then counts only the losses in which an
     /// owner restarts before the next failure.
@@ -37,43 +37,45 @@ struct Steps {
 }
 
 /// The ways in which a setting can lose a write that not all owners have.
-pub struct ShortWrites {
+pub struct PartialWriteLoss {
     /// The failure classes that leave some nodes running, each with its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
     /// For each failure sequence, the number of ways in which it can occur.
-    ways: BTreeMap<Steps, f64>,
+    sequence_counts: BTreeMap<FailureSequence, f64>,
     /// Whether the counts may include ways that cannot occur.
     pub is_upper_bound: bool,
 }
 
 /// The expected numbers of losses per year.
-pub struct Losses {
-    pub all: f64,
+pub struct YearlyLosses {
+    pub total: f64,
     /// The losses that need several disk-destroying failures, and therefore depend on the repair time.
     pub during_repairs: f64,
 }
 
 /// Decides whether a set of running owners is enough to accept some client's write.
-struct Acceptance<'a> {
+struct WriteAcceptance<'a> {
     levels: Vec<&'a [Quota]>,
     /// Whether stand-ins hold the missing copies. In that case the copies are lost together only if they share a rack
     /// or region.
     has_stand_ins: bool,
 }
 
-impl ShortWrites {
+impl PartialWriteLoss {
     /// Enumerates the failure sequences. Returns `None` if there are too many.
-    pub fn new(model: &Model<'_>, classes: &[FailureClass]) -> Option<ShortWrites> {
-        let classes = classes.iter().map(|class| (class.clone(), domains(&model.name_table, class.failure_domain)));
-        let classes: Vec<_> =
-            classes.filter(|(class, class_domains)| width(class) == Width::Node || class_domains.len() > 1).collect();
-        let mut partial = ShortWrites { classes, ways: BTreeMap::new(), is_upper_bound: false };
+    pub fn new(model: &RepairModel<'_>, classes: &[FailureClass]) -> Option<PartialWriteLoss> {
+        let classes =
+            classes.iter().map(|class| (class.clone(), domain_members(&model.name_table, class.failure_domain)));
+        let classes: Vec<_> = classes
+            .filter(|(class, class_domains)| domain_level(class) == DomainLevel::Node || class_domains.len() > 1)
+            .collect();
+        let mut partial = PartialWriteLoss { classes, sequence_counts: BTreeMap::new(), is_upper_bound: false };
         if partial.classes.iter().all(|(class, _)| class.loses_disks) {
             return Some(partial);
         }
         let members = model.ranges.members.len();
-        let copies = model.ranges.copies();
-        let wide_classes = || partial.classes.iter().filter(|(class, _)| width(class) != Width::Node);
+        let copies = model.ranges.replication_factor();
+        let wide_classes = || partial.classes.iter().filter(|(class, _)| domain_level(class) != DomainLevel::Node);
         let largest = wide_classes().flat_map(|(_, domains)| domains).map(Vec::len).max().unwrap_or(0);
         let cases = model.quorums.cases(RiskKind::Writes);
         let has_stand_ins = model.ranges.has_stand_ins && cases.iter().any(|case| case.quorum == Quorum::Sloppy);
@@ -82,33 +84,35 @@ impl ShortWrites {
         partial.is_upper_bound =
             has_stand_ins && (!has_enough_stand_ins || wide_classes().any(|(class, _)| class.loses_disks));
         let counted = cases.iter().filter(|case| case.quorum == Quorum::Strict || !has_enough_stand_ins);
-        let acceptance =
-            Acceptance { levels: counted.flat_map(|case| &case.levels).map(Vec::as_slice).collect(), has_stand_ins };
+        let acceptance = WriteAcceptance {
+            levels: counted.flat_map(|case| &case.levels).map(Vec::as_slice).collect(),
+            has_stand_ins,
+        };
 
         let has_regions = acceptance.levels.iter().copied().flatten().any(|quota| quota.region.is_some());
-        let covers = Covers::count(&model.ranges, &partial.parts(model, has_regions))?;
+        let covers = CoverCounts::count(&model.ranges, &partial.node_domains(model, has_regions))?;
         partial.is_upper_bound |= covers.are_upper_bounds;
         let mut splits = 0;
         for (shape, count) in &covers.counts {
-            partial.add(shape, *count, &acceptance, &mut splits)?;
+            partial.add_sequences(shape, *count, &acceptance, &mut splits)?;
         }
         Some(partial)
     }
 
     /// Returns, for each node, the failure domains that contain it and can fail, widest first.
-    fn parts(&self, model: &Model<'_>, has_regions: bool) -> Vec<Vec<FailingDomain>> {
+    fn node_domains(&self, model: &RepairModel<'_>, has_regions: bool) -> Vec<Vec<DomainId>> {
         let mut parts = vec![Vec::new(); model.ranges.owned.len()];
         for (level, failure_domain) in [
-            (Width::Region, FailureDomain::Region),
-            (Width::Rack, FailureDomain::Rack),
-            (Width::Node, FailureDomain::Node),
+            (DomainLevel::Region, FailureDomain::Region),
+            (DomainLevel::Rack, FailureDomain::Rack),
+            (DomainLevel::Node, FailureDomain::Node),
         ] {
-            let can_fail = self.classes.iter().any(|(class, _)| self::width(class) == level);
+            let can_fail = self.classes.iter().any(|(class, _)| self::domain_level(class) == level);
             if can_fail {
-                for domain in &domains(&model.name_table, failure_domain) {
+                for domain in &domain_members(&model.name_table, failure_domain) {
                     let region = if has_regions { model.quorums.regions[domain[0]] } else { 0 };
                     for &node in domain {
-                        parts[node].push(FailingDomain { width: level, region, name: domain[0] });
+                        parts[node].push(DomainId { level, region, first_node: domain[0] });
                     }
                 }
             }
@@ -118,13 +122,19 @@ impl ShortWrites {
 
     /// Adds the ways in which `count` covers of this shape can be split into the three steps. Returns `None` if
     /// `splits` exceeds its limit.
-    fn add(&mut self, shape: &Form, count: f64, acceptance: &Acceptance<'_>, splits: &mut usize) -> Option<()> {
+    fn add_sequences(
+        &mut self,
+        shape: &CoverShape,
+        count: f64,
+        acceptance: &WriteAcceptance<'_>,
+        splits: &mut usize,
+    ) -> Option<()> {
         let all_parts = vec![true; shape.parts.len()];
         if acceptance.levels.iter().any(|quotas| quotas.is_empty()) {
             *self
-                .ways
-                .entry(Steps {
-                    down: counts_by_width(shape, &all_parts),
+                .sequence_counts
+                .entry(FailureSequence {
+                    down: count_by_level(shape, &all_parts),
                     first: None,
                     rest: [0; 3],
                     rest_meet_level: false,
@@ -138,23 +148,23 @@ impl ShortWrites {
             let down: Vec<bool> = difference(&all_parts, &holders);
             for (first, first_ways) in subsets(shape, &holders) {
                 *splits += 1;
-                let first_part = match counts_by_width(shape, &first) {
-                    [nodes, 0, 0] if nodes > 0 => (Width::Node, nodes),
-                    [0, 1, 0] => (Width::Rack, 1),
-                    [0, 0, 1] => (Width::Region, 1),
+                let first_part = match count_by_level(shape, &first) {
+                    [nodes, 0, 0] if nodes > 0 => (DomainLevel::Node, nodes),
+                    [0, 1, 0] => (DomainLevel::Rack, 1),
+                    [0, 0, 1] => (DomainLevel::Region, 1),
                     _ => continue,
                 };
                 let rest: Vec<bool> = difference(&holders, &first);
                 let rest_meet_level = acceptance.is_met(shape, &rest);
-                let sequence = Steps {
-                    down: counts_by_width(shape, &down),
+                let sequence = FailureSequence {
+                    down: count_by_level(shape, &down),
                     first: Some(first_part),
-                    rest: counts_by_width(shape, &rest),
+                    rest: count_by_level(shape, &rest),
                     rest_meet_level,
                 };
-                *self.ways.entry(sequence).or_insert(0.0) += count * ways * first_ways;
+                *self.sequence_counts.entry(sequence).or_insert(0.0) += count * ways * first_ways;
             }
-            if *splits > SPLITS_MAX {
+            if *splits > MAX_SPLITS {
                 return None;
             }
         }
@@ -162,22 +172,24 @@ impl ShortWrites {
     }
 
     /// Returns whether any write can be acknowledged with fewer copies than owners.
-    pub fn can_happen(&self) -> bool {
-        !self.ways.is_empty()
+    pub fn is_possible(&self) -> bool {
+        !self.sequence_counts.is_empty()
     }
 
     /// Returns the expected losses per year. `lag` is the nanoseconds that a restarted owner needs to catch up, and
     /// `excluded` names a failure class to ignore.
-    pub fn per_year(&self, repairs: &Repairs, lag: f64, excluded: Option<&str>) -> Losses {
+    pub fn losses_per_year(&self, repairs: &RepairTimes, lag: f64, excluded: Option<&str>) -> YearlyLosses {
         let mut all_failures = FailureRates(Vec::new());
         let mut disk_failures = FailureRates(Vec::new());
         let mut disk_rates = Vec::new();
         for (class, domains) in self.classes.iter().filter(|(class, _)| Some(class.name.as_str()) != excluded) {
             let failure = FailureRate {
-                width: width(class),
+                level: domain_level(class),
                 burst: if let FailureDomain::Burst(chance) = class.failure_domain { Some(chance) } else { None },
                 rate: class.rate,
-                lasts: mean(domains.iter().map(|domain| repairs.down_for(class, domain, Until::Set))),
+                mean_duration: mean(
+                    domains.iter().map(|domain| repairs.mean_downtime(class, domain, RepairMilestone::OwnerSet)),
+                ),
             };
             if class.loses_disks {
                 disk_failures.0.push(failure);
@@ -187,13 +199,13 @@ impl ShortWrites {
         }
         let total_disk_rate: f64 = disk_rates.iter().sum();
 
-        let rate = |(sequence, ways): (&Steps, &f64)| {
+        let rate = |(sequence, ways): (&FailureSequence, &f64)| {
             // Exclude overlaps in which all down nodes lost their disks: those also lose older data, and are counted as
             // such.
             let [with_outages, disks_only] =
-                [&all_failures, &disk_failures].map(|failures| failures.together(sequence.down));
+                [&all_failures, &disk_failures].map(|failures| failures.overlap(sequence.down));
             let start_rate = (with_outages.rate - disks_only.rate).max(0.0);
-            let time_behind = (with_outages.time - disks_only.time).max(0.0) + lag * start_rate;
+            let time_behind = (with_outages.time_fraction - disks_only.time_fraction).max(0.0) + lag * start_rate;
             let restart_probability = |window: f64| {
                 if time_behind > 0.0 { start_rate * window / (time_behind + start_rate * window) } else { 0.0 }
             };
@@ -201,20 +213,22 @@ impl ShortWrites {
                 |window: f64| if sequence.rest_meet_level { restart_probability(window) } else { 1.0 };
             ways * time_behind
                 * sequence.first.map_or(total_disk_rate, |first| {
-                    disk_failures.rate_of_sequence(first, sequence.rest, &counted_fraction)
+                    disk_failures.sequence_rate(first, sequence.rest, &counted_fraction)
                 })
         };
         // Each loss ends with a failure that destroys a disk.
         let per_year = |rate: f64| rate.min(total_disk_rate) * YEAR.0 as f64;
-        Losses {
-            all: per_year(self.ways.iter().map(rate).sum()),
-            during_repairs: per_year(self.ways.iter().filter(|(sequence, _)| sequence.rest != [0; 3]).map(rate).sum()),
+        YearlyLosses {
+            total: per_year(self.sequence_counts.iter().map(rate).sum()),
+            during_repairs: per_year(
+                self.sequence_counts.iter().filter(|(sequence, _)| sequence.rest != [0; 3]).map(rate).sum(),
+            ),
         }
     }
 }
 
-impl Acceptance<'_> {
-    fn is_met(&self, shape: &Form, running: &[bool]) -> bool {
+impl WriteAcceptance<'_> {
+    fn is_met(&self, shape: &CoverShape, running: &[bool]) -> bool {
         let running = || (0..running.len()).filter(|&index| running[index]);
         let meets = |owners: &Vec<u32>, quotas: &[Quota]| {
             quotas.iter().all(|quota| {
@@ -224,13 +238,13 @@ impl Acceptance<'_> {
             })
         };
         let is_level_met = shape.owners.iter().any(|owners| self.levels.iter().any(|quotas| meets(owners, quotas)));
-        running().any(|index| is_level_met || self.has_stand_ins && shape.parts[index].0 != Width::Node)
+        running().any(|index| is_level_met || self.has_stand_ins && shape.parts[index].0 != DomainLevel::Node)
     }
 }
 
 /// Enumerates the subsets of the parts selected by `among`. The nodes of a region are interchangeable, so subsets with
 /// equally many of them are returned once, with their multiplicity.
-fn subsets(shape: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
+fn subsets(shape: &CoverShape, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
     let indices: Vec<usize> = (0..among.len()).filter(|&index| among[index]).collect();
     let mut result = vec![(vec![false; among.len()], 1.0)];
     for group in indices.chunk_by(|left, right| are_interchangeable(shape, left, right)) {
@@ -239,35 +253,35 @@ fn subsets(shape: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
             for &index in &group[..count] {
                 chosen[index] = true;
             }
-            (chosen, ways * choose(group.len(), count))
+            (chosen, ways * binomial(group.len(), count))
         };
         result = result.iter().flat_map(|prefix| (0..=group.len()).map(move |count| extend(prefix, count))).collect();
     }
     result
 }
 
-fn are_interchangeable(shape: &Form, left: &usize, right: &usize) -> bool {
+fn are_interchangeable(shape: &CoverShape, left: &usize, right: &usize) -> bool {
     shape.parts[*left] == shape.parts[*right]
-        && shape.parts[*left].0 == Width::Node
+        && shape.parts[*left].0 == DomainLevel::Node
         && shape.owners.iter().all(|owners| owners[*left] == owners[*right])
 }
 
-fn width(class: &FailureClass) -> Width {
+fn domain_level(class: &FailureClass) -> DomainLevel {
     match class.failure_domain {
-        FailureDomain::Node | FailureDomain::Burst(_) => Width::Node,
-        FailureDomain::Rack => Width::Rack,
-        FailureDomain::Region => Width::Region,
+        FailureDomain::Node | FailureDomain::Burst(_) => DomainLevel::Node,
+        FailureDomain::Rack => DomainLevel::Rack,
+        FailureDomain::Region => DomainLevel::Region,
     }
 }
 
 /// How often a failure class takes down an average part, and for how long.
 #[derive(Clone, Copy)]
 struct FailureRate {
-    width: Width,
+    level: DomainLevel,
     /// For a burst, the probability that it hits a given node.
     burst: Option<f64>,
     rate: f64,
-    lasts: f64,
+    mean_duration: f64,
 }
 
 struct FailureRates(Vec<FailureRate>);
@@ -276,59 +290,62 @@ struct FailureRates(Vec<FailureRate>);
 #[derive(Clone, Copy)]
 struct Overlap {
     /// The fraction of time in which all the parts are down.
-    time: f64,
+    time_fraction: f64,
     /// How often such an overlap begins, per nanosecond.
     rate: f64,
 }
 
 impl FailureRates {
     /// Returns the overlap of `counts` parts while a burst holds each node down with probability `hit`.
-    fn during(&self, counts: Counts, hit: f64) -> Overlap {
-        let mut overlap = Overlap { time: 1.0, rate: 0.0 };
-        for (level, count) in [Width::Node, Width::Rack, Width::Region].into_iter().zip(counts) {
-            let matching = || self.0.iter().filter(|failure| failure.width == level && failure.burst.is_none());
-            let up = if level == Width::Node { 1.0 - hit } else { 1.0 };
-            let odds: f64 = matching().map(|failure| failure.rate * failure.lasts).sum();
+    fn overlap_during_burst(&self, counts: DomainCounts, hit: f64) -> Overlap {
+        let mut overlap = Overlap { time_fraction: 1.0, rate: 0.0 };
+        for (level, count) in [DomainLevel::Node, DomainLevel::Rack, DomainLevel::Region].into_iter().zip(counts) {
+            let matching = || self.0.iter().filter(|failure| failure.level == level && failure.burst.is_none());
+            let up = if level == DomainLevel::Node { 1.0 - hit } else { 1.0 };
+            let odds: f64 = matching().map(|failure| failure.rate * failure.mean_duration).sum();
             let time = (odds + (1.0 - up)) / (1.0 + odds);
             let rate = matching().map(|failure| failure.rate).sum::<f64>() * up / (1.0 + odds);
             for _ in 0..count {
-                overlap = Overlap { time: overlap.time * time, rate: overlap.rate * time + overlap.time * rate };
+                overlap = Overlap {
+                    time_fraction: overlap.time_fraction * time,
+                    rate: overlap.rate * time + overlap.time_fraction * rate,
+                };
             }
         }
         overlap
     }
 
     /// Returns the overlap of `counts` parts, assuming at most one burst at a time.
-    fn together(&self, counts: Counts) -> Overlap {
-        let without_bursts = self.during(counts, 0.0);
-        self.0.iter().filter_map(|failure| Some((failure, self.during(counts, failure.burst?)))).fold(
+    fn overlap(&self, counts: DomainCounts) -> Overlap {
+        let without_bursts = self.overlap_during_burst(counts, 0.0);
+        self.0.iter().filter_map(|failure| Some((failure, self.overlap_during_burst(counts, failure.burst?)))).fold(
             without_bursts,
             |total, (failure, in_burst)| {
-                let load = failure.rate * failure.lasts;
-                let extra_time = in_burst.time - without_bursts.time;
+                let load = failure.rate * failure.mean_duration;
+                let extra_time = in_burst.time_fraction - without_bursts.time_fraction;
                 let rate =
                     total.rate + failure.rate * extra_time + load * (in_burst.rate - without_bursts.rate).max(0.0);
-                Overlap { time: total.time + load * extra_time, rate }
+                Overlap { time_fraction: total.time_fraction + load * extra_time, rate }
             },
         )
     }
 
     /// Returns how often `count` parts of this level fail simultaneously, and the `rest` fail before any of them is
     /// back. `counted_fraction` maps the downtime of the first parts to the fraction of these events that counts.
-    fn rate_of_sequence(
+    fn sequence_rate(
         &self,
-        (level, count): (Width, u32),
-        rest: Counts,
+        (level, count): (DomainLevel, u32),
+        rest: DomainCounts,
         counted_fraction: &dyn Fn(f64) -> f64,
     ) -> f64 {
-        let without_bursts = self.during(rest, 0.0);
-        let with_bursts = self.together(rest);
+        let without_bursts = self.overlap_during_burst(rest, 0.0);
+        let with_bursts = self.overlap(rest);
         let others = f64::from(rest.iter().sum::<u32>());
         let probability_rest_fail = |window: f64| {
             // The rest take time to fail one by one. This is exact for equal durations, and for exponential ones with
             // up to two parts.
             let accumulation_time = if without_bursts.rate > 0.0 {
-                (others - 1.0) * others * without_bursts.time / without_bursts.rate
+                (others - 1.0) * others * without_bursts.time_fraction / without_bursts.rate
             } else {
                 0.0
             };
@@ -338,9 +355,12 @@ impl FailureRates {
         };
         let sequence_rate = |failure: &FailureRate| {
             let chance = failure.burst.map_or(f64::from(count == 1), |chance| math::pow(chance, count.into()));
-            failure.rate * chance * probability_rest_fail(failure.lasts) * counted_fraction(failure.lasts)
+            failure.rate
+                * chance
+                * probability_rest_fail(failure.mean_duration)
+                * counted_fraction(failure.mean_duration)
         };
-        self.0.iter().filter(|failure| failure.width == level).map(sequence_rate).sum()
+        self.0.iter().filter(|failure| failure.level == level).map(sequence_rate).sum()
     }
 }
 
@@ -349,8 +369,8 @@ fn difference(set: &[bool], removed: &[bool]) -> Vec<bool> {
 }
 
 /// Counts the nodes, racks and regions among the chosen parts.
-fn counts_by_width(shape: &Form, chosen: &[bool]) -> [u32; 3] {
+fn count_by_level(shape: &CoverShape, chosen: &[bool]) -> [u32; 3] {
     let count_at =
         |level| (0..chosen.len()).filter(|&index| chosen[index] && shape.parts[index].0 == level).count() as u32;
-    [Width::Node, Width::Rack, Width::Region].map(count_at)
+    [DomainLevel::Node, DomainLevel::Rack, DomainLevel::Region].map(count_at)
 }

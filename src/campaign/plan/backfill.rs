@@ -7,26 +7,26 @@ use std::sync::Arc;
 
 use super::Campaign;
 use crate::campaign::advice::ranking::RankBy;
-use crate::campaign::aggregate::slice::samples;
+use crate::campaign::aggregate::slice::stored_samples;
 use crate::campaign::aggregate::{Record, Row};
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
-use crate::campaign::runs::for_bound::{unless_most_failed, with_failures_last};
+use crate::campaign::runs::for_bound::{mask_if_most_failed, percentile_with_failures};
 use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::latencies::{Percentile, Pool};
-use crate::campaign::statistics::reduction::RunPart;
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
+use crate::campaign::statistics::reduction::RunContribution;
 use crate::campaign::verdicts::bound_rule::counted_op;
 use crate::check::Property;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Distribution, Kind, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
-use crate::scenario::show::parts::Parts;
+use crate::scenario::show::parts::NameCatalog;
 use crate::scenario::spec::Arrival;
 
 /// Data that a bound needs but a stored run lacks.
 #[derive(Debug)]
-pub(crate) enum Missing {
+pub(crate) enum MissingData {
     Value(Box<Query>),
     /// The histogram or weight needed to pool the value across runs.
     Samples(Box<Query>),
@@ -35,44 +35,44 @@ pub(crate) enum Missing {
     PropertyFacts,
 }
 
-impl Missing {
-    fn value(query: &Query) -> Missing {
-        Missing::Value(Box::new(query.clone()))
+impl MissingData {
+    fn value(query: &Query) -> MissingData {
+        MissingData::Value(Box::new(query.clone()))
     }
 
-    fn samples(query: &Query) -> Missing {
-        Missing::Samples(Box::new(query.clone()))
+    fn samples(query: &Query) -> MissingData {
+        MissingData::Samples(Box::new(query.clone()))
     }
 }
 
 /// Completes stored runs for the bounds and the ranking of a campaign.
 pub(crate) struct Backfill<'a> {
     campaign: &'a Campaign,
-    parts: Parts,
+    parts: NameCatalog,
 }
 
 impl<'a> Backfill<'a> {
     pub fn new(campaign: &'a Campaign) -> Backfill<'a> {
-        Backfill { campaign, parts: campaign.loaded.parts() }
+        Backfill { campaign, parts: campaign.loaded.name_catalog() }
     }
 
     /// Fills in the answers, facts and histograms of a run, which must have its whole row.
-    pub fn complete(&self, record: &mut Record) -> Result<(), Missing> {
-        let checks = Arc::clone(&record.kept.checks);
-        if let Some(error) = record.kept.failed.take() {
-            record.kept = RunSummary::failed(record.kept.setting, record.kept.seed, &checks, error);
+    pub fn complete(&self, record: &mut Record) -> Result<(), MissingData> {
+        let checks = Arc::clone(&record.summary.checks);
+        if let Some(error) = record.summary.failed.take() {
+            record.summary = RunSummary::failed(record.summary.setting, record.summary.seed, &checks, error);
             return Ok(());
         }
 
         for (index, query) in checks.queries.iter().enumerate() {
             // Nines are computed from the scenario.
             if !matches!(query.metric, Metric::Nines(_)) {
-                record.kept.answers[index] = self.poolable_value(query, record)?;
+                record.summary.values[index] = self.poolable_value(query, record)?;
             }
         }
         for (index, fact) in checks.facts.iter().enumerate() {
-            if record.kept.facts[index] == FactValue::NotStored {
-                record.kept.facts[index] = self.fact(fact, record)?;
+            if record.summary.facts[index] == FactValue::NotStored {
+                record.summary.facts[index] = self.fact(fact, record)?;
             }
         }
         if let Some(query) = self.campaign.rank_by.as_ref().and_then(RankBy::query) {
@@ -84,7 +84,7 @@ impl<'a> Backfill<'a> {
     }
 
     /// Returns a query's value, and ensures that the record has its samples and weight under the same query.
-    fn poolable_value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
+    fn poolable_value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, MissingData> {
         let value = self.value(query, record)?;
         let Record { row, distributions, .. } = record;
         let Query { metric, narrow } = query;
@@ -99,35 +99,35 @@ impl<'a> Backfill<'a> {
         }
 
         if metric.quantile().is_some() || matches!(metric, Metric::FreshAt(_)) {
-            samples(query, false, row, distributions).ok_or_else(|| Missing::samples(query))?;
+            stored_samples(query, false, row, distributions).ok_or_else(|| MissingData::samples(query))?;
         } else if value.number().is_some() && row.weight(metric, narrow).is_none() {
-            let run = RunPart::of_row(&self.parts.stored_name(query), 0, row, distributions);
-            let weight = run.weight.ok_or_else(|| Missing::samples(query))?;
+            let run = RunContribution::from_row(&self.parts.stored_query(query), 0, row, distributions);
+            let weight = run.weight.ok_or_else(|| MissingData::samples(query))?;
             row.single_weights.push((query.clone(), MetricValue::Number(weight)));
         }
         Ok(value)
     }
 
     /// Returns a query's value. For a latency percentile, also ensures that the record has the histogram.
-    fn value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
-        let stored = self.parts.stored_name(query);
+    fn value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, MissingData> {
+        let stored = self.parts.stored_query(query);
         let row = &record.row;
-        let value = row.value(&query.metric, &query.narrow).or_else(|| stored_or_implied(&stored, row));
-        let needs_histogram = value != Some(MetricValue::NothingToMeasure) && row.sample() == 1;
+        let value = row.value(&query.metric, &query.narrow).or_else(|| stored_or_implied_value(&stored, row));
+        let needs_histogram = value != Some(MetricValue::NothingToMeasure) && row.sample_factor() == 1;
         let percentile = match Percentile::from_query(query) {
             Some(percentile) if needs_histogram => percentile,
-            _ => return value.ok_or_else(|| Missing::value(query)),
+            _ => return value.ok_or_else(|| MissingData::value(query)),
         };
 
-        if record.distributions.times(&percentile).is_none() {
+        if record.distributions.ranked_latencies(&percentile).is_none() {
             let pool =
-                self.equivalent_pool(&percentile, &stored.narrow, record).ok_or_else(|| Missing::samples(query))?;
+                self.equivalent_pool(&percentile, &stored.narrow, record).ok_or_else(|| MissingData::samples(query))?;
             record.distributions.pools.insert(percentile.population, pool);
         }
         if let Some(value) = value {
             return Ok(value);
         }
-        Ok(match RunPart::of_row(query, 0, &record.row, &record.distributions).value {
+        Ok(match RunContribution::from_row(query, 0, &record.row, &record.distributions).value {
             // A run multiplies nanoseconds by 1e-6, which can differ from a division in the last bit.
             MetricValue::Number(ms) => MetricValue::Number((ms * 1e6).round() * 1e-6),
             other => other,
@@ -135,53 +135,56 @@ impl<'a> Backfill<'a> {
     }
 
     /// Returns the latencies of the same operations stored under another name, such as `during` for the only fault.
-    fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<Pool> {
+    fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<LatencyPool> {
         let distribution = match percentile.metric.distribution()? {
             // A pool also counts the failures.
             Distribution::LatencyOk(_) => Distribution::Latency(percentile.population.class()),
             other => other,
         };
         let query = Query { metric: distribution.p99(), narrow: narrow.clone() };
-        let is_fault = narrow.window.as_ref().is_some_and(|window| self.parts.lasting_faults.contains(window));
-        let Samples::Histogram(ok, failed) = samples(&query, is_fault, &record.row, &record.distributions)? else {
+        let is_fault = narrow.window.as_ref().is_some_and(|window| self.parts.fault_windows.contains(window));
+        let Samples::Histogram(ok, failed) = stored_samples(&query, is_fault, &record.row, &record.distributions)?
+        else {
             return None;
         };
-        Some(Pool { ok, failed })
+        Some(LatencyPool { ok, failed })
     }
 
-    fn fact(&self, fact: &Fact, record: &mut Record) -> Result<FactValue, Missing> {
+    fn fact(&self, fact: &Fact, record: &mut Record) -> Result<FactValue, MissingData> {
         match fact {
-            Fact::ForBound(query) => Ok(FactValue::ForBound(self.value_for_bound(query, record)?)),
+            Fact::ValueForBound(query) => Ok(FactValue::ValueForBound(self.value_for_bound(query, record)?)),
             Fact::Backlog => {
-                let clients = &self.campaign.loaded.settings[record.kept.setting as usize].spec.clients;
+                let clients = &self.campaign.loaded.settings[record.summary.setting as usize].spec.clients;
                 let are_closed = clients.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. }));
-                Ok(if are_closed { FactValue::Backlog(Backlog::ClosedClients) } else { FactValue::NotStored })
+                Ok(if are_closed { FactValue::Backlog(Backlog::ClosedLoop) } else { FactValue::NotStored })
             }
             Fact::Reads(Query { metric: Metric::FreshAt(after), narrow }) if *narrow == Narrow::default() => {
                 let [_, reads] = record.distributions.freshness.around(after.0);
                 Ok(FactValue::Reads(reads))
             }
-            Fact::Reads(query) | Fact::IsRough(query) => Err(Missing::samples(query)),
-            Fact::Opportunities | Fact::LateWrite => Err(Missing::PropertyFacts),
+            Fact::Reads(query) | Fact::IsImprecise(query) => Err(MissingData::samples(query)),
+            Fact::Opportunities | Fact::LateWrite => Err(MissingData::PropertyFacts),
         }
     }
 
-    fn value_for_bound(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
+    fn value_for_bound(&self, query: &Query, record: &mut Record) -> Result<MetricValue, MissingData> {
         let value = self.value(query, record)?;
         let Some(percentile) = Percentile::from_query(query) else {
-            let narrow = self.parts.stored_name(query).narrow;
-            return Ok(unless_most_failed(&query.metric, value, &|metric| record.row.value(metric, &narrow)?.number()));
+            let narrow = self.parts.stored_query(query).narrow;
+            return Ok(mask_if_most_failed(&query.metric, value, &|metric| {
+                record.row.value(metric, &narrow)?.number()
+            }));
         };
-        if record.row.sample() > 1 {
-            return Err(Missing::samples(query));
+        if record.row.sample_factor() > 1 {
+            return Err(MissingData::samples(query));
         }
-        let times = record.distributions.times(&percentile);
-        Ok(times.and_then(|times| with_failures_last(&percentile, times)).unwrap_or(value))
+        let times = record.distributions.ranked_latencies(&percentile);
+        Ok(times.and_then(|times| percentile_with_failures(&percentile, times)).unwrap_or(value))
     }
 }
 
 /// Returns the value stored in a row, or the one that its other values imply.
-fn stored_or_implied(Query { metric, narrow }: &Query, row: &Row) -> Option<MetricValue> {
+fn stored_or_implied_value(Query { metric, narrow }: &Query, row: &Row) -> Option<MetricValue> {
     if let Some(value) = row.value(metric, narrow) {
         return Some(value);
     }
@@ -199,7 +202,7 @@ fn stored_or_implied(Query { metric, narrow }: &Query, row: &Row) -> Option<Metr
     }
 
     let is_zero = |metric: Metric| {
-        stored_or_implied(&Query { metric, narrow: narrow.clone() }, row) == Some(MetricValue::Number(0.0))
+        stored_or_implied_value(&Query { metric, narrow: narrow.clone() }, row) == Some(MetricValue::Number(0.0))
     };
     let is_empty = match metric.row() {
         Metric::StaleFraction => is_zero(Metric::Count(MetricOp::Get)) || is_zero(Metric::Success(MetricOp::Get)),

@@ -3,21 +3,21 @@
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
 //! fix.
 
-use crate::campaign::advice::answer::answer;
+use crate::campaign::advice::answer::build_answer;
 use crate::campaign::advice::axes::Contender;
 use crate::campaign::advice::evidence::Evidence;
 use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, handling_of};
+use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
 use crate::check::expectation::Subject;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Campaign;
-use crate::campaign::runs::facts::JudgedRun;
+use crate::campaign::runs::facts::RunRef;
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::ruling::Decision;
-use crate::campaign::verdicts::uneventful::is_left_out;
-use crate::campaign::verdicts::untested::Tested;
+use crate::campaign::verdicts::uneventful::is_excluded;
+use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::campaign::verdicts::{bound_rule, doubts, untested};
 use crate::check::{Judgement, Verdict};
 use crate::cluster::outcome::RunEnd;
@@ -31,12 +31,12 @@ impl Campaign {
         let mut judgements = self.risks.evaluate(&self.expectations, summaries);
         bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
         let opportunities = &|setting| untested::opportunities(summaries, setting);
-        Tested { expectations: &self.expectations, of_setting: opportunities }.qualify(&self.loaded, &mut judgements);
+        OpportunityCheck { expectations: &self.expectations, opportunities }.apply(&self.loaded, &mut judgements);
         doubts::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
-            if let [run] = summaries.of_setting(judgement.setting)
+            if let [run] = summaries.for_setting(judgement.setting)
                 && run.failed.is_none()
-                && let Some(caveat) = self.caveat(run.seed, run.digest)
+                && let Some(caveat) = self.shrink_caveat(run.seed, run.digest)
             {
                 judgement.because = format!("{}; {caveat}", judgement.because);
             }
@@ -55,7 +55,7 @@ impl Campaign {
         if !self.loaded.has_required_bounds() || self.loaded.base.has_cases() {
             return;
         }
-        let answer = LazyCell::new(|| answer(&self.trial(), contenders, evidence, None));
+        let answer = LazyCell::new(|| build_answer(&self.trial(), contenders, evidence, None));
         for judgement in judgements {
             let index = judgement.expectation as usize;
             if judgement.verdict != Verdict::NotJudged
@@ -66,31 +66,31 @@ impl Campaign {
             if answer.is_met(index, judgement.setting as usize) {
                 judgement.verdict = Verdict::Held;
                 judgement.because = "met by all runs together; single runs have too few samples".into();
-            } else if !answer.is_missed(index, judgement.setting as usize) {
+            } else if !answer.is_violated(index, judgement.setting as usize) {
                 judgement.because += "; with more --seeds, the runs may meet it together";
             }
         }
     }
 
     /// Appends the seeds that leave an expectation inconclusive to its reason, unless all seeds do.
-    pub(super) fn name_open_runs(&self, judgements: &mut [Judgement], summaries: &RunSummaries) {
+    pub(super) fn name_inconclusive_seeds(&self, judgements: &mut [Judgement], summaries: &RunSummaries) {
         let is_inconclusive = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
         if !judgements.iter().any(is_inconclusive) {
             return;
         }
         let mut inconclusive_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
-        for runs in summaries.by_seed() {
+        for runs in summaries.split_by_seed() {
             for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_inconclusive) {
-                let Some(summary) = runs.of_setting(setting).first() else { continue };
-                let run = JudgedRun { runs: &runs, setting, seed: 0 };
-                if !is_left_out(&self.loaded, &self.expectations[expectation as usize], &run) {
+                let Some(summary) = runs.for_setting(setting).first() else { continue };
+                let run = RunRef { runs: &runs, setting, seed: 0 };
+                if !is_excluded(&self.loaded, &self.expectations[expectation as usize], &run) {
                     inconclusive_seeds.entry((expectation, setting)).or_default().push(summary.seed.to_string());
                 }
             }
         }
         for judgement in judgements.iter_mut().filter(|judgement| is_inconclusive(judgement)) {
             let Some(seeds) = inconclusive_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
-            if seeds.len() < summaries.of_setting(judgement.setting).len() {
+            if seeds.len() < summaries.for_setting(judgement.setting).len() {
                 let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
                 judgement.because += &format!(" ({noun} {})", truncated_list(seeds.iter().map(String::as_str), 3));
             }
@@ -102,11 +102,11 @@ impl Campaign {
         const NO_BOUND: &str =
             "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
         let is_choice = self.sampling == Sampling::Choice;
-        let sweep_handling = handling_of(judgements);
+        let sweep_handling = handling_from_judgements(judgements);
         let handling = |index: usize, setting: u32| match &self.expectations[index].subject {
-            _ if is_choice && !self.is_bound(index) => Handling::Beyond(NO_BOUND),
+            _ if is_choice && !self.is_bound(index) => Handling::Unsupported(NO_BOUND),
             // A setting in which a property cannot hold is never chosen.
-            Subject::Property { .. } if is_choice => Handling::Judged,
+            Subject::Property { .. } if is_choice => Handling::Evaluated,
             _ => sweep_handling(index, setting),
         };
         let steps_skip_reason = is_choice.then_some(NO_BOUND);
@@ -114,7 +114,7 @@ impl Campaign {
         Checklist::new(
             &self.loaded,
             &self.expectations,
-            &Command { handling: &handling, without_steps: steps_skip_reason, removed },
+            &CommandScope { handling: &handling, steps_skip_reason, removed },
         )
     }
 
@@ -130,7 +130,7 @@ impl Campaign {
     /// Returns the decision for one judgement of these runs.
     pub(crate) fn decision(&self, judgement: &Judgement, summaries: &RunSummaries) -> Decision {
         let opportunities = &|setting| untested::opportunities(summaries, setting);
-        Tested { expectations: &self.expectations, of_setting: opportunities }.decision(judgement)
+        OpportunityCheck { expectations: &self.expectations, opportunities }.decision(judgement)
     }
 
     /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
@@ -145,14 +145,14 @@ impl Campaign {
                 .evaluate(&runs)
                 .into_iter()
                 .filter_map(|judgement| blamed(&judgement).filter(|key| violated.contains(key)));
-            settings.filter_map(move |(_, setting)| Some((setting, runs.of_setting(setting).first()?.seed)))
+            settings.filter_map(move |(_, setting)| Some((setting, runs.for_setting(setting).first()?.seed)))
         };
-        summaries.violating = summaries.by_seed().flat_map(violating_runs).collect();
+        summaries.violating = summaries.split_by_seed().flat_map(violating_runs).collect();
     }
 
     /// Adds the caveat about shrinking to each step of a run that had an unexpected result.
     pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
-        let Some(caveat) = self.caveat(seed, end.digest) else { return };
+        let Some(caveat) = self.shrink_caveat(seed, end.digest) else { return };
         let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
         for reasons in broken.filter(|reasons| !reasons.is_empty()) {
             reasons.push(caveat.clone());
@@ -160,7 +160,7 @@ impl Campaign {
     }
 
     /// Returns why this run may differ from the one that `shrink` saw.
-    fn caveat(&self, seed: u64, digest: u128) -> Option<String> {
+    fn shrink_caveat(&self, seed: u64, digest: u128) -> Option<String> {
         const ADVICE: &str =
             "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
         let spec = &self.loaded.base;
@@ -174,7 +174,7 @@ impl Campaign {
                 "the file was shrunk by another build, or edited since (it was shrunk with digest {shrunk}, this run has \
                  {digest:032x}), {ADVICE}"
             )),
-            None if is_shrunk_with_chance(spec) => Some(format!(
+            None if is_legacy_seed_dependent_shrink(spec) => Some(format!(
                 "the file relies on random draws and has no digest; if it was shrunk by another build, the draws differ \
                  here, {ADVICE}"
             )),
@@ -184,7 +184,7 @@ impl Campaign {
 }
 
 /// Recognises files shrunk by version 0.1.0, which have no digest even if they depend on the seed.
-fn is_shrunk_with_chance(spec: &Spec) -> bool {
+fn is_legacy_seed_dependent_shrink(spec: &Spec) -> bool {
     let reuses_stream = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
     let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(reuses_stream);
     let has_fixed_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());

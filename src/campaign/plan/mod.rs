@@ -13,17 +13,17 @@ use std::sync::Arc;
 use super::advice::Advice;
 use super::advice::axes::Contender;
 use super::advice::bounds::Requirement;
-use super::advice::evidence::{Evidence, Questions};
+use super::advice::evidence::{AdviceRequest, Evidence};
 use super::advice::frontier::Frontier;
 use super::advice::ranking::RankBy;
 use super::advice::replication::Replication;
 use super::advice::sampling::Sampling;
-use super::advice::trial::Trial;
+use super::advice::trial::SequentialTest;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
 use super::runs::facts::Fact;
 use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject};
-use super::runs::notices::load::overload;
+use super::runs::notices::load::predict_overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
@@ -108,7 +108,7 @@ pub struct Results {
 
 /// Returns the notices from building a run, plus a prediction of overload.
 fn notices_before_run(config: &RunConfig, built: Vec<String>) -> Vec<Notice> {
-    let overload = overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
+    let overload = predict_overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
     built.into_iter().map(build::typed_notice).chain(overload).collect()
 }
 
@@ -120,12 +120,12 @@ impl Campaign {
     pub(crate) fn from_scenario(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let mut campaign = Campaign::without_nines(loaded, seeds)?;
         campaign.risks = Arc::new(Risks::compute(&campaign.loaded, &campaign.expectations)?);
-        campaign.renew_requirements();
+        campaign.rebuild_requirements();
         Ok(campaign)
     }
 
     /// Rebuilds `requirements` from the expectations.
-    pub(crate) fn renew_requirements(&mut self) {
+    pub(crate) fn rebuild_requirements(&mut self) {
         self.requirements = advice::bounds::requirements(&self.loaded, &self.expectations);
         for requirement in &mut self.requirements {
             requirement.set_risks(&self.risks, self.loaded.settings.len());
@@ -141,7 +141,7 @@ impl Campaign {
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
-            checks: Arc::new(bound_rule::checks(&loaded, &expectations)),
+            checks: Arc::new(bound_rule::required_checks(&loaded, &expectations)),
             wanted: Default::default(),
             requirements: Vec::new(),
             risks: Arc::default(),
@@ -210,23 +210,24 @@ impl Campaign {
     /// # Errors
     /// Fails if the setting passes validation but cannot be turned into a run.
     pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
-        self.config_of(&self.loaded.settings[setting].spec, seed)
+        self.config_for_spec(&self.loaded.settings[setting].spec, seed)
     }
 
     /// Like [`Campaign::config`], but takes the spec, such as one with a check's random values.
-    pub(super) fn config_of(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
+    pub(super) fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
         let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|errors| errors.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice));
         built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
         let config = &mut built.config;
-        let shown = &self.loaded.shown;
-        [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
-            .map(|queries| queries.iter().map(ToString::to_string).collect());
+        let shown = &self.loaded.show_config;
+        [config.series, config.numbers] =
+            [&shown.series, &[&shown.extra_metrics[..], &shown.extra_histograms].concat()]
+                .map(|queries| queries.iter().map(ToString::to_string).collect());
         config.records_tail = shown.records_tail;
-        config.region_totals =
-            aggregate::parts::has_regions(config) || shown.numbers.iter().any(|query| query.narrow.region().is_some());
+        config.region_totals = aggregate::parts::has_regions(config)
+            || shown.extra_metrics.iter().any(|query| query.narrow.region().is_some());
         Ok((built.config, built.notices))
     }
 
@@ -248,7 +249,7 @@ impl Campaign {
         for setting in 0..self.loaded.settings.len() {
             let (config, built) = self.config(setting, self.seeds.0)?;
             let run_notices = notices_before_run(&config, built);
-            replication.push(Replication::of_setting(&self.loaded.settings[setting].spec, &config));
+            replication.push(Replication::for_setting(&self.loaded.settings[setting].spec, &config));
             notices.extend(run_notices.into_iter().filter(|notice| seen.insert(notice.text.clone())));
         }
         Ok((replication, notices))
@@ -268,22 +269,22 @@ impl Campaign {
     /// # Errors
     /// Fails if rows stored outside memory cannot be read.
     pub(crate) fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
-        let mut summaries = aggregate.for_verdicts(&self.checks);
+        let mut summaries = aggregate.summaries_for_verdicts(&self.checks);
         let mut judgements = self.evaluate(&summaries);
         self.mark_violating(&mut summaries, &judgements);
-        let evidence = self.evidence_in(&aggregate).map_err(|error| error.to_string())?;
-        let unrecovered = advice::evidence::warnings(&evidence);
-        let contenders = Contender::all(&self.loaded, self.seeds.0)?;
-        let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
+        let evidence = self.collect_evidence(&aggregate).map_err(|error| error.to_string())?;
+        let unrecovered = advice::evidence::recovery_warnings(&evidence);
+        let contenders = Contender::for_all_settings(&self.loaded, self.seeds.0)?;
+        let frontier = Frontier::with_ranking(&contenders, &evidence, self.rank_by.as_ref());
         self.pass_by_pooled_runs(&mut judgements, &summaries, &contenders, &evidence);
-        self.name_open_runs(&mut judgements, &summaries);
+        self.name_inconclusive_seeds(&mut judgements, &summaries);
         let mut advice =
-            Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial(), self.needs_answer);
+            Advice::new(contenders, evidence, self.advice_request(), self.sampling, &self.trial(), self.needs_answer);
         let sampling_notices = doubts::notices(&self.loaded, &self.expectations, &summaries, &judgements);
         let mut notices: Vec<_> =
             sampling_notices.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
         notices.extend(
-            advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
+            advice::notices::sweep_notices(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
         notices.extend(under_way::notices(&self.loaded, &self.expectations, &summaries, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
@@ -305,20 +306,20 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if rows stored outside memory cannot be read.
-    pub(crate) fn evidence_in(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
-        Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.questions(), self.trial().tail)
+    pub(crate) fn collect_evidence(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
+        Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.advice_request(), self.trial().tail)
     }
 
     /// Returns the test of settings against bounds, which runs after each round for `choose` and once for any other
     /// sweep.
-    pub fn trial(&self) -> Trial<'_> {
+    pub fn trial(&self) -> SequentialTest<'_> {
         let schedule =
-            if self.sampling == Sampling::Choice { self.sampling.analyses(self.budget()) } else { Vec::new() };
-        Trial::new(&self.requirements, self.loaded.settings.len(), schedule)
+            if self.sampling == Sampling::Choice { self.sampling.analysis_schedule(self.budget()) } else { Vec::new() };
+        SequentialTest::new(&self.requirements, self.loaded.settings.len(), schedule)
     }
 
-    fn questions(&self) -> Questions<'_> {
-        Questions { requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
+    fn advice_request(&self) -> AdviceRequest<'_> {
+        AdviceRequest { requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
     }
 }
 
@@ -327,9 +328,12 @@ impl Results {
     /// fail.
     pub(crate) fn verdict(&self) -> Status {
         self.checklist.status(match self.advice.answer.as_ref() {
-            _ if self.kept.failures().next().is_some() => Status::Failed,
+            _ if self.kept.failed_runs().next().is_some() => Status::Failed,
             Some(answer) if self.advice.sampling == Sampling::Choice => answer.status(),
-            _ => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),
+            _ => Status::from_judgements(
+                &self.judgements,
+                self.kept.as_slice().iter().any(|run| run.violated_step.is_some()),
+            ),
         })
     }
 

@@ -6,7 +6,7 @@ use std::io;
 use super::Campaign;
 use crate::campaign::advice::axes::Contender;
 use crate::campaign::advice::bounds::Fit;
-use crate::campaign::advice::cases::candidates;
+use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::advice::evidence::Evidence;
 use crate::campaign::advice::precision::SettingPrecision;
 use crate::campaign::advice::ranking::Ranking;
@@ -17,28 +17,30 @@ use crate::kernel::sort;
 
 /// Plans the rounds of a sweep. It caches the measurements of runs, so that each run is read only once.
 #[derive(Debug, Default)]
-pub(crate) struct Rounds {
+pub(crate) struct RoundPlanner {
     evidence: Evidence,
     contenders: Vec<Contender>,
 }
 
-impl Rounds {
+impl RoundPlanner {
     /// Returns the setting index and seed of each run that must finish before the next decision. Empty when the sweep
     /// is over.
-    pub fn next(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<(usize, u64)>> {
+    pub fn next_round(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<(usize, u64)>> {
         let settings = campaign.loaded.settings.len();
-        let schedule = campaign.sampling.analyses(campaign.budget());
+        let schedule = campaign.sampling.analysis_schedule(campaign.budget());
         // Complete any round in progress first.
         let progress = |setting: usize| {
-            let seeds = aggregate.runs_of(setting as u32).count();
+            let seeds = aggregate.setting_runs(setting as u32).count();
             (seeds, schedule.iter().copied().find(|analysis| *analysis >= seeds).unwrap_or(campaign.budget()))
         };
         let (done, mut wanted): (Vec<usize>, Vec<usize>) = (0..settings).map(progress).unzip();
         match campaign.sampling {
             Sampling::Fixed => {}
             _ if done != wanted => {}
-            Sampling::Choice => self.confirm(campaign, aggregate, &mut wanted)?,
-            Sampling::Precision { target, .. } => self.narrow(campaign, aggregate, target, &mut wanted)?,
+            Sampling::Choice => self.extend_for_choice(campaign, aggregate, &mut wanted)?,
+            Sampling::Precision { target, .. } => {
+                self.extend_for_precision(campaign, aggregate, target, &mut wanted)?
+            }
         }
         let jobs = wanted.into_iter().enumerate();
         let jobs =
@@ -48,48 +50,49 @@ impl Rounds {
 
     /// Estimates the number of runs that will follow `round`, which lists settings and seeds. `choose` confirms a
     /// candidate only with all seeds, so one candidate per load is assumed to get them all.
-    pub fn expected_after(&mut self, campaign: &Campaign, round: impl Iterator<Item = (usize, u64)>) -> usize {
-        if campaign.sampling != Sampling::Choice || self.load_contenders(campaign).is_err() {
+    pub fn estimate_remaining_runs(&mut self, campaign: &Campaign, round: impl Iterator<Item = (usize, u64)>) -> usize {
+        if campaign.sampling != Sampling::Choice || self.init_contenders(campaign).is_err() {
             return 0;
         }
         // Seeds ascend, so the map keeps the last one of each setting.
         let remaining: BTreeMap<usize, u64> = round.map(|(setting, seed)| (setting, campaign.seeds.1 - seed)).collect();
         let mut by_load: BTreeMap<&str, u64> = BTreeMap::new();
-        for cases in candidates(&self.contenders) {
+        for cases in group_by_candidate(&self.contenders) {
             let max_remaining = by_load.entry(&self.contenders[cases[0]].load).or_default();
             *max_remaining = cases.iter().filter_map(|setting| remaining.get(setting)).sum::<u64>().max(*max_remaining);
         }
         by_load.values().sum::<u64>() as usize
     }
 
-    fn load_contenders(&mut self, campaign: &Campaign) -> io::Result<()> {
+    fn init_contenders(&mut self, campaign: &Campaign) -> io::Result<()> {
         if self.contenders.is_empty() {
-            self.contenders = Contender::all(&campaign.loaded, campaign.seeds.0).map_err(io::Error::other)?;
+            self.contenders =
+                Contender::for_all_settings(&campaign.loaded, campaign.seeds.0).map_err(io::Error::other)?;
         }
         Ok(())
     }
 
-    fn catch_up(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<usize>> {
+    fn update_evidence(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<usize>> {
         if self.evidence.settings.is_empty() {
             self.evidence = Evidence::new(campaign.loaded.settings.len());
         }
-        self.evidence.catch_up(aggregate, campaign.questions())
+        self.evidence.add_new_runs(aggregate, campaign.advice_request())
     }
 
     /// For each load, raises the seeds of the best-ranked candidate that can still meet the bounds to its next
     /// analysis. Before that, all candidates get the seeds that they need to be ranked.
-    fn confirm(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
-        self.catch_up(campaign, aggregate)?;
-        self.load_contenders(campaign)?;
+    fn extend_for_choice(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
+        self.update_evidence(campaign, aggregate)?;
+        self.init_contenders(campaign)?;
         let test = campaign.trial();
         let ranking = Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref());
         let mut loads: BTreeMap<&str, Vec<Vec<usize>>> = BTreeMap::new();
-        for cases in candidates(&self.contenders) {
+        for cases in group_by_candidate(&self.contenders) {
             loads.entry(&self.contenders[cases[0]].load).or_default().push(cases);
         }
         for mut competitors in loads.into_values() {
             sort::by(&mut competitors, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
-            let evaluate = |setting: &usize| (*setting, test.judge(&self.evidence.settings[*setting]));
+            let evaluate = |setting: &usize| (*setting, test.evaluate(&self.evidence.settings[*setting]));
             let verdicts = competitors.iter().map(|cases| cases.iter().map(evaluate).collect::<Vec<_>>());
             let mut viable = verdicts.filter(|cases| {
                 cases.iter().all(|(_, verdict)| verdict.fit == Fit::Meets || verdict.next_analysis.is_some())
@@ -110,15 +113,15 @@ impl Rounds {
     }
 
     /// Adds seeds to the settings whose latencies have not reached the target precision.
-    fn narrow(
+    fn extend_for_precision(
         &mut self,
         campaign: &Campaign,
         aggregate: &Aggregate,
         target: f64,
         seeds: &mut [usize],
     ) -> io::Result<()> {
-        for setting in self.catch_up(campaign, aggregate)? {
-            self.evidence.pool(aggregate, setting, campaign.questions(), campaign.trial().tail)?;
+        for setting in self.update_evidence(campaign, aggregate)? {
+            self.evidence.pool_latencies(aggregate, setting, campaign.advice_request(), campaign.trial().tail)?;
         }
         let Evidence { settings, latencies, .. } = &self.evidence;
         let needs_seeds = |setting: usize| {

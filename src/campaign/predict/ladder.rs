@@ -72,14 +72,14 @@ impl Rung {
     }
 
     /// Removes this rung's mechanism from `spec`. `full_spec` is the scenario with all rungs.
-    fn take_away(self, spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
+    fn remove_from(self, spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
         match self {
-            Rung::ClientHop if spec.clients.iter().any(coordinates) => {}
+            Rung::ClientHop if spec.clients.iter().any(is_client_driven) => {}
             Rung::ClientHop => spec.network.client = Some(DistSpec::Constant(Span::ZERO)),
-            Rung::Routing => without_routing(spec, full_spec, name_table),
-            Rung::Network => plain_network(spec),
+            Rung::Routing => use_dedicated_coordinators(spec, full_spec, name_table),
+            Rung::Network => simplify_network(spec),
             Rung::Storage => spec.cluster.storage = defaults(),
-            Rung::Timeouts => without_timeouts(spec),
+            Rung::Timeouts => disable_timeouts(spec),
             Rung::Faults => {
                 spec.script.clear();
                 spec.chaos = None;
@@ -89,7 +89,7 @@ impl Rung {
             Rung::Hints => spec.cluster.hints = Mechanism::Off,
             Rung::ReadRepair => spec.cluster.read_repair = Mechanism::Off,
             Rung::AntiEntropy => spec.cluster.anti_entropy = Mechanism::Off,
-            Rung::Workload => spec.clients.iter_mut().for_each(plain_work),
+            Rung::Workload => spec.clients.iter_mut().for_each(simplify_workload),
         }
     }
 }
@@ -100,30 +100,30 @@ pub fn below(spec: &Spec, from: usize) -> Spec {
     let name_table = NameTable::of(spec);
     let mut reduced = Spec { expect: Vec::new(), series: Vec::new(), show: None, ..spec.clone() };
     for rung in Rung::ALL[from..].iter().rev() {
-        rung.take_away(&mut reduced, spec, &name_table);
+        rung.remove_from(&mut reduced, spec, &name_table);
     }
     reduced
 }
 
 /// Returns whether a group's clients coordinate their own requests. Their messages to the nodes are then the model's
 /// legs, not a client hop.
-fn coordinates(group: &ClientGroup) -> bool {
+fn is_client_driven(group: &ClientGroup) -> bool {
     matches!(group.routing, Routing::ClientDriven(_))
 }
 
 /// Adds a coordinator-only node next to each data node that clients may contact, and routes clients to these nodes
 /// instead. Clients are as close to all of them as they were to the nodes of their own region.
-fn without_routing(spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
+fn use_dedicated_coordinators(spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
     spec.cluster.coordination.write_coordinator = WriteCoordinator::Contacted;
     let mut coordinators = CoordinatorNodes { name_table, names: vec![None; name_table.nodes.len()] };
     let mut groups = Vec::new();
     for (group, original) in spec.clients.iter().zip(&full_spec.clients) {
         // A session that reads others' writes uses a different coordinator than the writer, perhaps in another region.
-        let reads_own_writes = original.shares().write_then_read > 0.0;
-        groups.extend(if coordinates(group) {
+        let reads_own_writes = original.normalized_mix().write_then_read > 0.0;
+        groups.extend(if is_client_driven(group) {
             vec![group.clone()]
         } else {
-            coordinators.moved(group, reads_own_writes)
+            coordinators.reroute(group, reads_own_writes)
         });
     }
     spec.clients = groups;
@@ -165,7 +165,7 @@ struct CoordinatorNodes<'a> {
 
 impl CoordinatorNodes<'_> {
     /// Returns a routing to the coordinator-only counterparts of the members that satisfy `predicate`.
-    fn contact(&mut self, predicate: impl Fn(usize) -> bool) -> Routing {
+    fn route_to(&mut self, predicate: impl Fn(usize) -> bool) -> Routing {
         let nodes = &self.name_table.nodes;
         let mut contacted = Vec::new();
         for index in (0..nodes.len()).filter(|&index| nodes[index].member && predicate(index)) {
@@ -184,14 +184,14 @@ impl CoordinatorNodes<'_> {
 
     /// Reroutes a group to coordinators that are not replicas. The group is split by region if it is spread over
     /// several and its sessions read their own writes.
-    fn moved(&mut self, group: &ClientGroup, reads_own_writes: bool) -> Vec<ClientGroup> {
+    fn reroute(&mut self, group: &ClientGroup, reads_own_writes: bool) -> Vec<ClientGroup> {
         let name_table = self.name_table;
         let with_routing = |routing: Routing| ClientGroup { routing, location: Location::Nowhere, ..group.clone() };
         if let Routing::LoadBalancer(LoadBalancer { among: Among::Of(among), .. }) = &group.routing {
             // Nodes that are selected at random or by key are not known here, so all nodes are used in that case.
             let chosen = name_table.nodes_of(among);
             return vec![with_routing(
-                self.contact(|index| chosen.as_ref().is_none_or(|nodes| nodes.contains(&index))),
+                self.route_to(|index| chosen.as_ref().is_none_or(|nodes| nodes.contains(&index))),
             )];
         }
         // Over all keys, any node can be a replica.
@@ -204,20 +204,20 @@ impl CoordinatorNodes<'_> {
         if let Some(region) = region
             && !is_ring_aware
         {
-            return vec![with_routing(self.contact(|index| name_table.nodes[index].region == *region))];
+            return vec![with_routing(self.route_to(|index| name_table.nodes[index].region == *region))];
         }
         if is_ring_aware || !reads_own_writes || group.location == Location::Nowhere || name_table.regions.len() < 2 {
-            return vec![with_routing(self.contact(|_| true))];
+            return vec![with_routing(self.route_to(|_| true))];
         }
         let regions = name_table.regions.len() as u32;
         let parts = name_table.regions.iter().enumerate().filter_map(|(region_index, region)| {
             // Each region has its share of the sessions, and of the rate.
             let count = (group.count + regions - 1 - region_index as u32) / regions;
-            let mut part = with_routing(self.contact(|index| name_table.nodes[index].region == *region));
+            let mut part = with_routing(self.route_to(|index| name_table.nodes[index].region == *region));
             part.name = Name(format!("{}-{}", group.name, region_index + 1));
             part.count = count;
             if let Arrival::Open(open) = &mut part.arrival {
-                open.rate = share(open.rate, f64::from(count) / f64::from(group.count));
+                open.rate = scale_rate(open.rate, f64::from(count) / f64::from(group.count));
             }
             (count > 0).then_some(part)
         });
@@ -226,12 +226,12 @@ impl CoordinatorNodes<'_> {
 }
 
 /// Scales a rate by `fraction`, rounded to nine decimals.
-fn share(rate: Rate, fraction: f64) -> Rate {
+fn scale_rate(rate: Rate, fraction: f64) -> Rate {
     let rounded = parse_rate(&format!("{:.9}/s", rate.events * fraction)).expect("it is a rate");
     Rate { events: rounded.events, ..rate }
 }
 
-fn plain_network(spec: &mut Spec) {
+fn simplify_network(spec: &mut Spec) {
     let network = &mut spec.network;
     network.loss = Fraction(0.0);
     network.duplicate = Fraction(0.0);
@@ -246,7 +246,7 @@ fn plain_network(spec: &mut Spec) {
     }
 }
 
-fn without_timeouts(spec: &mut Spec) {
+fn disable_timeouts(spec: &mut Spec) {
     spec.cluster.coordination.timeout = OrNever(None);
     spec.cluster.coordination.put_timeout = None;
     spec.cluster.coordination.admission = AdmissionLimits::NONE;
@@ -260,7 +260,7 @@ fn without_timeouts(spec: &mut Spec) {
 }
 
 /// Simplifies a group's workload so that each operation writes a new key and reads it immediately.
-fn plain_work(group: &mut ClientGroup) {
+fn simplify_workload(group: &mut ClientGroup) {
     let arrival = match &group.arrival {
         Arrival::Open(open) => Arrival::Open(OpenArrival { phases: Vec::new(), ..open.clone() }),
         Arrival::Closed(closed) => Arrival::Closed(closed.clone()),
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_rung_has_the_conditions_of_the_model() {
+    fn lowest_rung_matches_model_assumptions() {
         let lowest = below(&read(FILE), 0);
         let tree = lowest.encode();
         let coordinator = |n: u32, region: &str, rack: &str| json!({ "name": format!("beside-{n}"), "region": region, "rack": rack, "capacity": 0 });
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn every_rung_is_a_scenario_and_the_top_is_the_file() {
+    fn rungs_round_trip_and_top_rung_equals_scenario() {
         let full_spec = read(FILE);
         for from in 0..=Rung::ALL.len() {
             let rung = below(&full_spec, from);

@@ -111,23 +111,23 @@ pub(crate) fn predict_settings(
     }
     let results = simulate(&configs, &checks)?;
     for row in &mut rows {
-        row.set_simulated(&runs_of(&results, row.setting), options);
+        row.set_simulated(&runs_for_setting(&results, row.setting), options);
     }
     if comparison == Comparison::Ladder {
-        let ladder = Ladder { source, campaign, checks, results: &results, simulate };
+        let ladder = LadderRunner { source, campaign, checks, results: &results, simulate };
         for setting in &loaded.settings {
-            ladder.climb(setting, &mut rows, options)?;
+            ladder.simulate_rungs(setting, &mut rows, options)?;
         }
     }
     Ok(rows)
 }
 
-fn runs_of(results: &[RunResult], setting: u32) -> Vec<&RunResult> {
+fn runs_for_setting(results: &[RunResult], setting: u32) -> Vec<&RunResult> {
     results.iter().filter(|run| run.setting == setting).collect()
 }
 
 /// Simulates the variants of a scenario that lack some mechanisms.
-struct Ladder<'a> {
+struct LadderRunner<'a> {
     source: &'a dyn Source,
     campaign: &'a Campaign,
     checks: Arc<Checks>,
@@ -136,9 +136,9 @@ struct Ladder<'a> {
     simulate: &'a BatchSimulator<'a>,
 }
 
-impl Ladder<'_> {
+impl LadderRunner<'_> {
     /// Simulates each rung of a setting's ladder, skipping rungs that equal the previous one.
-    fn climb(&self, setting: &Setting, rows: &mut [Row], options: &PredictionOptions) -> Result<(), String> {
+    fn simulate_rungs(&self, setting: &Setting, rows: &mut [Row], options: &PredictionOptions) -> Result<(), String> {
         let mut setting_rows = rows.iter_mut().filter(|row| row.setting == setting.number);
         let Some(row) = setting_rows.next() else { return Ok(()) };
         if setting_rows.next().is_some() {
@@ -155,7 +155,7 @@ impl Ladder<'_> {
                 Some(rung) => format!("+ {}", Rung::ALL[rung].brings()),
             };
             let text = below(&spec, rung_count).to_string();
-            let configs = match self.configs(&text, first, last) {
+            let configs = match self.variant_configs(&text, first, last) {
                 Ok(configs) => configs,
                 Err(reason) => {
                     row.notes.push(format!("the ladder skips \"{label}\": {}", reason.trim()));
@@ -168,7 +168,7 @@ impl Ladder<'_> {
             }
             let full = run_config(&setting.spec, first, &loaded.files);
             if full.is_ok_and(|full| full.config == *first_config) {
-                row.add_rung(&label, &runs_of(self.results, setting.number), options);
+                row.add_rung(&label, &runs_for_setting(self.results, setting.number), options);
             } else {
                 let results = (self.simulate)(&configs, &self.checks)?;
                 row.add_rung(&label, &results.iter().collect::<Vec<_>>(), options);
@@ -179,7 +179,7 @@ impl Ladder<'_> {
     }
 
     /// Builds the runs of a variant, one for each seed.
-    fn configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
+    fn variant_configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
         let edited = Edited { name: self.source.name(), text, of: self.source };
         let loaded = scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
         let campaign = Campaign::from_scenario(loaded, Some((first, last)))?;
@@ -245,7 +245,7 @@ impl Row {
                     for metric in &options.metrics {
                         // A quantile needs as many trials as it would need operations in a run.
                         let has_enough = options.trials as u64 >= metric.samples_needed();
-                        numbers.push(if has_enough { predicted(&outcome, r, w, metric) } else { None });
+                        numbers.push(if has_enough { model_estimate(&outcome, r, w, metric) } else { None });
                     }
                     numbers
                 };
@@ -286,7 +286,7 @@ impl Row {
 }
 
 /// Returns the model's estimate of a metric, in the metric's unit.
-fn predicted(outcome: &Prediction, r: usize, w: usize, metric: &Metric) -> Option<Estimate> {
+fn model_estimate(outcome: &Prediction, r: usize, w: usize, metric: &Metric) -> Option<Estimate> {
     let ms = |ns: Estimate| Estimate { value: ns.value / 1e6, error: ns.error / 1e6 };
     Some(match metric {
         Metric::FreshAt(After(after)) => outcome.waits(r, w).share_up_to(after.0),

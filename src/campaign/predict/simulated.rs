@@ -10,16 +10,16 @@ use crate::measure::freshness::Freshness;
 use crate::measure::models::wars::Estimate;
 
 /// The number of random half-samples of the runs from which an error is estimated.
-const HALVES: u64 = 20;
+const HALF_SAMPLES: u64 = 20;
 
 /// Returns the value of each query, with its standard error if there are several runs.
 pub(super) fn estimates(runs: &[&RunResult], queries: &[Query]) -> Numbers {
-    queries.iter().map(|query| mean_of_runs(runs, query).or_else(|| pooled_visibility(runs, query))).collect()
+    queries.iter().map(|query| mean_over_runs(runs, query).or_else(|| pooled_visibility(runs, query))).collect()
 }
 
 /// Returns the mean over the runs, or `None` unless every run has a value.
-fn mean_of_runs(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
-    let values: Vec<f64> = runs.iter().map(|run| run.answers.get(query)?.number()).collect::<Option<_>>()?;
+fn mean_over_runs(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
+    let values: Vec<f64> = runs.iter().map(|run| run.values.get(query)?.number()).collect::<Option<_>>()?;
     (!values.is_empty()).then(|| mean(&values))
 }
 
@@ -40,7 +40,7 @@ fn pooled_visibility(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
     let value = pooled.time_until_visible(quantile, query.metric.samples_needed()).number()?;
 
     let mut squares = Vec::new();
-    for half in 0..HALVES {
+    for half in 0..HALF_SAMPLES {
         let chosen = runs.iter().copied().filter(|run| derive(run.seed, half) >> 63 == 0);
         if let Some(ns) = pooled_freshness(chosen, query)?.visibility(quantile) {
             let distance = ns / 1e6 - value;

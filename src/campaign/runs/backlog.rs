@@ -16,18 +16,18 @@ pub(crate) enum Backlog {
     /// The backlog grew by this many gets and puts; negative if it shrank.
     Grew(f64),
     /// All clients are closed-loop, so no backlog can accumulate.
-    ClosedClients,
+    ClosedLoop,
     /// The steady period contains no whole timeline bucket, or the operation mix is not known in advance.
     Unknown,
 }
 
 /// Returns the increase in in-flight gets and puts over the last third of the time since the last fault or load change.
-pub(super) fn growth(config: &RunConfig, measured: &Measured) -> Backlog {
+pub(super) fn measure_growth(config: &RunConfig, measured: &Measured) -> Backlog {
     if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
-        return Backlog::ClosedClients;
+        return Backlog::ClosedLoop;
     }
     let load_ends = measured.end().load_ended_at.unwrap_or(measured.end().ended_at);
-    let steady_since = last_change(config, measured, load_ends);
+    let steady_since = last_change_time(config, measured, load_ends);
     let last_third = SimTime(load_ends.0 - load_ends.since(steady_since).0 / 3);
     // Skip the bucket that contains the change: the jump at the change is not steady growth.
     let rows = measured.timeline().iter().filter(|row| steady_since < row.at && row.to <= load_ends);
@@ -42,7 +42,7 @@ pub(super) fn growth(config: &RunConfig, measured: &Measured) -> Backlog {
 }
 
 /// Returns the last time at which a fault, a membership change or a client rate started or ended.
-fn last_change(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
+fn last_change_time(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
     let end = measured.end();
     let faults = end.faults.iter().flat_map(|fault| [Some(fault.from), fault.to]);
     let changes = end.moves.iter().flat_map(|change| [Some(change.from), change.to]);

@@ -17,8 +17,8 @@ pub(crate) enum Fact {
     Opportunities,
     LateWrite,
     Backlog,
-    IsRough(Query),
-    ForBound(Query),
+    IsImprecise(Query),
+    ValueForBound(Query),
     Reads(Query),
 }
 
@@ -28,8 +28,8 @@ pub(crate) enum FactValue {
     Opportunities(Opportunities),
     LateWrite(LateWrite),
     Backlog(Backlog),
-    IsRough(bool),
-    ForBound(MetricValue),
+    IsImprecise(bool),
+    ValueForBound(MetricValue),
     Reads(u64),
     /// The run failed, or lacks the window, the clients or the reads that the fact is about.
     Absent,
@@ -39,7 +39,7 @@ pub(crate) enum FactValue {
 
 impl Fact {
     /// Computes the fact from the observers' results for a finished run.
-    pub(super) fn value(
+    pub(super) fn compute(
         &self,
         config: &RunConfig,
         measured: Option<&Measured>,
@@ -50,15 +50,15 @@ impl Fact {
             Fact::Opportunities => {
                 Some(FactValue::Opportunities(violations.map(Violations::opportunities).unwrap_or_default()))
             }
-            Fact::LateWrite => Some(FactValue::LateWrite(LateWrite::in_run(config, violations))),
-            Fact::Backlog => measured.map(|measured| FactValue::Backlog(backlog::growth(config, measured))),
-            Fact::IsRough(query) => in_scope(query).map(|(measured, scope)| {
-                FactValue::IsRough(
-                    !measured.has_full_load() && rough::is_rough(config, measured, &query.metric, &scope),
+            Fact::LateWrite => Some(FactValue::LateWrite(LateWrite::from_run(config, violations))),
+            Fact::Backlog => measured.map(|measured| FactValue::Backlog(backlog::measure_growth(config, measured))),
+            Fact::IsImprecise(query) => in_scope(query).map(|(measured, scope)| {
+                FactValue::IsImprecise(
+                    !measured.has_full_load() && rough::is_imprecise(config, measured, &query.metric, &scope),
                 )
             }),
-            Fact::ForBound(query) => {
-                measured.and_then(|measured| for_bound::value(config, measured, query)).map(FactValue::ForBound)
+            Fact::ValueForBound(query) => {
+                measured.and_then(|measured| for_bound::compute(config, measured, query)).map(FactValue::ValueForBound)
             }
             Fact::Reads(query) => in_scope(query)
                 .and_then(|(measured, scope)| measured.reads_behind(&query.metric, &scope))
@@ -69,7 +69,7 @@ impl Fact {
 }
 
 /// Access to the metrics and facts of one run.
-pub(crate) trait Facts {
+pub(crate) trait RunFacts {
     /// Returns a metric's value, or `None` if it was not requested.
     fn value(&self, query: &Query) -> Option<MetricValue>;
 
@@ -77,17 +77,17 @@ pub(crate) trait Facts {
     fn fact(&self, fact: &Fact) -> Option<FactValue>;
 
     /// Returns a metric's value for comparison with a bound, with failed operations ranked slowest.
-    fn for_bound(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
-        Some(match self.fact(&Fact::ForBound(Query { metric: metric.clone(), narrow: narrow.clone() }))? {
-            FactValue::ForBound(value) => value,
+    fn value_for_bound(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
+        Some(match self.fact(&Fact::ValueForBound(Query { metric: metric.clone(), narrow: narrow.clone() }))? {
+            FactValue::ValueForBound(value) => value,
             FactValue::NotStored => MetricValue::NotJudged,
             _ => MetricValue::NothingToMeasure,
         })
     }
 
     /// Returns whether a sampled run is too small to measure the query precisely.
-    fn is_rough(&self, query: &Query) -> bool {
-        self.fact(&Fact::IsRough(query.clone())) == Some(FactValue::IsRough(true))
+    fn is_imprecise(&self, query: &Query) -> bool {
+        self.fact(&Fact::IsImprecise(query.clone())) == Some(FactValue::IsImprecise(true))
     }
 
     /// Returns the number of reads from which `fresh_at` is estimated, or `None` if no read can be stale or it was not
@@ -122,13 +122,13 @@ pub(crate) trait RunsWithFacts: Runs {
 }
 
 /// A reference to one of the runs being evaluated.
-pub(crate) struct JudgedRun<'a> {
+pub(crate) struct RunRef<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub setting: u32,
     pub seed: u32,
 }
 
-impl Facts for JudgedRun<'_> {
+impl RunFacts for RunRef<'_> {
     fn value(&self, query: &Query) -> Option<MetricValue> {
         Some(self.runs.value(self.setting, self.seed, query))
     }

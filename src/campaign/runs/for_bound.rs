@@ -1,30 +1,30 @@
 //! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest.
 
 use super::names::scope;
-use crate::campaign::statistics::cell::failures_reach;
-use crate::campaign::statistics::latencies::{Percentile, Pool, RankedLatencies};
+use crate::campaign::statistics::cell::falls_among_failures;
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;
 use crate::measure::{Measured, Metric, MetricValue};
 
 /// Returns the value to compare with a bound, or `None` if the run lacks the query's window or clients.
-pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
+pub(super) fn compute(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
     let Some(percentile) = Percentile::from_query(query) else {
-        return Some(unless_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
+        return Some(mask_if_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
     };
-    let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
+    let pool = LatencyPool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sampled run has no latencies, but it does show when failures alone reach the percentile.
-    with_failures_last(&percentile, RankedLatencies { ok: &pool.ok, failed: pool.failed })
+    percentile_with_failures(&percentile, RankedLatencies { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
         .or(Some(value))
 }
 
 /// Returns `value`, or `Never` for a mean latency if most operations failed. `lookup` gives other metrics of the same
 /// scope.
-pub(crate) fn unless_most_failed(
+pub(crate) fn mask_if_most_failed(
     metric: &Metric,
     value: MetricValue,
     lookup: &dyn Fn(&Metric) -> Option<f64>,
@@ -32,15 +32,15 @@ pub(crate) fn unless_most_failed(
     let class =
         metric.distribution().filter(|distribution| distribution.includes_failures()).and_then(Distribution::op_class);
     match class.and_then(|class| lookup(&class.success_metric())) {
-        Some(success) if failures_reach(metric, 1.0 - success) => MetricValue::Never,
+        Some(success) if falls_among_failures(metric, 1.0 - success) => MetricValue::Never,
         _ => value,
     }
 }
 
 /// Computes a percentile with failed operations ranked slowest. Returns `None` if no operation failed, in which case
 /// the plain metric applies.
-pub(crate) fn with_failures_last(percentile: &Percentile, latencies: RankedLatencies<'_>) -> Option<MetricValue> {
-    let latencies = Some(percentile.among(latencies)).filter(|latencies| latencies.failed > 0)?;
+pub(crate) fn percentile_with_failures(percentile: &Percentile, latencies: RankedLatencies<'_>) -> Option<MetricValue> {
+    let latencies = Some(percentile.restrict(latencies)).filter(|latencies| latencies.failed > 0)?;
     let needed = percentile.metric.samples_needed();
     // Whether the failures would reach the percentile even if all missing samples were fast.
     let has_too_many_failures = latencies.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);

@@ -19,7 +19,7 @@ pub(crate) enum LateWrite {
 }
 
 impl LateWrite {
-    pub(super) fn in_run(config: &RunConfig, violations: Option<&Violations>) -> LateWrite {
+    pub(super) fn from_run(config: &RunConfig, violations: Option<&Violations>) -> LateWrite {
         match (violations.is_some_and(Violations::has_late_write), config.node.versioning.scheme) {
             (false, _) => LateWrite::None,
             (true, Scheme::VectorClock { .. }) => LateWrite::WithVectorClocks,
@@ -28,7 +28,7 @@ impl LateWrite {
     }
 
     /// Returns whether `"all"` skips `property` in such a run.
-    pub fn excuses(self, property: Property) -> bool {
+    pub fn exempts(self, property: Property) -> bool {
         let triggered: &[Threat] = match self {
             LateWrite::None => return false,
             LateWrite::Some => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],

@@ -13,7 +13,7 @@ pub(crate) use crate::check::query::REGION_PREFIX;
 
 /// Returns the group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects
 /// the clients without a region.
-pub(crate) fn clients_in(config: &RunConfig, region: usize) -> GroupId {
+pub(crate) fn region_group_id(config: &RunConfig, region: usize) -> GroupId {
     GroupId((config.groups.len() + config.scripted.len() + region) as u16)
 }
 
@@ -23,7 +23,7 @@ pub(crate) fn is_unnamed(step: &str) -> bool {
 }
 
 /// Describes a step for use in a message: its name, or a phrase such as `the crash of n2`.
-pub(crate) fn step_words(config: &RunConfig, step_index: u32) -> String {
+pub(crate) fn describe_step(config: &RunConfig, step_index: u32) -> String {
     let name = step_name(config, step_index);
     let names = TraceFormatter { config };
     let Some(step) = config.steps.get(step_index as usize) else { return name };
@@ -33,14 +33,14 @@ pub(crate) fn step_words(config: &RunConfig, step_index: u32) -> String {
     let suffix = if let When::At(time) = step.when { format!(" at {}", timestamp(time)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
-            format!("the {} of {}", noun(fault), names.nodes(fault.nodes()))
+            format!("the {} of {}", fault_label(fault), names.nodes(fault.nodes()))
         }
-        Action::Fault(fault) => format!("the {}{suffix}", noun(fault)),
+        Action::Fault(fault) => format!("the {}{suffix}", fault_label(fault)),
         _ => format!("script.{step_index}"),
     }
 }
 
-fn noun(fault: &Fault) -> &'static str {
+fn fault_label(fault: &Fault) -> &'static str {
     match fault {
         Fault::Slow { .. } => "slowdown",
         Fault::DiskError { .. } => "disk error",
@@ -52,7 +52,7 @@ fn noun(fault: &Fault) -> &'static str {
 }
 
 /// Returns whether a query's `at` selector matches a node, by its name, its rack, its region, or `all`.
-fn selects(config: &RunConfig, selector: &str, node: usize) -> bool {
+fn matches_node(config: &RunConfig, selector: &str, node: usize) -> bool {
     match selector.split_once(':') {
         Some(("rack", rack)) => config.rack_names.get(node).is_some_and(|name| name == rack),
         Some(("region", region)) => config.region_names[config.network.nodes[node].region as usize] == region,
@@ -70,13 +70,15 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     let client = match narrow.client.as_deref() {
         None => None,
         Some(name) => Some(match name.strip_prefix(REGION_PREFIX) {
-            Some("") => clients_in(config, config.region_names.len()),
-            Some(region) => clients_in(config, config.region_names.iter().position(|candidate| candidate == region)?),
+            Some("") => region_group_id(config, config.region_names.len()),
+            Some(region) => {
+                region_group_id(config, config.region_names.iter().position(|candidate| candidate == region)?)
+            }
             None => GroupId(group_names(config).position(|group| group == name)? as u16),
         }),
     };
     let nodes = narrow.nodes.as_ref().map(|names| {
-        let is_named = |node: &usize| names.iter().any(|name| selects(config, name, *node));
+        let is_named = |node: &usize| names.iter().any(|name| matches_node(config, name, *node));
         (0..config.node_names.len()).filter(is_named).map(|node| NodeId(node as u32)).collect()
     });
     let step = match narrow.step.as_deref() {

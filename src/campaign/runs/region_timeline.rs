@@ -3,7 +3,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use super::names::clients_in;
+use super::names::region_group_id;
 use super::notices::ineffective_faults;
 use super::result::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
@@ -15,7 +15,7 @@ use crate::measure::metrics::MetricOp;
 use crate::measure::regions::RegionBucket;
 
 /// A timeline bucket belongs to an outage if its failure rate is at least this fraction of the worst bucket's.
-const OUTAGE_EDGE: f64 = 0.1;
+const OUTAGE_THRESHOLD: f64 = 0.1;
 
 record! {
     /// The timelines of one run, by region. Times are in nanoseconds, and counts are of simulated operations.
@@ -50,7 +50,7 @@ record! {
         pub reads: Vec<u64>,
         pub stale: Vec<u64>,
         /// The stale reads that missed only writes of other regions. Journals before format 9 lack them.
-        pub stale_remote: Vec<u64> [Later],
+        pub stale_remote: Vec<u64> [Defaulted],
         pub read_p99: Vec<Option<u64>>,
     }
 }
@@ -80,7 +80,7 @@ pub struct Outage {
     /// The number of failed operations in the whole run.
     pub failed: u64,
     /// The fraction of operations that failed during the outage.
-    pub share: f64,
+    pub failure_rate: f64,
     pub buckets: u64,
 }
 
@@ -90,7 +90,7 @@ impl RegionTimeline {
         let measured = run.measured.as_ref()?;
         let notices = run.end.notices.clone();
         let notice_kinds = run.end.notice_kinds.clone();
-        let ineffective_faults = ineffective_faults::names(config, &run.end);
+        let ineffective_faults = ineffective_faults::step_names(config, &run.end);
         if !config.by_region {
             return (!notices.is_empty()).then(|| RegionTimeline {
                 notices,
@@ -134,7 +134,7 @@ impl RegionTimeline {
     }
 
     /// Returns whether each region's lists have equal lengths, which a corrupt file may violate.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_well_formed(&self) -> bool {
         self.regions.iter().all(has_equal_lengths)
     }
 }
@@ -146,7 +146,7 @@ fn has_equal_lengths(region: &RegionSeries) -> bool {
 
 impl RegionSeries {
     fn from_buckets(config: &RunConfig, measured: &Measured, region: usize, timeline: &[RegionBucket]) -> RegionSeries {
-        let client = Some(clients_in(config, region));
+        let client = Some(region_group_id(config, region));
         let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
         let windows = windows.filter(|(_, number)| measured.was_open(*number)).map(|(window, number)| {
             let tally = measured.tally(number, client);
@@ -187,7 +187,7 @@ impl RegionSeries {
         let mut length = 0;
         let mut in_outage = false;
         for (failed, operations) in buckets {
-            let is_within = failed > 0 && failure_rate(failed, operations) >= OUTAGE_EDGE * worst;
+            let is_within = failed > 0 && failure_rate(failed, operations) >= OUTAGE_THRESHOLD * worst;
             if is_within {
                 failed_within += failed;
                 operations_within += operations;
@@ -202,7 +202,7 @@ impl RegionSeries {
         }
         Outage {
             failed: self.failed.iter().sum(),
-            share: failure_rate(failed_within, operations_within),
+            failure_rate: failure_rate(failed_within, operations_within),
             buckets: length,
         }
     }
@@ -219,13 +219,16 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_leaves_out_its_faint_edges() {
-        assert_eq!(outage(&[100; 5], &[0, 60, 40, 1, 0]), Outage { failed: 101, share: 0.5, buckets: 2 });
+    fn outage_excludes_buckets_with_few_failures() {
+        assert_eq!(outage(&[100; 5], &[0, 60, 40, 1, 0]), Outage { failed: 101, failure_rate: 0.5, buckets: 2 });
         assert_eq!(outage(&[100; 3], &[0; 3]), Outage::default());
     }
 
     #[test]
     fn an_outage_lasts_while_closed_clients_wait() {
-        assert_eq!(outage(&[100, 4, 0, 4, 0, 100], &[0, 4, 0, 4, 0, 0]), Outage { failed: 8, share: 1.0, buckets: 4 });
+        assert_eq!(
+            outage(&[100, 4, 0, 4, 0, 100], &[0, 4, 0, 4, 0, 0]),
+            Outage { failed: 8, failure_rate: 1.0, buckets: 4 }
+        );
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::facts::{Fact, FactValue, Facts};
+use super::facts::{Fact, FactValue, RunFacts};
 use crate::measure::tail::TailSums;
 
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
@@ -23,7 +23,7 @@ pub(crate) struct Checks {
     /// The properties to check.
     pub properties: BTreeSet<Property>,
     /// Whether coverage points are counted.
-    pub marks: bool,
+    pub counts_coverage: bool,
     /// Whether to skip the notices derived from a run's measurements, because nobody would read them.
     pub omits_notices: bool,
     /// The scopes whose read freshness is recorded, so that it can be pooled over runs.
@@ -32,13 +32,13 @@ pub(crate) struct Checks {
 
 impl Checks {
     /// Collects the queries and properties that these expectations need.
-    pub fn of(expectations: &[Expectation]) -> Checks {
+    pub fn from_expectations(expectations: &[Expectation]) -> Checks {
         let mut checks = Checks::default();
         for expectation in expectations {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let is_coverage_query = |query: &Query| matches!(query.metric, Metric::Marks(_));
-                    checks.marks |= is_coverage_query(query)
+                    checks.counts_coverage |= is_coverage_query(query)
                         || versus.as_ref().is_some_and(|versus| is_coverage_query(&versus.query));
                     checks.queries.insert(query.clone());
                     checks.queries.extend(versus.as_ref().map(|versus| versus.query.clone()));
@@ -69,7 +69,7 @@ pub(crate) struct RunResult {
     /// The checks that the run evaluated.
     pub checks: Arc<Checks>,
     /// The value of each query of `checks`.
-    pub answers: BTreeMap<Query, MetricValue>,
+    pub values: BTreeMap<Query, MetricValue>,
     /// The value of each fact of `checks`.
     pub facts: BTreeMap<Fact, FactValue>,
     /// The read freshness for each scope in `checks`.
@@ -77,13 +77,13 @@ pub(crate) struct RunResult {
     /// The finding for each property of `checks`.
     pub findings: BTreeMap<Property, Finding>,
     /// The counts of coverage points, if they were requested.
-    pub marks: Option<Coverage>,
+    pub coverage: Option<Coverage>,
     /// All measurements, if they were requested.
     pub measured: Option<Measured>,
     /// The latency breakdown; empty unless it was requested.
     pub tail: TailSums,
     /// The name of the first script step whose own expectations were violated.
-    pub broken_step: Option<String>,
+    pub violated_step: Option<String>,
 }
 
 /// The small part of a run's result that stays in memory during a sweep.
@@ -95,10 +95,10 @@ pub(crate) struct RunSummary {
     /// The hash that identifies the run.
     pub digest: u128,
     /// The name of the first script step whose own expectations were violated.
-    pub broken_step: Option<String>,
+    pub violated_step: Option<String>,
     /// The checks that the run evaluated, which determine the order of the three lists below.
     pub checks: Arc<Checks>,
-    pub answers: Vec<MetricValue>,
+    pub values: Vec<MetricValue>,
     pub facts: Vec<FactValue>,
     pub findings: Vec<Finding>,
     /// The error message if the simulator failed in this run, which then has no other results.
@@ -107,7 +107,7 @@ pub(crate) struct RunSummary {
 
 impl RunSummary {
     /// Returns the properties that the run violated.
-    pub(crate) fn violated(&self) -> impl Iterator<Item = Property> {
+    pub(crate) fn violated_properties(&self) -> impl Iterator<Item = Property> {
         let findings = self.checks.properties.iter().zip(&self.findings);
         findings.filter(|(_, finding)| matches!(finding, Finding::Violated { .. })).map(|(property, _)| *property)
     }
@@ -118,9 +118,9 @@ impl RunSummary {
             setting,
             seed,
             digest: 0,
-            broken_step: None,
+            violated_step: None,
             checks: Arc::clone(checks),
-            answers: vec![MetricValue::NothingToMeasure; checks.queries.len()],
+            values: vec![MetricValue::NothingToMeasure; checks.queries.len()],
             facts: vec![FactValue::Absent; checks.facts.len()],
             findings: vec![Finding::NotJudged("the run failed"); checks.properties.len()],
             failed: Some(message),
@@ -130,14 +130,14 @@ impl RunSummary {
 
 impl RunResult {
     /// Returns the summary that stays in memory during a sweep.
-    pub fn kept(&self) -> RunSummary {
+    pub fn summary(&self) -> RunSummary {
         RunSummary {
             setting: self.setting,
             seed: self.seed,
             digest: self.end.digest,
-            broken_step: self.broken_step.clone(),
+            violated_step: self.violated_step.clone(),
             checks: Arc::clone(&self.checks),
-            answers: self.answers.values().copied().collect(),
+            values: self.values.values().copied().collect(),
             facts: self.facts.values().copied().collect(),
             findings: self.findings.values().cloned().collect(),
             failed: None,
@@ -145,14 +145,14 @@ impl RunResult {
     }
 
     /// Returns whether a script step's own expectations were violated.
-    pub fn has_broken_step(&self) -> bool {
-        self.broken_step.is_some()
+    pub fn has_violated_step(&self) -> bool {
+        self.violated_step.is_some()
     }
 }
 
-impl Facts for RunResult {
+impl RunFacts for RunResult {
     fn value(&self, query: &Query) -> Option<MetricValue> {
-        self.answers.get(query).copied()
+        self.values.get(query).copied()
     }
 
     fn fact(&self, fact: &Fact) -> Option<FactValue> {
@@ -160,9 +160,9 @@ impl Facts for RunResult {
     }
 }
 
-impl Facts for RunSummary {
+impl RunFacts for RunSummary {
     fn value(&self, query: &Query) -> Option<MetricValue> {
-        self.checks.queries.iter().zip(&self.answers).find(|(key, _)| *key == query).map(|(_, value)| *value)
+        self.checks.queries.iter().zip(&self.values).find(|(key, _)| *key == query).map(|(_, value)| *value)
     }
 
     fn fact(&self, fact: &Fact) -> Option<FactValue> {

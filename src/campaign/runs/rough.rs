@@ -23,31 +23,31 @@ const TOLERANCE: f64 = 0.15;
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
 /// Returns the quantities that may be off by more than 15 % because the run is sampled. A zero is never reported.
-pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
+pub fn imprecise_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();
     }
     let run = SampledRun::new(config, measured);
     let stats = &run.stats;
-    let [operations, failures] = run.errors_of_groups();
-    let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.error_of_events(count as f64));
-    let held = run.error_of_hints(stats.hints_delivered + stats.hints_held);
+    let [operations, failures] = run.client_group_errors();
+    let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.count_error(count as f64));
+    let held = run.hint_count_error(stats.hints_delivered + stats.hints_held);
     let errors = [
         (SamplingErrorGroup::Operations, operations),
         (SamplingErrorGroup::Failures, failures),
-        (SamplingErrorGroup::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
-        (SamplingErrorGroup::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
+        (SamplingErrorGroup::StaleReads, run.count_error(run.metric_value(&Metric::StaleReads))),
+        (SamplingErrorGroup::LostWrites, run.count_error(run.metric_value(&Metric::LostWrites))),
         (SamplingErrorGroup::Hints, hinted.into_iter().fold(held, f64::max)),
-        (SamplingErrorGroup::Recovery, run.error_of_recovery() + run.error_of_idleness()),
-        (SamplingErrorGroup::DifferingKeys, run.error_of_differing_keys()),
-        (SamplingErrorGroup::Repair, run.error_of_repair()),
-        (SamplingErrorGroup::Movement, run.error_of_movement()),
+        (SamplingErrorGroup::Recovery, run.recovery_time_error() + run.idle_delivery_error()),
+        (SamplingErrorGroup::DifferingKeys, run.divergent_key_error()),
+        (SamplingErrorGroup::Repair, run.repair_error()),
+        (SamplingErrorGroup::Movement, run.movement_error()),
     ];
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
 pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
-    let imprecise = rough_quantities(config, measured);
+    let imprecise = imprecise_quantities(config, measured);
     let kind =
         if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
     let labels = imprecise.into_iter().map(SamplingErrorGroup::label).collect::<Vec<_>>().join(", ");
@@ -60,14 +60,14 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
     )
 }
 
-pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
+pub(crate) fn is_imprecise(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
-        let imprecise = rough_quantities(config, measured);
+        let imprecise = imprecise_quantities(config, measured);
         // All copies are restored only once the hints have arrived.
         return imprecise.contains(&quantity)
             || quantity == SamplingErrorGroup::Repair && imprecise.contains(&SamplingErrorGroup::Recovery)
-            || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
+            || SampledRun::new(config, measured).scoped_error(quantity, metric, scope) > TOLERANCE;
     }
 
     let events = match metric.sampling_error() {
@@ -81,7 +81,7 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
         return true;
     }
     let count = measured.value(&events, scope).number().unwrap_or(0.0);
-    events.counts_sampled_events() && SampledRun::new(config, measured).error_of_events(count) > TOLERANCE
+    events.counts_sampled_events() && SampledRun::new(config, measured).count_error(count) > TOLERANCE
 }
 
 struct SampledRun<'a> {
@@ -89,7 +89,7 @@ struct SampledRun<'a> {
     measured: &'a Measured,
     /// The counters of all nodes, summed over the whole run.
     stats: Stats,
-    sample: f64,
+    sample_factor: f64,
     /// The seconds of load during the longest fault.
     during_s: f64,
     /// The seconds of load after that fault.
@@ -112,21 +112,21 @@ impl<'a> SampledRun<'a> {
         let sample = config.sample.into();
         let during_s = during.as_secs();
         let after_s = after.as_secs();
-        SampledRun { config, measured, stats, sample, during_s, after_s }
+        SampledRun { config, measured, stats, sample_factor: sample, during_s, after_s }
     }
 
-    fn number(&self, metric: &Metric) -> f64 {
+    fn metric_value(&self, metric: &Metric) -> f64 {
         self.measured.value(metric, &Scope::default()).number().unwrap_or(0.0)
     }
 
     /// Returns the relative error of a scaled-up count of independent events.
-    fn error_of_events(&self, count: f64) -> f64 {
-        if count > 0.0 { 2.0 * sqrt(self.sample / count) } else { 0.0 }
+    fn count_error(&self, count: f64) -> f64 {
+        if count > 0.0 { 2.0 * sqrt(self.sample_factor / count) } else { 0.0 }
     }
 
     /// Returns the error from having few events in a window, at some nodes or for one step, however many the whole run
     /// has.
-    fn error_of_part(&self, quantity: SamplingErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
+    fn scoped_error(&self, quantity: SamplingErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
         if *scope == (Scope { client: scope.client, ..Scope::default() }) {
             return 0.0;
         }
@@ -142,15 +142,15 @@ impl<'a> SampledRun<'a> {
         let Some(window) = window else { return 0.0 };
         let window_scope = Scope { window, step: None, ..scope.clone() };
         let number = |metric: &Metric| self.measured.value(metric, &window_scope).number().unwrap_or(0.0);
-        let hints_error = || self.error_of_events(number(&Metric::Hints(HintCount::Created)));
+        let hints_error = || self.count_error(number(&Metric::Hints(HintCount::Created)));
         match *metric {
             Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op) => {
-                self.error_of_events(number(&Metric::Count(op)))
+                self.count_error(number(&Metric::Count(op)))
             }
-            Metric::Success(op) => self.error_of_share(number(&Metric::Count(op)), number(metric)),
-            Metric::MultiGetSuccess => self.error_of_share(number(&Metric::MultiGetCount), number(metric)),
+            Metric::Success(op) => self.failure_rate_error(number(&Metric::Count(op)), number(metric)),
+            Metric::MultiGetSuccess => self.failure_rate_error(number(&Metric::MultiGetCount), number(metric)),
             _ if metric.counts_sampled_events() => {
-                self.error_of_events(self.measured.value(metric, scope).number().unwrap_or(0.0))
+                self.count_error(self.measured.value(metric, scope).number().unwrap_or(0.0))
             }
             _ if quantity == SamplingErrorGroup::Hints => hints_error(),
             // Only a throttle makes the time of hints depend on their number.
@@ -164,23 +164,24 @@ impl<'a> SampledRun<'a> {
     }
 
     /// Returns the relative error of the failure rate among a scaled-up number of operations.
-    fn error_of_share(&self, operations: f64, success: f64) -> f64 {
-        self.error_of_events(operations * (1.0 - success)) * sqrt(success)
+    fn failure_rate_error(&self, operations: f64, success: f64) -> f64 {
+        self.count_error(operations * (1.0 - success)) * sqrt(success)
     }
 
     /// Returns the largest errors of any client group's operation count and failure rate.
-    fn errors_of_groups(&self) -> [f64; 2] {
+    fn client_group_errors(&self) -> [f64; 2] {
         (0..self.config.groups.len()).fold([0.0; 2], |[operations, failures], group| {
             let tally = self.measured.tally(0, Some(GroupId(group as u16)));
-            let [started, ok] = tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample);
-            let rate_error = self.error_of_share(started, ok / started.max(1.0));
-            [operations.max(self.error_of_events(started.max(1.0))), failures.max(rate_error)]
+            let [started, ok] =
+                tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample_factor);
+            let rate_error = self.failure_rate_error(started, ok / started.max(1.0));
+            [operations.max(self.count_error(started.max(1.0))), failures.max(rate_error)]
         })
     }
 
     /// Returns the relative error of a scaled-up count of keys that were written within `written_s` seconds (`None` for
     /// all keys), and that no operation repaired in the following `repair_s` seconds.
-    fn error_of_keys(&self, count: f64, written_s: Option<f64>, repair_s: f64) -> f64 {
+    fn key_count_error(&self, count: f64, written_s: Option<f64>, repair_s: f64) -> f64 {
         let mut real = 0.0;
         let mut simulated = 0.0;
         let mut variance = 0.0;
@@ -192,19 +193,19 @@ impl<'a> SampledRun<'a> {
             };
             let weight = stratum.weight as f64;
             let keys = f64::from(stratum.count) * weight;
-            let in_sample = probability(weight / self.sample);
+            let in_sample = probability(weight / self.sample_factor);
             real += keys * probability(1.0);
             simulated += keys * in_sample;
             variance += keys * weight * in_sample * (1.0 - in_sample);
             squares += keys * weight * in_sample;
         }
         if count == 0.0 || simulated == 0.0 {
-            return self.error_of_events(count);
+            return self.count_error(count);
         }
         // Even if all keys are written, their division among the nodes is uneven by about one key.
         let one_key = squares / simulated;
         let noise = if self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
-            self.error_of_events(count)
+            self.count_error(count)
         } else {
             2.0 * sqrt(count * variance / simulated + one_key * one_key) / count
         };
@@ -212,18 +213,18 @@ impl<'a> SampledRun<'a> {
     }
 
     /// Returns the relative error of a scaled-up count of stored hints.
-    fn error_of_hints(&self, count: u64) -> f64 {
+    fn hint_count_error(&self, count: u64) -> f64 {
         let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == HintRetention::Newest) else {
-            return self.error_of_events(count as f64);
+            return self.count_error(count as f64);
         };
         // A key has a hint at each holder and for each sibling, and each of those gets only a part of its writes.
         let holders = if hints.holder == HintHolder::Coordinator { self.config.node_names.len() } else { 1 };
         let seconds = hints.window.map_or(self.during_s, |window| window.as_secs().min(self.during_s));
-        self.error_of_keys(count as f64, Some(seconds / holders as f64 / self.siblings()), 0.0)
+        self.key_count_error(count as f64, Some(seconds / holders as f64 / self.estimate_siblings()), 0.0)
     }
 
     /// Estimates how many siblings a key can accumulate from puts that have not read it.
-    fn siblings(&self) -> f64 {
+    fn estimate_siblings(&self) -> f64 {
         const UNBOUNDED: f64 = 1e6;
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
             return 1.0;
@@ -242,23 +243,23 @@ impl<'a> SampledRun<'a> {
     }
 
     /// Returns the relative error of the time to deliver hints, which the node with the most hints determines.
-    fn error_of_recovery(&self) -> f64 {
+    fn recovery_time_error(&self) -> f64 {
         let Some((hints, throttle)) = self.config.node.hints.and_then(|hints| Some((hints, hints.throttle?))) else {
             return 0.0;
         };
         let senders = if hints.throttle_is_shared { self.config.ring.initial_members.len().max(2) - 1 } else { 1 };
         let throttled_ms = 1e3 * self.stats.hints_bytes_max as f64 * senders as f64 / throttle;
-        let throttled_fraction = throttled_ms / self.number(&Metric::RecoveredAfter).max(throttled_ms).max(1.0);
-        self.error_of_hints(self.stats.hints_held_max) * self.unevenness_of_sizes() * throttled_fraction
+        let throttled_fraction = throttled_ms / self.metric_value(&Metric::RecoveredAfter).max(throttled_ms).max(1.0);
+        self.hint_count_error(self.stats.hints_held_max) * self.value_size_factor() * throttled_fraction
     }
 
     /// Returns the relative error from hints that wait for their range to be idle. A sampled run sends them too early,
     /// by the time between two simulated requests for the range.
-    fn error_of_idleness(&self) -> f64 {
-        let recovery_s = self.number(&Metric::RecoveredAfter) / 1e3;
+    fn idle_delivery_error(&self) -> f64 {
+        let recovery_s = self.metric_value(&Metric::RecoveredAfter) / 1e3;
         match self.config.node.hints.map(|hints| hints.deliver) {
             Some(Deliver::Idle(wait)) if recovery_s > 0.0 && self.stats.hints_delivered > 0 => {
-                let rate = self.number(&Metric::Rate(MetricOp::Ops)) / self.sample;
+                let rate = self.metric_value(&Metric::Rate(MetricOp::Ops)) / self.sample_factor;
                 (f64::from(self.config.layout().segments()) / rate).min(2.0 * wait.idle.as_secs()) / recovery_s
             }
             _ => 0.0,
@@ -267,11 +268,11 @@ impl<'a> SampledRun<'a> {
 
     /// Returns how much more a sum of bytes varies than a count of writes, since groups write values of different
     /// sizes.
-    fn unevenness_of_sizes(&self) -> f64 {
+    fn value_size_factor(&self) -> f64 {
         let [mut writes, mut bytes, mut squares] = [0.0; 3];
         for group in &self.config.groups {
             let Arrival::Open { rate, .. } = group.arrival else { continue };
-            let rate = rate * write_share(group);
+            let rate = rate * write_fraction(group);
             let size = group.value_size.mean();
             [writes, bytes, squares] = [writes + rate, bytes + rate * size, squares + rate * size * size];
         }
@@ -280,66 +281,66 @@ impl<'a> SampledRun<'a> {
 
     /// Returns the relative error of a scaled-up count of keys that are still out of date `after_s` seconds after the
     /// fault.
-    fn error_of_keys_behind(&self, count: f64, after_s: f64) -> f64 {
+    fn stale_key_error(&self, count: f64, after_s: f64) -> f64 {
         let loses_data = self
             .config
             .steps
             .iter()
             .any(|step| matches!(&step.action, Action::Fault(fault) if fault.destroys_durable_data()));
-        self.error_of_keys(count, (!loses_data).then_some(self.during_s), after_s)
+        self.key_count_error(count, (!loses_data).then_some(self.during_s), after_s)
     }
 
-    fn error_of_differing_keys(&self) -> f64 {
+    fn divergent_key_error(&self) -> f64 {
         // Until a fault has ended, the maximum may count only writes in flight, which nobody needs a notice about.
         let has_ended = self.measured.end().faults.iter().any(|fault| fault.to.is_some());
-        let peak = if has_ended { self.number(&Metric::DivergentKeysMax) } else { 0.0 };
-        let at_end = self.error_of_keys_behind(self.number(&Metric::DivergentKeysEnd), self.after_s);
-        at_end.max(self.error_of_keys_behind(peak, 0.0))
+        let peak = if has_ended { self.metric_value(&Metric::DivergentKeysMax) } else { 0.0 };
+        let at_end = self.stale_key_error(self.metric_value(&Metric::DivergentKeysEnd), self.after_s);
+        at_end.max(self.stale_key_error(peak, 0.0))
     }
 
-    fn error_of_repair(&self) -> f64 {
-        let recovery_s = self.number(&Metric::RecoveryTime) / 1e3;
+    fn repair_error(&self) -> f64 {
+        let recovery_s = self.metric_value(&Metric::RecoveryTime) / 1e3;
         if self.stats.exchange_keys + self.stats.hints_delivered == 0 && recovery_s.is_finite() && recovery_s > 0.0 {
             // Only client operations repaired the keys. The last of all real keys would take longer than the last
             // sampled one.
             return f64::INFINITY;
         }
-        self.error_of_keys_behind(self.stats.exchange_keys as f64, recovery_s.min(self.after_s) / 2.0)
+        self.stale_key_error(self.stats.exchange_keys as f64, recovery_s.min(self.after_s) / 2.0)
     }
 
-    fn error_of_movement(&self) -> f64 {
+    fn movement_error(&self) -> f64 {
         let moves = &self.measured.end().moves;
         if moves.is_empty() {
             return 0.0;
         }
         // Streams give all keys the mean weight of the preloaded ones, which is wrong for keys that the run adds.
         let adds_keys =
-            |group: &GroupConfig| write_share(group) > 0.0 && (!group.preload || group.keys == KeyChoice::New);
+            |group: &GroupConfig| write_fraction(group) > 0.0 && (!group.preload || group.keys == KeyChoice::New);
         let weights = self.config.keys.strata().iter().map(|stratum| stratum.weight as f64);
         let mut weights = weights.chain(self.config.bulk.map(|bulk| bulk.weight));
-        let are_unequal = weights.any(|weight| (weight / self.sample - 1.0).abs() > TOLERANCE);
+        let are_unequal = weights.any(|weight| (weight / self.sample_factor - 1.0).abs() > TOLERANCE);
         if are_unequal && self.config.groups.iter().any(adds_keys) {
             return f64::INFINITY;
         }
         let sources: u64 = moves.iter().map(|change| change.nodes_affected.saturating_sub(1)).sum();
-        STREAM_ERROR_KEYS * sources as f64 / self.stats.moved_keys.max(1) as f64 + self.error_of_moved_siblings()
+        STREAM_ERROR_KEYS * sources as f64 / self.stats.moved_keys.max(1) as f64 + self.moved_siblings_error()
     }
 
     /// Returns the relative error from siblings. They enlarge written keys, whose fraction differs between sample and
     /// reality.
-    fn error_of_moved_siblings(&self) -> f64 {
+    fn moved_siblings_error(&self) -> f64 {
         let strata = self.config.keys.strata();
         let written_fraction = |size: fn(&Stratum) -> f64| {
             let written: f64 = strata.iter().filter(|stratum| stratum.write_rate > 0.0).map(size).sum();
             written / strata.iter().map(size).sum::<f64>().max(1.0)
         };
         let real = written_fraction(|stratum| f64::from(stratum.count) * stratum.weight as f64);
-        let siblings = self.number(&Metric::Siblings(Stat::Mean)).max(1.0);
+        let siblings = self.metric_value(&Metric::Siblings(Stat::Mean)).max(1.0);
         (written_fraction(|stratum| stratum.count.into()) - real).abs() * (siblings - 1.0)
     }
 }
 
-fn write_share(group: &GroupConfig) -> f64 {
+fn write_fraction(group: &GroupConfig) -> f64 {
     let writes = group.mix.iter().filter(|(kind, _)| *kind != OperationKind::Get).map(|(_, weight)| weight);
     writes.sum::<f64>() / group.mix.iter().map(|(_, weight)| weight).sum::<f64>()
 }

@@ -32,14 +32,14 @@ pub struct RunSeries {
 
 /// Parses query names and resolves their scopes, skipping queries whose window, clients or nodes this run lacks.
 /// Settings of a sweep may differ in those.
-pub(crate) fn resolved<'a>(config: &'a RunConfig, names: &'a [String]) -> impl Iterator<Item = (Query, Scope)> {
+pub(crate) fn resolve_queries<'a>(config: &'a RunConfig, names: &'a [String]) -> impl Iterator<Item = (Query, Scope)> {
     let queries = names.iter().filter_map(|name| name.parse::<Query>().ok());
     let scoped = queries.filter_map(|query| scope(config, &query.narrow).map(|scope| (query, scope)));
     scoped.filter(|(_, scope)| scope.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty()))
 }
 
 impl FaultSpan {
-    pub(crate) fn all(config: &RunConfig, measured: &Measured) -> Vec<FaultSpan> {
+    pub(crate) fn collect_from_run(config: &RunConfig, measured: &Measured) -> Vec<FaultSpan> {
         let end = measured.end();
         let until = config.series_until().map_or(end.ended_at, |until| until.min(end.ended_at));
         let span = |step, from: SimTime, to: Option<SimTime>| FaultSpan {
@@ -59,8 +59,11 @@ impl RunSeries {
         Some(RunSeries {
             bucket_ns: config.measure.bucket.0,
             until_ns: until.0,
-            faults: FaultSpan::all(config, measured),
-            values: resolved(config, &config.series).map(|(query, _)| query).zip(measured.series().to_vec()).collect(),
+            faults: FaultSpan::collect_from_run(config, measured),
+            values: resolve_queries(config, &config.series)
+                .map(|(query, _)| query)
+                .zip(measured.series().to_vec())
+                .collect(),
         })
     }
 }

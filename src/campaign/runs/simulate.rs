@@ -8,7 +8,7 @@ use super::notices::kind::{HasNotices, Notice, NoticeKind};
 use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
 use super::rough;
-use super::series::resolved;
+use super::series::resolve_queries;
 use crate::check::Marker;
 use crate::check::audit::Auditor;
 use crate::check::expectation::Query;
@@ -39,7 +39,7 @@ pub(crate) fn simulate_observed(
 }
 
 /// The number of events between two checks of whether to continue.
-pub(crate) const SLICE: u64 = 1_024;
+pub(crate) const EVENTS_PER_POLL: u64 = 1_024;
 
 /// Simulates a run while `should_continue` returns true. `should_continue` receives the virtual time, first right after
 /// the set-up. Returns `None` if the run was stopped.
@@ -53,7 +53,7 @@ pub(crate) fn simulate_while(
 ) -> Option<RunResult> {
     let mut built_in = Observers::new(config, checks, keep_measurements);
     let mut end = {
-        let mut observers = built_in.all();
+        let mut observers = built_in.as_dyn_observers();
         for other in extra_observers {
             observers.push(other);
         }
@@ -61,7 +61,7 @@ pub(crate) fn simulate_while(
         if !should_continue(SimTime::ZERO) {
             return None;
         }
-        while simulation.steps(SLICE) {
+        while simulation.steps(EVENTS_PER_POLL) {
             if !should_continue(simulation.now()) {
                 return None;
             }
@@ -72,7 +72,7 @@ pub(crate) fn simulate_while(
     // At this point, all notices are about steps that did not have their intended effect.
     let step_notices = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
     let mut notices = Vec::from_iter(step_notices);
-    notices.extend(super::notices::ineffective_faults::notice_of_late_ones(config, &end));
+    notices.extend(super::notices::ineffective_faults::late_faults_notice(config, &end));
     notices.extend(super::notices::ineffective_faults::notice(config, &end));
     end.add_notices(notices);
     let (mut violations, judged) = judge.map(Judge::finish).unzip();
@@ -86,15 +86,15 @@ pub(crate) fn simulate_while(
         && !checks.omits_notices
         && (keep_measurements || !checks.queries.is_empty())
     {
-        end.add_notices(load::after(config, measured));
+        end.add_notices(load::post_run_notices(config, measured));
         end.add_notices(rough::notice(config, measured));
-        end.add_notices(super::notices::forgotten::sessions(measured));
-        end.notices.extend(throttles::escaped(config, measured));
+        end.add_notices(super::notices::forgotten::undercount_notice(measured));
+        end.notices.extend(throttles::oversized_batch_notices(config, measured));
         let unrecovered = recovery::fault_outlasting_load(config, measured);
         end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
     let evaluate = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
-    let fact = |fact: &Fact| (fact.clone(), fact.value(config, measured.as_ref(), violations.as_ref()));
+    let fact = |fact: &Fact| (fact.clone(), fact.compute(config, measured.as_ref(), violations.as_ref()));
     let rings = properties::Rings::of(config);
     let mut freshness = std::collections::BTreeMap::new();
     for narrow in &checks.freshness {
@@ -106,7 +106,7 @@ pub(crate) fn simulate_while(
         setting,
         seed: config.seed,
         checks: Arc::clone(checks),
-        answers: checks
+        values: checks
             .queries
             .iter()
             .map(|query| (query.clone(), evaluate(query).unwrap_or(MetricValue::NothingToMeasure)))
@@ -118,10 +118,10 @@ pub(crate) fn simulate_while(
             .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
             .collect(),
         freshness,
-        marks: coverage,
+        coverage,
         tail: tail.map(|recorder| recorder.finish(config, &end)).unwrap_or_default(),
         measured: if keep_measurements { measured } else { None },
-        broken_step: end
+        violated_step: end
             .steps
             .iter()
             .find(|step| step.broken.as_ref().is_some_and(|broken| !broken.is_empty()))
@@ -132,11 +132,15 @@ pub(crate) fn simulate_while(
 
 /// Simulates the start of a run as [`simulate`] would, until `should_stop` returns true. `should_stop` is called about
 /// every thousand events. Returns the simulated time reached.
-pub(crate) fn rehearse(config: &RunConfig, checks: &Checks, mut should_stop: impl FnMut(SimTime) -> bool) -> SimTime {
+pub(crate) fn simulate_prefix(
+    config: &RunConfig,
+    checks: &Checks,
+    mut should_stop: impl FnMut(SimTime) -> bool,
+) -> SimTime {
     let mut built_in = Observers::new(config, checks, true);
-    let mut observers = built_in.all();
+    let mut observers = built_in.as_dyn_observers();
     let mut simulation = Simulation::new(config, &mut observers);
-    while simulation.steps(SLICE) && !should_stop(simulation.now()) {}
+    while simulation.steps(EVENTS_PER_POLL) && !should_stop(simulation.now()) {}
     simulation.now()
 }
 
@@ -152,19 +156,19 @@ struct Observers<'a> {
 
 impl<'a> Observers<'a> {
     fn new(config: &'a RunConfig, checks: &Checks, keep_measurements: bool) -> Observers<'a> {
-        let requests = Requests::new(config, checks);
+        let requests = MeasurementPlan::new(config, checks);
         let is_audited =
-            is_judged(config) && checks.properties.iter().any(|property| Auditor::is_required_for(*property));
+            is_checker_enabled(config) && checks.properties.iter().any(|property| Auditor::is_required_for(*property));
         let recounts = is_audited && requests.checks(Property::MetricsMatchHistory);
-        let counts_coverage =
-            checks.marks || requests.numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
+        let counts_coverage = checks.counts_coverage
+            || requests.number_queries.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
 
         let mut observers = Observers { recorder: None, judge: None, auditor: None, marker: None, tail: None };
         if keep_measurements || recounts || !checks.queries.is_empty() {
-            observers.recorder = Some(requests.recorder(config));
+            observers.recorder = Some(requests.build_recorder(config));
         }
-        if is_judged(config) {
-            observers.judge = Some(requests.judge(config));
+        if is_checker_enabled(config) {
+            observers.judge = Some(requests.build_checker(config));
         }
         if is_audited {
             observers.auditor = Some(Auditor::new(config));
@@ -178,7 +182,7 @@ impl<'a> Observers<'a> {
         observers
     }
 
-    fn all<'w>(&'w mut self) -> Vec<&'w mut (dyn Observer + 'w)> {
+    fn as_dyn_observers<'w>(&'w mut self) -> Vec<&'w mut (dyn Observer + 'w)> {
         let mut observers: Vec<&mut dyn Observer> = Vec::new();
         observers.extend(self.recorder.as_mut().map(|recorder| recorder as &mut dyn Observer));
         observers.extend(self.judge.as_mut().map(|judge| judge as &mut dyn Observer));
@@ -190,16 +194,16 @@ impl<'a> Observers<'a> {
 }
 
 /// The queries and properties that a run's checks and configuration request.
-struct Requests<'a> {
+struct MeasurementPlan<'a> {
     checks: &'a Checks,
-    numbers: Vec<Query>,
+    number_queries: Vec<Query>,
     series: Vec<(Query, Scope)>,
 }
 
-impl<'a> Requests<'a> {
-    fn new(config: &RunConfig, checks: &'a Checks) -> Requests<'a> {
-        let numbers = resolved(config, &config.numbers).map(|(query, _)| query).collect();
-        Requests { checks, numbers, series: resolved(config, &config.series).collect() }
+impl<'a> MeasurementPlan<'a> {
+    fn new(config: &RunConfig, checks: &'a Checks) -> MeasurementPlan<'a> {
+        let numbers = resolve_queries(config, &config.numbers).map(|(query, _)| query).collect();
+        MeasurementPlan { checks, number_queries: numbers, series: resolve_queries(config, &config.series).collect() }
     }
 
     fn checks(&self, property: Property) -> bool {
@@ -207,42 +211,42 @@ impl<'a> Requests<'a> {
     }
 
     /// Returns the queries that have one value per run.
-    fn single_values(&self) -> impl Iterator<Item = &Query> {
-        self.checks.queries.iter().chain(&self.numbers)
+    fn scalar_queries(&self) -> impl Iterator<Item = &Query> {
+        self.checks.queries.iter().chain(&self.number_queries)
     }
 
-    fn over_time(&self) -> impl Iterator<Item = &Query> {
+    fn series_queries(&self) -> impl Iterator<Item = &Query> {
         self.series.iter().map(|(query, _)| query)
     }
 
     /// Returns the metrics that are measured per window only because a query requests it.
-    fn levels(&self) -> Vec<Metric> {
-        let in_windows = self.single_values().filter(|query| query.narrow.window.is_some());
-        let metrics = in_windows.chain(self.over_time()).map(|query| query.metric.clone());
+    fn windowed_metrics(&self) -> Vec<Metric> {
+        let in_windows = self.scalar_queries().filter(|query| query.narrow.window.is_some());
+        let metrics = in_windows.chain(self.series_queries()).map(|query| query.metric.clone());
         metrics.filter(Metric::has_windows_on_request).collect()
     }
 
-    fn recorder(&self, config: &RunConfig) -> Recorder {
+    fn build_recorder(&self, config: &RunConfig) -> Recorder {
         let series = self.series.iter().map(|(query, scope)| (query.metric.clone(), scope.clone())).collect();
-        Recorder::new(config).with_series(config, series).with_levels(&self.levels())
+        Recorder::new(config).with_series(config, series).with_levels(&self.windowed_metrics())
     }
 
-    fn judge<'c>(&self, config: &'c RunConfig) -> Judge<'c> {
+    fn build_checker<'c>(&self, config: &'c RunConfig) -> Judge<'c> {
         let wants = Wants {
             messages: self.checks(Property::CutsHold) || self.checks(Property::CrashesHold),
             answers: self.checks(Property::AnswersCountOnce),
-            histories: self.checks(Property::Linearizable) || self.single_values().any(needs_histories),
-            widening: self.single_values().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
+            histories: self.checks(Property::Linearizable) || self.scalar_queries().any(needs_histories),
+            widening: self.scalar_queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
         let mut judge = Judge::new(config, wants);
         if self.checks(Property::MergesKeepItems) {
             judge.watch_all_merges();
         }
-        if self.over_time().any(|query| query.metric.needs_judge()) {
+        if self.series_queries().any(|query| query.metric.needs_judge()) {
             judge.count_by_bucket();
         }
-        judge.measure_levels(&self.levels());
-        let mut queries = self.single_values().chain(self.over_time());
+        judge.measure_levels(&self.windowed_metrics());
+        let mut queries = self.scalar_queries().chain(self.series_queries());
         if queries.any(|query| query.narrow.region().is_some() && query.metric.needs_judge()) {
             judge.count_by_region();
         }
@@ -251,7 +255,7 @@ impl<'a> Requests<'a> {
 }
 
 /// Returns whether the checker is enabled and the run has clients whose operations it can check.
-fn is_judged(config: &RunConfig) -> bool {
+fn is_checker_enabled(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
 }
 

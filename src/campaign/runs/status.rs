@@ -25,12 +25,15 @@ impl Status {
     pub(crate) const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
 
     /// Returns the worst status among the expectations and the script steps.
-    pub(crate) fn of<'a>(judgements: impl IntoIterator<Item = &'a Judgement>, has_violated_step: bool) -> Status {
+    pub(crate) fn from_judgements<'a>(
+        judgements: impl IntoIterator<Item = &'a Judgement>,
+        has_violated_step: bool,
+    ) -> Status {
         let step_status = if has_violated_step { Status::Violated } else { Status::Passed };
-        judgements.into_iter().map(|judgement| Status::of_verdict(judgement.verdict)).fold(step_status, Status::max)
+        judgements.into_iter().map(|judgement| Status::from_verdict(judgement.verdict)).fold(step_status, Status::max)
     }
 
-    pub(crate) const fn of_verdict(verdict: Verdict) -> Status {
+    pub(crate) const fn from_verdict(verdict: Verdict) -> Status {
         match verdict {
             Verdict::Held => Status::Passed,
             Verdict::NotJudged => Status::Inconclusive,

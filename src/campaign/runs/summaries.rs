@@ -27,7 +27,10 @@ pub struct RunSummaries {
 
 impl RunSummaries {
     /// Collects runs, given in any order, that all evaluated `checks`.
-    pub(crate) fn collect(checks: &Checks, runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>) -> RunSummaries {
+    pub(crate) fn from_runs(
+        checks: &Checks,
+        runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>,
+    ) -> RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         RunSummaries {
@@ -40,7 +43,7 @@ impl RunSummaries {
     }
 
     /// Splits the runs into one collection per seed.
-    pub(crate) fn by_seed(&self) -> impl Iterator<Item = RunSummaries> {
+    pub(crate) fn split_by_seed(&self) -> impl Iterator<Item = RunSummaries> {
         let mut seeds: BTreeMap<u64, Vec<Arc<RunSummary>>> = BTreeMap::new();
         for run in &self.runs {
             seeds.entry(run.seed).or_default().push(Arc::clone(run));
@@ -55,7 +58,7 @@ impl RunSummaries {
     }
 
     /// Returns all runs, ordered by setting and then by seed.
-    pub(crate) fn all(&self) -> &[Arc<RunSummary>] {
+    pub(crate) fn as_slice(&self) -> &[Arc<RunSummary>] {
         &self.runs
     }
 
@@ -65,14 +68,14 @@ impl RunSummaries {
     }
 
     /// Returns the runs of a setting, ordered by seed.
-    pub(crate) fn of_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
+    pub(crate) fn for_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
         let start = self.runs.partition_point(|run| run.setting < setting);
         let end = self.runs.partition_point(|run| run.setting <= setting);
         &self.runs[start..end]
     }
 
     /// Returns the runs in which the simulator failed.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = &RunSummary> {
+    pub(crate) fn failed_runs(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.iter().map(|run| &**run).filter(|run| run.failed.is_some())
     }
 
@@ -83,37 +86,37 @@ impl RunSummaries {
     }
 
     /// Returns the status of one run. An expectation that another seed violated does not count against it.
-    pub(crate) fn verdict(&self, run: &RunSummary, judgements: &[Judgement]) -> Status {
+    pub(crate) fn run_status(&self, run: &RunSummary, judgements: &[Judgement]) -> Status {
         if run.failed.is_some() {
             return Status::Failed;
         }
-        let index = self.of_setting(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
+        let index = self.for_setting(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
         let index = index.ok().map(|index| index as u32);
         let applies_to_run = |judgement: &&Judgement| {
             judgement.setting == run.setting
                 && (judgement.verdict != Verdict::Broken
                     || judgement.broken_by.is_none_or(|violator| Some(violator) == index))
         };
-        Status::of(
+        Status::from_judgements(
             judgements.iter().filter(applies_to_run),
-            run.broken_step.is_some() || self.violating.contains(&(run.setting, run.seed)),
+            run.violated_step.is_some() || self.violating.contains(&(run.setting, run.seed)),
         )
     }
 }
 
 impl Runs for RunSummaries {
     fn seeds(&self, setting: u32) -> u32 {
-        self.of_setting(setting).len() as u32
+        self.for_setting(setting).len() as u32
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let values = self.of_setting(setting).get(seed as usize).map(|run| &run.answers);
+        let values = self.for_setting(setting).get(seed as usize).map(|run| &run.values);
         let value = values.zip(self.queries.binary_search(query).ok()).map(|(values, index)| values[index]);
         value.unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
-        let findings = self.of_setting(setting).get(seed as usize).map(|run| &run.findings);
+        let findings = self.for_setting(setting).get(seed as usize).map(|run| &run.findings);
         let finding = findings.zip(self.properties.binary_search(&property).ok());
         finding.map_or(Finding::NotJudged("no run"), |(findings, index)| findings[index].clone())
     }
@@ -121,6 +124,6 @@ impl Runs for RunSummaries {
 
 impl RunsWithFacts for RunSummaries {
     fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue> {
-        Some(self.of_setting(setting).get(seed as usize)?.facts[self.facts.binary_search(fact).ok()?])
+        Some(self.for_setting(setting).get(seed as usize)?.facts[self.facts.binary_search(fact).ok()?])
     }
 }

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::names::scope;
-use super::notices::recovery::is_cut_short;
+use super::notices::recovery::ended_during_recovery;
 use super::result::RunResult;
-use super::series::resolved;
-use crate::campaign::statistics::cell::Unfinished;
+use super::series::resolve_queries;
+use crate::campaign::statistics::cell::UnfinishedDuration;
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
 use crate::measure::sync::SyncState;
 use crate::measure::{Measured, Metric};
 
-const TIMES: [Metric; 7] = [
+const DURATION_METRICS: [Metric; 7] = [
     Metric::RecoveryTime,
     Metric::RecoveredAfter,
     Metric::ConvergenceTime,
@@ -39,18 +39,20 @@ record! {
 /// Collects the unfinished durations of the whole run, and of each step that a query refers to.
 pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &Measured) -> Vec<UnfinishedTime> {
     let mut steps = BTreeSet::from([None]);
-    steps.extend(run.answers.keys().map(|query| query.narrow.step.clone()));
-    for (query, _) in resolved(config, &config.numbers) {
+    steps.extend(run.values.keys().map(|query| query.narrow.step.clone()));
+    for (query, _) in resolve_queries(config, &config.numbers) {
         steps.insert(query.narrow.step);
     }
 
     let mut times = Vec::new();
     for step in steps {
         let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
-        for metric in TIMES {
+        for metric in DURATION_METRICS {
             let Some(elapsed) = measured.lasted(&metric, &scope) else { continue };
             let needs_repair = match metric {
-                Metric::RecoveryTime => !run.end.faults.iter().any(|fault| is_cut_short(config, measured, fault)),
+                Metric::RecoveryTime => {
+                    !run.end.faults.iter().any(|fault| ended_during_recovery(config, measured, fault))
+                }
                 Metric::SyncTime => measured.sync_status().is_some_and(|status| status.state == SyncState::Stalled),
                 _ => false,
             };
@@ -65,11 +67,11 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
     times
 }
 
-pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<Unfinished> {
-    if !TIMES.contains(&query.metric) {
+pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<UnfinishedDuration> {
+    if !DURATION_METRICS.contains(&query.metric) {
         return None;
     }
     let metric = query.metric.to_string();
     let time = times.iter().find(|time| time.metric == metric && time.step == query.narrow.step)?;
-    Some(Unfinished { lasted_ms: time.lasted_ms, needs_repair: time.needs_repair })
+    Some(UnfinishedDuration { lasted_ms: time.lasted_ms, needs_repair: time.needs_repair })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::record::Recorder;
 use super::search::Verdict;
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::runs::simulate::{SLICE, simulate_while};
+use crate::campaign::runs::simulate::{EVENTS_PER_POLL, simulate_while};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::{bound_rule, expect};
 use crate::check::assumptions::Guarantee;
@@ -51,14 +51,14 @@ pub struct Candidate {
 
 /// A candidate with the outcome of its run.
 pub(crate) struct CandidateResult {
-    pub ready: Candidate,
-    pub played: RunResult,
+    pub candidate: Candidate,
+    pub outcome: RunResult,
     /// The verdicts on the candidate's expectations.
     pub judgements: Vec<Judgement>,
 }
 
 /// Parses a candidate; `None` if it is not a valid scenario or cannot be turned into a run.
-fn read(files: &dyn Source, text: &str) -> Option<Candidate> {
+fn parse_candidate(files: &dyn Source, text: &str) -> Option<Candidate> {
     let loaded = load(&Edited { name: "shrunk.json", text, of: files }, &[]).ok()?;
     let spec = &loaded.settings.first()?.spec;
     let built = run_config(spec, spec.seed.0, &loaded.files).ok()?;
@@ -66,19 +66,19 @@ fn read(files: &dyn Source, text: &str) -> Option<Candidate> {
 }
 
 /// Parses and simulates a candidate; `None` if it is invalid.
-pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
-    run(read(files, &spec.to_string())?, &|| false, Vec::new())
+pub(super) fn run_spec(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
+    run_candidate(parse_candidate(files, &spec.to_string())?, &|| false, Vec::new())
 }
 
 /// A callback that returns whether the user has cancelled the search.
-type IsStopped<'a> = dyn Fn() -> bool + Sync + 'a;
+type StopCheck<'a> = dyn Fn() -> bool + Sync + 'a;
 
 /// The number of slices for which a run continues after cancellation, about 50 ms. That is enough to describe a small
 /// result.
 const SLICES_AFTER_STOP: u32 = 100;
 
 /// Returns a callback that decides after each slice whether the run continues.
-fn patience<'a>(is_stopped: &'a IsStopped<'_>) -> impl FnMut(SimTime) -> bool + 'a {
+fn stop_after_grace_period<'a>(is_stopped: &'a StopCheck<'_>) -> impl FnMut(SimTime) -> bool + 'a {
     let mut slices_after_stop = 0;
     move |_| {
         slices_after_stop += u32::from(is_stopped());
@@ -86,19 +86,30 @@ fn patience<'a>(is_stopped: &'a IsStopped<'_>) -> impl FnMut(SimTime) -> bool + 
     }
 }
 
-fn run(candidate: Candidate, is_stopped: &IsStopped<'_>, observers: Vec<&mut dyn Observer>) -> Option<CandidateResult> {
+fn run_candidate(
+    candidate: Candidate,
+    is_stopped: &StopCheck<'_>,
+    observers: Vec<&mut dyn Observer>,
+) -> Option<CandidateResult> {
     let expectations = expect::expectations(&candidate.loaded).ok()?;
-    let checks = Arc::new(bound_rule::checks(&candidate.loaded, &expectations));
-    let result = simulate_while(&candidate.built.config, 0, &checks, false, observers, &mut patience(is_stopped))?;
-    let summaries = RunSummaries::collect(&checks, [result.kept()]);
+    let checks = Arc::new(bound_rule::required_checks(&candidate.loaded, &expectations));
+    let result = simulate_while(
+        &candidate.built.config,
+        0,
+        &checks,
+        false,
+        observers,
+        &mut stop_after_grace_period(is_stopped),
+    )?;
+    let summaries = RunSummaries::from_runs(&checks, [result.summary()]);
     let mut judgements = evaluate(&expectations, &summaries);
     bound_rule::apply(&candidate.loaded, &expectations, &summaries, &mut judgements);
-    Some(CandidateResult { ready: candidate, played: result, judgements })
+    Some(CandidateResult { candidate, outcome: result, judgements })
 }
 
 /// Reduces an expectation about a metric to one setting and one seed, keeping that setting's bounds. `None` if the
 /// expectation compares settings.
-pub(super) fn metric_alone(
+pub(super) fn isolate_metric_expectation(
     declared: &spec::Expectation,
     expectation: &Expectation,
     setting: u32,
@@ -125,41 +136,41 @@ pub struct Case<'a> {
     pub target: Target,
     guarantee: Option<Guarantee>,
     /// Whether all faults of the original scenario heal.
-    heals: bool,
+    faults_heal: bool,
     /// Whether every client of the original scenario waits for a response before it sends its next request.
-    waits: bool,
+    clients_wait: bool,
     /// The cluster of the original scenario.
     cluster: Cluster,
     /// The network of the original scenario, whose connection settings depend on the store.
     network: spec::Network,
     /// Whether the result is a regression test, which must keep the user's cluster unchanged.
-    pub(crate) is_test: bool,
-    is_stopped: &'a IsStopped<'a>,
+    pub(crate) is_regression_test: bool,
+    is_stopped: &'a StopCheck<'a>,
 }
 
 impl<'a> Case<'a> {
     /// Runs a scenario to confirm its failure; `None` if the scenario is invalid or does not violate `target`.
     pub fn new(files: &'a dyn Source, target: Target, spec: &Spec) -> Option<Case<'a>> {
-        let result = result(files, spec)?;
-        let guarantee = guarantee(&target, &result.ready);
-        let waits = groups_wait(&result.ready) && !overlaps(&result);
+        let result = run_spec(files, spec)?;
+        let guarantee = target_guarantee(&target, &result.candidate);
+        let waits = groups_await_responses(&result.candidate) && !has_overlapping_operations(&result);
         let cluster = spec.cluster.clone();
         let case = Case {
             files,
             target,
             guarantee,
-            heals: heals(spec),
-            waits,
+            faults_heal: all_faults_heal(spec),
+            clients_wait: waits,
             cluster,
             network: spec.network.clone(),
-            is_test: false,
+            is_regression_test: false,
             is_stopped: &|| false,
         };
-        case.is_broken(&result).then_some(case)
+        case.is_violated(&result).then_some(case)
     }
 
     /// Makes long runs abort once `is_stopped` returns true.
-    pub(crate) fn stopping_when(self, is_stopped: &'a IsStopped<'a>) -> Case<'a> {
+    pub(crate) fn with_stop_check(self, is_stopped: &'a StopCheck<'a>) -> Case<'a> {
         Case { is_stopped, ..self }
     }
 
@@ -174,8 +185,8 @@ impl<'a> Case<'a> {
         observers: &'o mut [&'o mut dyn Observer],
     ) -> Option<RunEnd> {
         let mut simulation = Simulation::new(config, observers);
-        let mut keep_running = patience(self.is_stopped);
-        while simulation.steps(SLICE) {
+        let mut keep_running = stop_after_grace_period(self.is_stopped);
+        while simulation.steps(EVENTS_PER_POLL) {
             if !keep_running(simulation.now()) {
                 return None;
             }
@@ -184,37 +195,44 @@ impl<'a> Case<'a> {
     }
 
     /// Simulates a candidate and records its requests; `None` if the run was cancelled.
-    pub(super) fn requests(&self, candidate: &Candidate) -> Option<(Recorder, RunEnd)> {
+    pub(super) fn record_requests(&self, candidate: &Candidate) -> Option<(Recorder, RunEnd)> {
         let mut recorder = Recorder::default();
         let end = self.observe(&candidate.built.config, &mut [&mut recorder])?;
         Some((recorder, end))
     }
 
     /// Serializes and parses a candidate; `None` if it is invalid.
-    pub(super) fn ready(&self, spec: &Spec) -> Option<Candidate> {
-        read(self.files, &spec.to_string())
+    pub(super) fn prepare(&self, spec: &Spec) -> Option<Candidate> {
+        parse_candidate(self.files, &spec.to_string())
     }
 
     /// Parses and simulates a candidate, and records its requests; `None` if it is invalid or its run was cancelled.
-    pub(super) fn ran(&self, spec: &Spec) -> Option<(CandidateResult, Recorder)> {
+    pub(super) fn run_and_record(&self, spec: &Spec) -> Option<(CandidateResult, Recorder)> {
         let mut recorder = Recorder::default();
-        Some((run(self.ready(spec)?, self.is_stopped, vec![&mut recorder])?, recorder))
+        Some((run_candidate(self.prepare(spec)?, self.is_stopped, vec![&mut recorder])?, recorder))
     }
 
     /// Checks whether a candidate, given as text, fails in the same way as the original scenario.
     pub fn verdict(&self, text: &str) -> Verdict {
-        let Some(candidate) = read(self.files, text) else { return Verdict::NoScenario };
+        let Some(candidate) = parse_candidate(self.files, text) else { return Verdict::NoScenario };
         let cluster = &candidate.loaded.base.cluster;
         let network = &candidate.loaded.base.network;
         let has_same_connections =
             network.connections == self.network.connections && network.reconnect_every == self.network.reconnect_every;
-        let has_changed = self.is_test && (*cluster != self.cluster || !has_same_connections);
-        if has_changed || (self.heals && !heals(&candidate.loaded.base)) || !self.keeps_guarantee(&candidate) {
+        let has_changed = self.is_regression_test && (*cluster != self.cluster || !has_same_connections);
+        if has_changed
+            || (self.faults_heal && !all_faults_heal(&candidate.loaded.base))
+            || !self.keeps_guarantee(&candidate)
+        {
             return Verdict::NoScenario;
         }
-        match run(candidate, self.is_stopped, Vec::new()) {
+        match run_candidate(candidate, self.is_stopped, Vec::new()) {
             None if self.is_stopped() => Verdict::NoScenario,
-            Some(result) if self.is_broken(&result) && !(self.waits && overlaps(&result)) => Verdict::Fails,
+            Some(result)
+                if self.is_violated(&result) && !(self.clients_wait && has_overlapping_operations(&result)) =>
+            {
+                Verdict::Fails
+            }
             _ => Verdict::Holds,
         }
     }
@@ -250,7 +268,7 @@ impl<'a> Case<'a> {
     /// Returns whether the violation concerns the final state. Without time to settle, such a scenario would fail
     /// regardless of the cluster's repair mechanisms, and could never show that a fix works.
     pub(super) fn concerns_final_state(&self, spec: &Spec) -> bool {
-        let metric = || crate::scenario::metrics::query(spec.expect.first()?.metric.as_deref()?).ok();
+        let metric = || crate::scenario::metrics::parse_query(spec.expect.first()?.metric.as_deref()?).ok();
         match self.target {
             Target::Property(_) => !self.is_seen_on_the_way(),
             Target::Metric => {
@@ -265,17 +283,18 @@ impl<'a> Case<'a> {
     /// That is safe only for a property whose guarantee shows when it is no longer promised. Properties about repair
     /// also depend on the time allowed, which no guarantee covers.
     pub fn may_change_mechanisms(&self) -> bool {
-        !self.is_test && matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
+        !self.is_regression_test
+            && matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
     }
 
     /// Returns a candidate's guarantee for the target property; `None` if it is invalid or the target is not a
     /// property.
-    pub(super) fn guarantee_in(&self, spec: &Spec) -> Option<Guarantee> {
-        guarantee(&self.target, &self.ready(spec)?)
+    pub(super) fn guarantee_for(&self, spec: &Spec) -> Option<Guarantee> {
+        target_guarantee(&self.target, &self.prepare(spec)?)
     }
 
     fn keeps_guarantee(&self, candidate: &Candidate) -> bool {
-        match (self.guarantee, guarantee(&self.target, candidate)) {
+        match (self.guarantee, target_guarantee(&self.target, candidate)) {
             (None, _) | (_, None) | (_, Some(Guarantee::Guaranteed)) | (Some(Guarantee::CannotHold(_)), _) => true,
             (Some(Guarantee::Guaranteed), _) | (_, Some(Guarantee::CannotHold(_))) => false,
             (Some(original), Some(current)) => {
@@ -284,14 +303,14 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn is_broken(&self, run: &CandidateResult) -> bool {
+    fn is_violated(&self, run: &CandidateResult) -> bool {
         match &self.target {
             Target::Property(property) => {
-                matches!(run.played.findings.get(property), Some(Finding::Violated { .. }))
+                matches!(run.outcome.findings.get(property), Some(Finding::Violated { .. }))
             }
             Target::Metric => run.judgements.iter().any(|judgement| judgement.verdict == Judged::Broken),
             Target::Step(name) => {
-                step_result(&run.ready, &run.played.end, name).is_some_and(|result| !broken(result).is_empty())
+                step_result(&run.candidate, &run.outcome.end, name).is_some_and(|result| !broken(result).is_empty())
             }
         }
     }
@@ -300,7 +319,7 @@ impl<'a> Case<'a> {
     pub(crate) fn describe(&self, run: &CandidateResult) -> (String, String) {
         match &self.target {
             Target::Property(property) => {
-                let example = match run.played.findings.get(property) {
+                let example = match run.outcome.findings.get(property) {
                     Some(Finding::Violated { example, .. }) => example.clone(),
                     _ => String::new(),
                 };
@@ -311,7 +330,7 @@ impl<'a> Case<'a> {
                 judgement.map_or_else(Default::default, |judgement| (judgement.text.clone(), judgement.because.clone()))
             }
             Target::Step(name) => {
-                let result = step_result(&run.ready, &run.played.end, name);
+                let result = step_result(&run.candidate, &run.outcome.end, name);
                 (format!("step {name}"), result.map_or_else(String::new, |result| broken(result).join("; ")))
             }
         }
@@ -331,7 +350,7 @@ impl<'a> Case<'a> {
     }
 }
 
-fn guarantee(target: &Target, candidate: &Candidate) -> Option<Guarantee> {
+fn target_guarantee(target: &Target, candidate: &Candidate) -> Option<Guarantee> {
     match target {
         Target::Property(property) => Some(candidate.loaded.settings[0].spec.guarantee(*property)),
         Target::Metric | Target::Step(_) => None,
@@ -351,19 +370,19 @@ pub fn broken(result: &StepResult) -> &[String] {
 }
 
 /// Returns whether every client group waits for a response before it sends its next request.
-fn groups_wait(candidate: &Candidate) -> bool {
+fn groups_await_responses(candidate: &Candidate) -> bool {
     let groups = &candidate.built.config.groups;
     groups.iter().all(|group| group.fan_out.is_none_or(|keys| keys == 1))
         && groups.iter().all(|group| group.one_at_a_time || matches!(group.arrival, Arrival::Closed { .. }))
 }
 
 /// Returns whether a scripted client starts an operation before its previous one has been answered.
-fn overlaps(run: &CandidateResult) -> bool {
-    let steps = &run.ready.built.config.steps;
+fn has_overlapping_operations(run: &CandidateResult) -> bool {
+    let steps = &run.candidate.built.config.steps;
     let mut ends: Vec<Option<SimTime>> = vec![None; steps.len()];
     let mut intervals: Vec<(SessionId, SimTime, SimTime)> = Vec::new();
     let mut latencies: Vec<Option<Span>> = vec![None; steps.len()];
-    for result in &run.played.end.steps {
+    for result in &run.outcome.end.steps {
         latencies[result.step as usize] = result.latency;
     }
     for (index, step) in steps.iter().enumerate() {
@@ -394,11 +413,11 @@ fn have_same_guarantees(left: &Cluster, right: &Cluster) -> bool {
         && left.storage == right.storage
 }
 
-fn heals(spec: &Spec) -> bool {
-    Timeline::of(spec, &NameTable::of(spec)).heals()
+fn all_faults_heal(spec: &Spec) -> bool {
+    Timeline::new(spec, &NameTable::of(spec)).all_faults_heal()
 }
 
 /// Returns whether a step restarts exactly these nodes.
-pub(super) fn restarts(step: &spec::Step, nodes: &spec::Selector) -> bool {
+pub(super) fn is_restart_of(step: &spec::Step, nodes: &spec::Selector) -> bool {
     matches!(&step.action, spec::Action::Restart(restart) if restart.nodes == *nodes)
 }

@@ -17,57 +17,57 @@ use crate::node::message::Message;
 use crate::scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step, Update};
 
 /// The maximum number of operations whose legs are written out. More would make the file unreadable.
-const OPERATIONS_MAX: usize = 100;
+const MAX_OPERATIONS: usize = 100;
 
 /// The number of other seeds that must give the same outcome for a run to count as independent of its seed.
-const OTHER_SEEDS: u64 = 16;
+const EXTRA_SEED_COUNT: u64 = 16;
 
 /// Writes out the delays of a failure that depends on its seed, provided that it still fails, and then drops the delays
 /// that it does not need.
-pub(super) fn write_out(search: &mut Search<'_>, case: &Case<'_>) {
-    if search.is_spent() || !is_scripted(&search.best) || !depends_on_seed(case, &search.best) {
+pub(super) fn make_explicit(search: &mut Search<'_>, case: &Case<'_>) {
+    if search.is_spent() || !is_short_script(&search.best) || !depends_on_seed(case, &search.best) {
         return;
     }
-    let Some(candidate) = case.ready(&search.best) else { return };
+    let Some(candidate) = case.prepare(&search.best) else { return };
     let Some(with_draws) = with_legs(case, &search.best, &candidate.built.config) else { return };
     // Draws also decide service times and coordinators, which a step cannot set.
     if search.take_first([passes::without_draws(with_draws.clone()), with_draws]).is_none() {
         return;
     }
     let with_all_legs = search.best.clone();
-    passes::plain_network(search);
-    passes::leave_out(search, |path| ["/network/loss", "/network/duplicate"].contains(&path));
-    passes::fewer_faults(search);
-    fewer_legs(search);
-    rounder_legs(search);
+    passes::simplify_network(search);
+    passes::remove_fields(search, |path| ["/network/loss", "/network/duplicate"].contains(&path));
+    passes::remove_faults(search);
+    remove_legs(search);
+    round_leg_delays(search);
     // A lost leg in place of a lossy link must not make it look as if the property were guaranteed.
-    if case.guarantee_in(&search.best) != case.guarantee_in(&with_all_legs) || depends_on_seed(case, &search.best) {
-        search.go_back(with_all_legs);
+    if case.guarantee_for(&search.best) != case.guarantee_for(&with_all_legs) || depends_on_seed(case, &search.best) {
+        search.revert_to(with_all_legs);
     }
 }
 
 /// Removes the faults that the explicit legs have made redundant, and then any operations that became unnecessary.
 /// Returns whether it finished within the budget.
-pub(super) fn drop_replaced_faults(search: &mut Search<'_>, case: &Case<'_>) -> bool {
+pub(super) fn remove_redundant_faults(search: &mut Search<'_>, case: &Case<'_>) -> bool {
     loop {
         let before = search.best.clone();
-        passes::fewer_faults(search);
+        passes::remove_faults(search);
         if search.best == before {
             return !search.is_spent();
         }
-        if case.guarantee_in(&search.best) != case.guarantee_in(&before) {
-            search.go_back(before);
+        if case.guarantee_for(&search.best) != case.guarantee_for(&before) {
+            search.revert_to(before);
             return !search.is_spent();
         }
-        super::stretches::delete_all(search);
+        super::stretches::remove_sequences(search);
     }
 }
 
-fn is_scripted(spec: &Spec) -> bool {
+fn is_short_script(spec: &Spec) -> bool {
     spec.clients.is_empty()
         && spec.chaos.is_none()
         && spec.failures.is_none()
-        && script::counts(spec).0 <= OPERATIONS_MAX
+        && script::counts(spec).0 <= MAX_OPERATIONS
 }
 
 /// Returns whether any of several other seeds changes what clients observe or the verdicts on the expectations.
@@ -75,15 +75,16 @@ fn is_scripted(spec: &Spec) -> bool {
 /// Conservatively returns true after cancellation, or if the scenario is not a short script.
 pub(super) fn depends_on_seed(case: &Case<'_>, spec: &Spec) -> bool {
     let outcome = |offset: u64| {
-        let (result, recorder) = case.ran(&Spec { seed: Seed(spec.seed.0.wrapping_add(offset)), ..spec.clone() })?;
+        let (result, recorder) =
+            case.run_and_record(&Spec { seed: Seed(spec.seed.0.wrapping_add(offset)), ..spec.clone() })?;
         let verdicts: Vec<_> = result.judgements.iter().map(|judgement| (judgement.verdict, judgement.value)).collect();
-        Some((recorder.requests, verdicts, result.played.has_broken_step()))
+        Some((recorder.requests, verdicts, result.outcome.has_violated_step()))
     };
-    if case.is_stopped() || !is_scripted(spec) {
+    if case.is_stopped() || !is_short_script(spec) {
         return true;
     }
     let baseline = outcome(0);
-    (1..=OTHER_SEEDS).any(|offset| case.is_stopped() || outcome(offset) != baseline)
+    (1..=EXTRA_SEED_COUNT).any(|offset| case.is_stopped() || outcome(offset) != baseline)
 }
 
 /// Returns the scenario with each operation naming the node that it contacted and the fates of its messages.
@@ -93,8 +94,8 @@ fn with_legs(case: &Case<'_>, spec: &Spec, config: &RunConfig) -> Option<Spec> {
     case.observe(config, &mut [&mut recorder, &mut log])?;
     let name = |node: NodeId| config.node_names[node.index()].clone();
     let mut spec = spec.clone();
-    for (step, op) in &recorder.of_steps {
-        let Some((via, legs)) = via_and_legs(&mut spec.script[*step as usize]) else { continue };
+    for (step, op) in &recorder.op_by_step {
+        let Some((via, legs)) = via_and_legs_mut(&mut spec.script[*step as usize]) else { continue };
         let contacted = recorder.requests.iter().find(|request| request.op == *op).and_then(|request| request.via);
         *via = via.take().or(contacted.map(|node| Name(name(node))));
         let leg_entry = |(leg, fates): (Leg, FatesByNode)| {
@@ -106,7 +107,7 @@ fn with_legs(case: &Case<'_>, spec: &Spec, config: &RunConfig) -> Option<Spec> {
     Some(spec)
 }
 
-fn via_and_legs(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<Map<LegFates>>)> {
+fn via_and_legs_mut(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<Map<LegFates>>)> {
     match &mut step.action {
         Action::Get(Get { via, legs, .. })
         | Action::Put(Put { via, legs, .. })
@@ -154,10 +155,10 @@ impl Observer for FateLog {
 
 /// Returns a copy of the scenario in which `change` has replaced or dropped each per-node message fate. `change` also
 /// receives the fate's index.
-fn with_fates(spec: &Spec, mut change: impl FnMut(usize, LegFate) -> Option<LegFate>) -> Spec {
+fn filter_map_fates(spec: &Spec, mut change: impl FnMut(usize, LegFate) -> Option<LegFate>) -> Spec {
     let mut spec = spec.clone();
     let mut index = 0;
-    for (_, legs) in spec.script.iter_mut().filter_map(via_and_legs) {
+    for (_, legs) in spec.script.iter_mut().filter_map(via_and_legs_mut) {
         let Some(Map(by_leg)) = legs else { continue };
         by_leg.retain_mut(|(_, fates)| {
             let LegFates::ByNode(Map(by_node)) = fates else { return true };
@@ -174,27 +175,27 @@ fn with_fates(spec: &Spec, mut change: impl FnMut(usize, LegFate) -> Option<LegF
 
 fn fate_count(spec: &Spec) -> usize {
     let mut count = 0;
-    with_fates(spec, |_, fate| {
+    filter_map_fates(spec, |_, fate| {
         count += 1;
         Some(fate)
     });
     count
 }
 
-fn fewer_legs(search: &mut Search<'_>) {
+fn remove_legs(search: &mut Search<'_>) {
     search.take_away(fate_count(&search.best), |original, removed: &BTreeSet<usize>| {
-        with_fates(original, |index, fate| (!removed.contains(&index)).then_some(fate))
+        filter_map_fates(original, |index, fate| (!removed.contains(&index)).then_some(fate))
     });
 }
 
-fn rounder_legs(search: &mut Search<'_>) {
+fn round_leg_delays(search: &mut Search<'_>) {
     for target in 0..fate_count(&search.best) {
         if search.is_spent() {
             return;
         }
         let best = search.best.clone();
         search.take_first([10_000_000, 1_000_000, 100_000, 10_000, 1_000].map(|unit: u64| {
-            with_fates(&best, |index, fate| match fate {
+            filter_map_fates(&best, |index, fate| match fate {
                 LegFate::Takes(span) if index == target => {
                     Some(LegFate::Takes(Span((span.0.saturating_add(unit / 2) / unit).max(1) * unit)))
                 }

@@ -22,17 +22,17 @@ pub fn without_chaos(spec: &Spec, built: &Built) -> Spec {
     let mut spec = spec.clone();
     if let Some(chaos) = spec.chaos.take() {
         let chaos_steps = &built.config.steps[built.script_steps as usize..];
-        spec.script.extend(chaos_steps.iter().flat_map(|step| written(&built.config, step, &chaos)));
+        spec.script.extend(chaos_steps.iter().flat_map(|step| to_script_steps(&built.config, step, &chaos)));
     }
     spec
 }
 
 /// Converts one random fault or membership change into script steps.
-fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> {
+fn to_script_steps(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> {
     let When::At(at) = step.when else { unreachable!("chaos names its times") };
     let name = |node: &NodeId| Name(config.node_names[node.index()].clone());
     let actions = match &step.action {
-        config::Action::Fault(fault) => actions(config, fault, chaos),
+        config::Action::Fault(fault) => fault_actions(config, fault, chaos),
         config::Action::Admin { command: Command::Join(node), via } => {
             vec![Action::Join(Admin { node: name(node), via: Some(name(via)) })]
         }
@@ -43,19 +43,20 @@ fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> 
     };
     actions
         .into_iter()
-        .map(|action| Step { for_: written_length(step, &action), ..Step::at(Span(at.0), action) })
+        .map(|action| Step { for_: fault_duration(step, &action), ..Step::at(Span(at.0), action) })
         .collect()
 }
 
-fn written_length(step: &config::Step, action: &Action) -> Option<Span> {
+fn fault_duration(step: &config::Step, action: &Action) -> Option<Span> {
     match step.lasts {
         Some(Dist::Constant(ns)) if action.may_last() => Some(Span(ns)),
         _ => None,
     }
 }
 
-fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
-    let nodes = |nodes: &[NodeId]| selector(config, &EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() });
+fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
+    let nodes =
+        |nodes: &[NodeId]| to_selector(config, &EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() });
     vec![match fault {
         Fault::Crash { nodes: ids, disk, announced, silent } => {
             Action::Crash(Crash { nodes: nodes(ids), disk: *disk, announced: *announced, silent: *silent })
@@ -74,17 +75,17 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
         }
         Fault::Skew { nodes, clients, by } => {
             let ends = EndpointSet { nodes: nodes.clone(), groups: clients.clone(), ..EndpointSet::default() };
-            Action::Skew(Skew { nodes: selector(config, &ends), by: SignedSpan(*by) })
+            Action::Skew(Skew { nodes: to_selector(config, &ends), by: SignedSpan(*by) })
         }
         Fault::Cut(specs) => {
             let cut = |spec: &CutSpec| {
-                let (between, from, to) = ends(config, spec);
+                let (between, from, to) = cut_fields(config, spec);
                 Action::Cut(Cut { between, from, to })
             };
-            return cuts(specs).iter().map(cut).collect();
+            return to_two_sided_cuts(specs).iter().map(cut).collect();
         }
         Fault::Link { ends: spec, degrade } => {
-            let (between, from, to) = ends(config, spec);
+            let (between, from, to) = cut_fields(config, spec);
             Action::Link(LinkFault {
                 between,
                 from,
@@ -102,7 +103,7 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
 
 /// Rewrites a ring of overlapping majorities as a few two-sided cuts. Each cut separates one node from those of its
 /// unreachable nodes that no earlier cut covers. Other cuts are returned unchanged.
-fn cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
+fn to_two_sided_cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
     let mut unreachable: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     for spec in specs {
         match spec {
@@ -130,15 +131,15 @@ fn cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
 }
 
 /// Returns the `between`, `from` and `to` fields of a step for this cut.
-fn ends(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Selector>, Option<Selector>) {
+fn cut_fields(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Selector>, Option<Selector>) {
     match spec {
-        CutSpec::Between(groups) => (Some(groups.iter().map(|group| selector(config, group)).collect()), None, None),
-        CutSpec::OneWay { from, to } => (None, Some(selector(config, from)), Some(selector(config, to))),
+        CutSpec::Between(groups) => (Some(groups.iter().map(|group| to_selector(config, group)).collect()), None, None),
+        CutSpec::OneWay { from, to } => (None, Some(to_selector(config, from)), Some(to_selector(config, to))),
     }
 }
 
 /// Converts a set of endpoints into a selector that names them.
-fn selector(config: &RunConfig, ends: &EndpointSet) -> Selector {
+fn to_selector(config: &RunConfig, ends: &EndpointSet) -> Selector {
     let nodes = ends.nodes.iter().map(|node| Select::Node(Name(config.node_names[node.index()].clone())));
     let groups = ends.groups.iter().map(|id| Select::Client(Name(group_name(config, id.index()))));
     let regions = ends.regions.iter().map(|region| Select::Region(Name(config.region_names[*region as usize].clone())));

@@ -24,7 +24,7 @@ use crate::cluster::outcome::RunEnd;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
-use crate::scenario::build::failures::without_failures;
+use crate::scenario::build::failures::expand_failures;
 use crate::scenario::decode::defaults;
 use crate::scenario::input_error::InputError;
 use crate::scenario::source::Source;
@@ -40,13 +40,13 @@ pub use search::{Judge, Verdict};
 type Search<'a> = search::Search<'a, Spec>;
 
 /// The maximum number of requests to convert into steps, since the script is parsed again for each candidate.
-const MOST_REQUESTS: usize = 2_000;
+const MAX_SCRIPTED_REQUESTS: usize = 2_000;
 
 /// The part of the run budget reserved for the final passes, which make the result readable.
-const LAST_RUNS: u64 = 8;
+const FINAL_PASS_RUNS: u64 = 8;
 
 /// The part of the run budget reserved for making message delays explicit.
-const DELAY_RUNS: u64 = 2;
+const DELAY_PASS_RUNS: u64 = 2;
 
 /// The size of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -91,62 +91,69 @@ pub fn shrink(
     judge: &mut Judge<'_>,
     progress: &mut dyn FnMut(u64, &Spec),
 ) -> Result<ShrinkResult, String> {
-    let initial_run = case.ready(start).and_then(|candidate| Some((case.requests(&candidate)?, candidate)));
-    let before = initial_run.map(|((recorder, end), candidate)| size(&candidate, &recorder, &end)).unwrap_or_default();
-    let main_budget = budget.saturating_sub(DELAY_RUNS + LAST_RUNS);
+    let initial_run = case.prepare(start).and_then(|candidate| Some((case.record_requests(&candidate)?, candidate)));
+    let before =
+        initial_run.map(|((recorder, end), candidate)| measure_size(&candidate, &recorder, &end)).unwrap_or_default();
+    let main_budget = budget.saturating_sub(DELAY_PASS_RUNS + FINAL_PASS_RUNS);
     let is_stopped = || case.is_stopped();
-    let mut search = Search::new(start.clone(), main_budget, judge, progress).stopping_when(&is_stopped);
+    let mut search = Search::new(start.clone(), main_budget, judge, progress).with_stop_check(&is_stopped);
     if case.is_seen_on_the_way() {
-        passes::shorter_settle(&mut search);
+        passes::shorten_settle(&mut search);
     }
-    write_faults_out(&mut search, case);
+    convert_faults_to_steps(&mut search, case);
     passes::shorten_run(&mut search);
-    write_clients_out(&mut search, case);
+    convert_clients_to_steps(&mut search, case);
     let mut is_smallest = false;
     while !search.is_spent() && !is_smallest {
         let previous = search.best.clone();
         passes::shorten_run(&mut search);
-        passes::fewer_keys(&mut search);
-        passes::fewer_faults(&mut search);
-        passes::fewer_clients(&mut search);
-        passes::fewer_operations(&mut search);
-        passes::smaller_groups(&mut search);
-        write_clients_out(&mut search, case);
+        passes::remove_keys(&mut search);
+        passes::remove_faults(&mut search);
+        passes::remove_clients(&mut search);
+        passes::remove_operations(&mut search);
+        passes::shrink_groups(&mut search);
+        convert_clients_to_steps(&mut search, case);
         search.take(script::without_unused_keys(&search.best));
-        if !case.is_test {
-            passes::fewer_nodes(&mut search, case);
+        if !case.is_regression_test {
+            passes::remove_nodes(&mut search, case);
         }
-        passes::plain_network(&mut search);
-        passes::plainer_steps(&mut search, case);
-        passes::plainer_config(&mut search, case);
-        passes::smaller_faults(&mut search);
-        passes::shorter_gaps(&mut search);
-        passes::rounder_times(&mut search);
+        passes::simplify_network(&mut search);
+        passes::simplify_steps(&mut search, case);
+        passes::simplify_config(&mut search, case);
+        passes::shrink_faults(&mut search);
+        passes::shorten_gaps(&mut search);
+        passes::round_times(&mut search);
         is_smallest = search.best == previous && !search.is_spent();
     }
-    search.allow(budget.saturating_sub(search.runs + LAST_RUNS));
-    delays::write_out(&mut search, case);
+    search.allow(budget.saturating_sub(search.runs + FINAL_PASS_RUNS));
+    delays::make_explicit(&mut search, case);
     // With explicit delays, operations that only shifted the random draws of other operations can be removed.
-    is_smallest &= stretches::delete_all(&mut search);
-    is_smallest &= delays::drop_replaced_faults(&mut search, case);
-    search.allow(LAST_RUNS.min(budget));
+    is_smallest &= stretches::remove_sequences(&mut search);
+    is_smallest &= delays::remove_redundant_faults(&mut search, case);
+    search.allow(FINAL_PASS_RUNS.min(budget));
     if !case.concerns_final_state(&search.best) {
-        passes::shorter_settle(&mut search);
+        passes::shorten_settle(&mut search);
     }
     search.take(script::without_unused_keys(&search.best));
-    search.take(script::sorted(&search.best));
-    search.take(script::renamed(&search.best));
-    let result = conclude(case, search.best.clone(), before, search.runs, is_smallest)?;
-    Ok(if case.is_test {
-        ShrinkResult { spec: regression::test(case, &search.best, &result), ..result }
+    search.take(script::sort_steps(&search.best));
+    search.take(script::normalize_step_names(&search.best));
+    let result = build_result(case, search.best.clone(), before, search.runs, is_smallest)?;
+    Ok(if case.is_regression_test {
+        ShrinkResult { spec: regression::build_test(case, &search.best, &result), ..result }
     } else {
         result
     })
 }
 
 /// Runs the smallest scenario once more, to describe its failure and make it the expectation.
-fn conclude(case: &Case<'_>, spec: Spec, before: Size, runs: u64, is_smallest: bool) -> Result<ShrinkResult, String> {
-    let Some((result, recorder)) = case.ran(&spec) else {
+fn build_result(
+    case: &Case<'_>,
+    spec: Spec,
+    before: Size,
+    runs: u64,
+    is_smallest: bool,
+) -> Result<ShrinkResult, String> {
+    let Some((result, recorder)) = case.run_and_record(&spec) else {
         case.is_stopped().then_some(()).ok_or("the shrunk scenario is invalid")?;
         let broken = case.short(&spec);
         let example = String::new();
@@ -156,15 +163,15 @@ fn conclude(case: &Case<'_>, spec: Spec, before: Size, runs: u64, is_smallest: b
     let (broken, example) = case.describe(&result);
     let about =
         if example.is_empty() { format!("Violates {broken}.") } else { format!("Violates {broken}: {example}") };
-    let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &result)? };
-    let digest = delays::depends_on_seed(case, &spec).then_some(Digest(result.played.end.digest));
+    let spec = Spec { about: truncate_to_line(&about), ..with_expected_failure(case, &spec, &result)? };
+    let digest = delays::depends_on_seed(case, &spec).then_some(Digest(result.outcome.end.digest));
     let spec = Spec { digest, ..spec };
-    let after = size(&result.ready, &recorder, &result.played.end);
+    let after = measure_size(&result.candidate, &recorder, &result.outcome.end);
     Ok(ShrinkResult { spec, broken, example, before, after, runs, is_smallest })
 }
 
 /// Measures the size of a scenario from its run.
-fn size(candidate: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
+fn measure_size(candidate: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
     let config = &candidate.built.config;
     let duration_ns = end.ended_at.0.saturating_sub(config.settle.0);
     let is_fault = |step: &&cluster::config::Step| {
@@ -179,29 +186,31 @@ fn size(candidate: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size 
 }
 
 /// Turns random faults into script steps, and merges each crash and its restart into a crash with a duration.
-fn write_faults_out(search: &mut Search<'_>, case: &Case<'_>) {
+fn convert_faults_to_steps(search: &mut Search<'_>, case: &Case<'_>) {
     if search.best.failures.is_some()
-        && let Some(candidate) = case.ready(&search.best)
+        && let Some(candidate) = case.prepare(&search.best)
     {
-        let expanded = without_failures(&search.best, candidate.built.config.seed, &candidate.loaded.files);
+        let expanded = expand_failures(&search.best, candidate.built.config.seed, &candidate.loaded.files);
         search.take(expanded.expect("its run was built").spec);
     }
     if search.best.chaos.is_some()
-        && let Some(candidate) = case.ready(&search.best)
+        && let Some(candidate) = case.prepare(&search.best)
     {
         search.take(faults::without_chaos(&search.best, &candidate.built));
     }
-    search.take(without_restarts(&search.best));
+    search.take(merge_restarts_into_crashes(&search.best));
 }
 
 /// Replaces each timed crash and the later restart of the same nodes by a crash with a duration.
-fn without_restarts(spec: &Spec) -> Spec {
+fn merge_restarts_into_crashes(spec: &Spec) -> Spec {
     let mut spec = spec.clone();
     let mut removed = std::collections::BTreeSet::new();
     for index in 0..spec.script.len() {
         let crash = &spec.script[index];
-        let (Some(nodes), Some(crash_time), None) = (passes::crashed(crash), crash.at, crash.for_) else { continue };
-        let mut restart_steps = spec.script.iter().enumerate().filter(|(_, step)| case::restarts(step, nodes));
+        let (Some(nodes), Some(crash_time), None) = (passes::crash_targets(crash), crash.at, crash.for_) else {
+            continue;
+        };
+        let mut restart_steps = spec.script.iter().enumerate().filter(|(_, step)| case::is_restart_of(step, nodes));
         let restart = restart_steps.find_map(|(restart_index, step)| {
             let restart_time =
                 step.at.filter(|restart_time| *restart_time > crash_time && !removed.contains(&restart_index))?;
@@ -216,18 +225,18 @@ fn without_restarts(spec: &Spec) -> Spec {
 }
 
 /// Converts the requests of client groups into script steps. If there are too many, shrinks the run first.
-fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
-    passes::plain_clients(search);
+fn convert_clients_to_steps(search: &mut Search<'_>, case: &Case<'_>) {
+    passes::simplify_clients(search);
     while !search.best.clients.is_empty() && !search.is_spent() {
-        let Some(candidate) = case.ready(&search.best) else { return };
-        let Some((recorder, _)) = case.requests(&candidate) else { return };
-        if recorder.requests.len() <= MOST_REQUESTS {
+        let Some(candidate) = case.prepare(&search.best) else { return };
+        let Some((recorder, _)) = case.record_requests(&candidate) else { return };
+        if recorder.requests.len() <= MAX_SCRIPTED_REQUESTS {
             search.take(requests::without_clients(&search.best, &candidate.built, &recorder));
             return;
         }
         let previous = search.best.clone();
-        passes::fewer_clients(search);
-        passes::smaller_groups(search);
+        passes::remove_clients(search);
+        passes::shrink_groups(search);
         passes::shorten_run(search);
         if search.best == previous {
             return;
@@ -236,7 +245,7 @@ fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 /// Rewrites the scenario to expect the failing result of its run.
-fn with_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateResult) -> Result<Spec, InputError> {
+fn with_expected_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateResult) -> Result<Spec, InputError> {
     let mut spec = spec.clone();
     match &case.target {
         Target::Property(_) => {}
@@ -256,7 +265,7 @@ fn with_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateResult) ->
                 .iter_mut()
                 .find(|step| is_named(step, name))
                 .ok_or_else(|| InputError::new("the step is gone"))?;
-            step.expect = Some(seen_at(step, name, result)?);
+            step.expect = Some(expectation_from_result(step, name, result)?);
         }
     }
     Ok(spec)
@@ -267,11 +276,11 @@ fn is_named(step: &Step, name: &str) -> bool {
 }
 
 /// Converts a step's actual result into an expectation, with the fields that its old expectation checked.
-fn seen_at(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
+fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
     let result =
-        case::step_result(&run.ready, &run.played.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
+        case::step_result(&run.candidate, &run.outcome.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
     let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
-    let node = |node: crate::kernel::ids::NodeId| Name(run.ready.built.config.node_names[node.index()].clone());
+    let node = |node: crate::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
     let old_expect = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
     Ok(StepExpect {
@@ -279,13 +288,13 @@ fn seen_at(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepE
         latency: old_expect.latency.and(result.latency).map(LatencyBound::exactly),
         stale: old_expect.stale.and(result.stale),
         coordinator: old_expect.coordinator.and(result.coordinator.map(node)),
-        values: is_read.then(|| result.values.iter().map(|text| value(text)).collect()),
+        values: is_read.then(|| result.values.iter().map(|text| parse_value(text)).collect()),
         ..defaults()
     })
 }
 
 /// Parses a value as it is printed in results: a string, or the items of a set in brackets.
-fn value(text: &str) -> ItemValue {
+fn parse_value(text: &str) -> ItemValue {
     match text.strip_prefix('[').and_then(|items| items.strip_suffix(']')) {
         Some("") => OneOrMany::Many(Vec::new()),
         Some(items) => OneOrMany::Many(items.split(", ").map(String::from).collect()),
@@ -294,10 +303,10 @@ fn value(text: &str) -> ItemValue {
 }
 
 /// Collapses and truncates text, since `about` is shown as one line of a list.
-fn one_line(text: &str) -> String {
-    const LENGTH: usize = 300;
+fn truncate_to_line(text: &str) -> String {
+    const MAX_CHARS: usize = 300;
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    match line.char_indices().nth(LENGTH) {
+    match line.char_indices().nth(MAX_CHARS) {
         Some((offset, _)) => format!("{}…", &line[..offset]),
         None => line,
     }
@@ -308,11 +317,11 @@ fn one_line(text: &str) -> String {
 /// # Errors
 /// Returns an error if nothing is violated, or if the violations cannot be shrunk.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
-    find_violation(files, single, wanted, &|_| false)?.ok_or_else(|| no_violation(wanted))
+    find_violation(files, single, wanted, &|_| false)?.ok_or_else(|| no_violation_message(wanted))
 }
 
 /// Returns the error message for a run that has no violation to shrink.
-pub(crate) fn no_violation(wanted: Option<Property>) -> String {
+pub(crate) fn no_violation_message(wanted: Option<Property>) -> String {
     match wanted {
         Some(property) => format!("{} is not violated in this run", property.name()),
         None => "nothing is violated in this run".into(),
@@ -342,13 +351,13 @@ pub(crate) fn find_violation(
         let spec = Spec { expect, ..single.clone() };
         Case::new(files, target.clone(), &spec).map(|_| (target, spec))
     };
-    let try_property = |property: Property| try_target(Target::Property(property), vec![must_break(property)]);
+    let try_property = |property: Property| try_target(Target::Property(property), vec![expect_violation(property)]);
     if let Some(property) = wanted {
         return Ok(try_property(property));
     }
     let mut reasons = Vec::new();
-    let run = case::ran(files, &single).ok_or("this setting cannot be run")?;
-    let expectations = super::verdicts::expect::expectations(&run.ready.loaded)?;
+    let run = case::run_spec(files, &single).ok_or("this setting cannot be run")?;
+    let expectations = super::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
@@ -358,11 +367,14 @@ pub(crate) fn find_violation(
                 reasons.push(format!("{}: there is no violation to shrink", judgement.text));
                 continue;
             }
-            Subject::Property { .. } => super::verdicts::expect::asserted_in(&run.played, [&expectations[index]])
-                .into_iter()
-                .find_map(try_property),
+            Subject::Property { .. } => {
+                super::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
+                    .into_iter()
+                    .find_map(try_property)
+            }
             Subject::Metric { .. } => {
-                let isolated = case::metric_alone(&single.expect[index], &expectations[index], judgement.setting);
+                let isolated =
+                    case::isolate_metric_expectation(&single.expect[index], &expectations[index], judgement.setting);
                 isolated.and_then(|isolated| try_target(Target::Metric, vec![isolated]))
             }
         };
@@ -372,7 +384,9 @@ pub(crate) fn find_violation(
         }
     }
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {
-        match case::step_result(&run.ready, &run.played.end, name).filter(|result| !case::broken(result).is_empty()) {
+        match case::step_result(&run.candidate, &run.outcome.end, name)
+            .filter(|result| !case::broken(result).is_empty())
+        {
             Some(result) if result.outcome.is_none() => {
                 reasons.push(format!("step {name}: only the expectations of operations can be shrunk"));
             }
@@ -391,6 +405,6 @@ pub(crate) fn find_violation(
 }
 
 /// Returns an expectation that `property` is violated, which makes each candidate's run check the property.
-fn must_break(property: Property) -> spec::Expectation {
+fn expect_violation(property: Property) -> spec::Expectation {
     spec::Expectation::of_property(property.name(), Some(spec::Must::Break))
 }

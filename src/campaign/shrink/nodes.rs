@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::script::{select, without_steps};
+use super::script::{rewrite_selectors, without_steps};
 use crate::cluster::config::RunConfig;
 use crate::cluster::known_keys::Place;
 use crate::kernel::ids::NodeId;
@@ -31,7 +31,7 @@ pub(super) fn key_mut<'a>(keys: &'a mut Map<KeySpec>, name: &str) -> &'a mut Key
 
 /// Rewrites the ring as the preference list that `key` has in this run, and pins each of `keys` to its current first
 /// owner. Nodes can then be removed without moving `key`.
-pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[String]) -> Option<Spec> {
+pub(super) fn with_pinned_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[String]) -> Option<Spec> {
     let layout = config.layout();
     let ring = layout.initial_ring(&config.ring.initial_members);
     let preference_list = |key: &str| {
@@ -56,17 +56,17 @@ pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[St
 
 /// The policy for operations that were sent to a removed node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Orphans {
+pub(super) enum OrphanPolicy {
     /// The operations are removed too.
-    Dropped,
+    Remove,
     /// A load balancer picks another node for them.
-    Anywhere,
+    LoadBalance,
     /// The operations go to the remaining node with this index.
-    To(usize),
+    RedirectTo(usize),
 }
 
 /// Returns the scenario without the given nodes, and without the faults and admin commands that concern only them.
-pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -> Spec {
+pub(super) fn without_nodes(spec: &Spec, removed: &BTreeSet<Name>, orphans: OrphanPolicy) -> Spec {
     let mut spec = spec.clone();
     let cluster = &mut spec.cluster;
     if let Nodes::List(nodes) = &mut cluster.nodes {
@@ -81,7 +81,7 @@ pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -
         Ring::Tokens(tokens) => tokens.0.retain(|(name, _)| !removed.contains(name.as_str())),
         _ => {}
     }
-    retain(&mut cluster.membership.seeds, removed);
+    remove_from_list(&mut cluster.membership.seeds, removed);
     let remaining = names(&spec);
     for (_, key) in &mut spec.keys.0 {
         if key.first.as_ref().is_some_and(|first| removed.contains(first)) {
@@ -89,7 +89,7 @@ pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -
         }
     }
     let is_removed = |part: &Select| matches!(part, Select::Node(name) if removed.contains(name));
-    select(&mut spec, &mut |part| if is_removed(part) { Vec::new() } else { vec![part.clone()] });
+    rewrite_selectors(&mut spec, &mut |part| if is_removed(part) { Vec::new() } else { vec![part.clone()] });
     for group in &mut spec.clients {
         if let Routing::LoadBalancer(balancer) = &mut group.routing
             && let Among::Of(among) = &mut balancer.among
@@ -107,7 +107,7 @@ pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -
                 nodes.retain(|node| !removed.contains(node));
             }
         }
-        if !without_in_action(&mut step.action, removed, &remaining, orphans) {
+        if !remove_from_action(&mut step.action, removed, &remaining, orphans) {
             dropped.insert(index);
         }
     }
@@ -115,7 +115,7 @@ pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -
 }
 
 /// Drops the `removed` nodes from an optional list, and sets the list to `None` if it becomes empty.
-fn retain(list: &mut Option<Vec<Name>>, removed: &BTreeSet<Name>) {
+fn remove_from_list(list: &mut Option<Vec<Name>>, removed: &BTreeSet<Name>) {
     if let Some(nodes) = list {
         nodes.retain(|node| !removed.contains(node));
     }
@@ -123,12 +123,17 @@ fn retain(list: &mut Option<Vec<Name>>, removed: &BTreeSet<Name>) {
 }
 
 /// Drops the `removed` nodes from an action that is not a fault. Returns whether to keep the action.
-fn without_in_action(action: &mut Action, removed: &BTreeSet<Name>, remaining: &[Name], orphans: Orphans) -> bool {
+fn remove_from_action(
+    action: &mut Action,
+    removed: &BTreeSet<Name>,
+    remaining: &[Name],
+    orphans: OrphanPolicy,
+) -> bool {
     if let Action::Get(Get { reaches, legs, .. })
     | Action::Put(Put { reaches, legs, .. })
     | Action::Delete(Delete { reaches, legs, .. }) = action
     {
-        retain(reaches, removed);
+        remove_from_list(reaches, removed);
         for (_, fates) in legs.iter_mut().flat_map(|legs| &mut legs.0) {
             if let LegFates::ByNode(nodes) = fates {
                 nodes.0.retain(|(node, _)| !removed.contains(node.as_str()));
@@ -142,9 +147,9 @@ fn without_in_action(action: &mut Action, removed: &BTreeSet<Name>, remaining: &
         | Action::Update(Update { via, .. }) => {
             if via.as_ref().is_some_and(|via| removed.contains(via)) {
                 *via = match orphans {
-                    Orphans::Dropped => return false,
-                    Orphans::To(index) => remaining.get(index).cloned(),
-                    Orphans::Anywhere => None,
+                    OrphanPolicy::Remove => return false,
+                    OrphanPolicy::RedirectTo(index) => remaining.get(index).cloned(),
+                    OrphanPolicy::LoadBalance => None,
                 };
             }
             true
@@ -199,7 +204,7 @@ mod tests {
         });
         let spec: Spec = decoded(&tree).expect("it is a scenario");
         let removed = BTreeSet::from([Name("c".into())]);
-        let remaining = without(&spec, &removed, Orphans::To(1));
+        let remaining = without_nodes(&spec, &removed, OrphanPolicy::RedirectTo(1));
         let expected = json!({
             "version": 1,
             "cluster": { "nodes": ["a", "b"], "ring": { "owners": ["a", "b"] } },
@@ -210,6 +215,6 @@ mod tests {
             ],
         });
         assert_eq!(remaining.encode(), expected);
-        assert_eq!(without(&spec, &removed, Orphans::Dropped).script.len(), 1);
+        assert_eq!(without_nodes(&spec, &removed, OrphanPolicy::Remove).script.len(), 1);
     }
 }

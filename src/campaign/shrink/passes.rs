@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Search;
-use super::case::{Case, restarts};
-use super::nodes::{self, Orphans};
-use super::script::{self, numbers_of, without_steps};
+use super::case::{Case, is_restart_of};
+use super::nodes::{self, OrphanPolicy};
+use super::script::{self, step_indices, without_steps};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::decode::defaults;
@@ -20,7 +20,7 @@ pub(super) fn shorten_run(search: &mut Search<'_>) {
     while let Some(end) = search.best.duration {
         let ends = (1..8).map(|eighths| Span(end.0 / 8 * eighths)).filter(|end| end.0 > 0);
         let best = search.best.clone();
-        if search.take_first(ends.map(|end| script::until(&best, end))).is_none() {
+        if search.take_first(ends.map(|end| script::truncate(&best, end))).is_none() {
             break;
         }
     }
@@ -31,8 +31,8 @@ pub(super) fn shorten_run(search: &mut Search<'_>) {
 }
 
 /// Removes keys, each with all its operations.
-pub(super) fn fewer_keys(search: &mut Search<'_>) {
-    let keys = script::keys(&search.best);
+pub(super) fn remove_keys(search: &mut Search<'_>) {
+    let keys = script::steps_by_key(&search.best);
     if keys.len() < 2 {
         return;
     }
@@ -44,15 +44,13 @@ pub(super) fn fewer_keys(search: &mut Search<'_>) {
 
 /// Removes retries, hedges and client-driven coordination from the client groups, since script steps cannot express
 /// them.
-pub(super) fn plain_clients(search: &mut Search<'_>) {
-    search.take(with_all_groups_changed(&search.best, &|group| {
-        (group.retries, group.retry_rule) = (0, RetryRule::default())
-    }));
-    search.take(with_all_groups_changed(&search.best, &|group| group.hedge = Hedge::Never));
-    search.take(with_all_groups_changed(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
+pub(super) fn simplify_clients(search: &mut Search<'_>) {
+    search.take(map_groups(&search.best, &|group| (group.retries, group.retry_rule) = (0, RetryRule::default())));
+    search.take(map_groups(&search.best, &|group| group.hedge = Hedge::Never));
+    search.take(map_groups(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
     let best = search.best.clone();
     search.take_first([true, false].map(|is_ring_aware| {
-        with_all_groups_changed(&best, &|group| {
+        map_groups(&best, &|group| {
             if let Routing::ClientDriven(polling) = &group.routing {
                 group.routing = if is_ring_aware {
                     Routing::RingAware(polling.clone())
@@ -64,14 +62,14 @@ pub(super) fn plain_clients(search: &mut Search<'_>) {
     }));
 }
 
-fn with_all_groups_changed(spec: &Spec, change: &dyn Fn(&mut ClientGroup)) -> Spec {
+fn map_groups(spec: &Spec, change: &dyn Fn(&mut ClientGroup)) -> Spec {
     let mut spec = spec.clone();
     spec.clients.iter_mut().for_each(change);
     spec
 }
 
 /// Removes client groups, and scripted clients with all their steps.
-pub(super) fn fewer_clients(search: &mut Search<'_>) {
+pub(super) fn remove_clients(search: &mut Search<'_>) {
     search.take_away(search.best.clients.len(), |original, removed| {
         let mut spec = original.clone();
         let mut indices = 0..;
@@ -85,33 +83,33 @@ pub(super) fn fewer_clients(search: &mut Search<'_>) {
     }
     search.take_away(clients.len(), |original, removed| {
         let is_removed = |step: &Step| removed.iter().any(|client| step.client.as_ref() == Some(&clients[*client]));
-        without_steps(original, &numbers_of(original, is_removed))
+        without_steps(original, &step_indices(original, is_removed))
     });
 }
 
 /// Removes faults. A restart is removed with its crash.
-pub(super) fn fewer_faults(search: &mut Search<'_>) {
-    fewer_steps(search, |step| step.action.disturbs());
+pub(super) fn remove_faults(search: &mut Search<'_>) {
+    remove_steps(search, |step| step.action.disturbs());
 }
 
 /// Removes operations, inspections and rounds of background work.
-pub(super) fn fewer_operations(search: &mut Search<'_>) {
-    fewer_steps(search, |step| !step.action.disturbs());
+pub(super) fn remove_operations(search: &mut Search<'_>) {
+    remove_steps(search, |step| !step.action.disturbs());
 }
 
-fn fewer_steps(search: &mut Search<'_>, predicate: impl Fn(&Step) -> bool) {
-    let indices: Vec<usize> = numbers_of(&search.best, predicate).into_iter().collect();
+fn remove_steps(search: &mut Search<'_>, predicate: impl Fn(&Step) -> bool) {
+    let indices: Vec<usize> = step_indices(&search.best, predicate).into_iter().collect();
     search.take_away(indices.len(), |original, removed| {
         let mut removed: BTreeSet<usize> = removed.iter().map(|index| indices[*index]).collect();
         let crashed_nodes: Vec<&Selector> =
-            removed.iter().filter_map(|index| crashed(&original.script[*index])).collect();
-        removed.extend(numbers_of(original, |step| crashed_nodes.iter().any(|nodes| restarts(step, nodes))));
+            removed.iter().filter_map(|index| crash_targets(&original.script[*index])).collect();
+        removed.extend(step_indices(original, |step| crashed_nodes.iter().any(|nodes| is_restart_of(step, nodes))));
         without_steps(original, &removed)
     });
 }
 
 /// Returns the nodes that a step crashes.
-pub(super) fn crashed(step: &Step) -> Option<&Selector> {
+pub(super) fn crash_targets(step: &Step) -> Option<&Selector> {
     match &step.action {
         Action::Crash(crash) => Some(&crash.nodes),
         _ => None,
@@ -119,22 +117,22 @@ pub(super) fn crashed(step: &Step) -> Option<&Selector> {
 }
 
 /// The getter and the setter of a count in a client group.
-type Count = (fn(&ClientGroup) -> Option<u64>, fn(&mut ClientGroup, u64));
+type CountAccessors = (fn(&ClientGroup) -> Option<u64>, fn(&mut ClientGroup, u64));
 
-const COUNTS: [Count; 3] = [
+const COUNT_ACCESSORS: [CountAccessors; 3] = [
     (|group| Some(u64::from(group.count)), |group, count| group.count = count as u32),
     (|group| group.operations.0, |group, count| group.operations = OrUnlimited(Some(count))),
     (|group| group.keys.count().map(u64::from), |group, count| group.keys.set_count(count as u32)),
 ];
 
 /// Reduces the number of sessions, operations and keys of each client group.
-pub(super) fn smaller_groups(search: &mut Search<'_>) {
+pub(super) fn shrink_groups(search: &mut Search<'_>) {
     for group in 0..search.best.clients.len() {
-        for (get, set) in COUNTS {
+        for (get, set) in COUNT_ACCESSORS {
             while let Some(count) = get(&search.best.clients[group]).filter(|count| *count > 1) {
                 let best = search.best.clone();
                 let smaller = [1, 2, count / 4, count / 2, count - 1].into_iter().filter(|n| *n > 0 && *n < count);
-                if search.take_first(smaller.map(|count| with_one_group_changed(&best, group, set, count))).is_none() {
+                if search.take_first(smaller.map(|count| with_group_count(&best, group, set, count))).is_none() {
                     break;
                 }
             }
@@ -143,39 +141,39 @@ pub(super) fn smaller_groups(search: &mut Search<'_>) {
         if search.best.clients[group].operations.0.is_none() {
             let best = search.best.clone();
             let limits = [1, 2, 5, 10, 20, 50, 100, 200];
-            search.take_first(limits.map(|count| with_one_group_changed(&best, group, COUNTS[1].1, count)));
+            search.take_first(limits.map(|count| with_group_count(&best, group, COUNT_ACCESSORS[1].1, count)));
         }
     }
 }
 
-fn with_one_group_changed(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64) -> Spec {
+fn with_group_count(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64) -> Spec {
     let mut spec = spec.clone();
     set(&mut spec.clients[group], count);
     spec
 }
 
 /// Removes nodes, first from the ring as it is, and then from a ring on which a busy key keeps its preference list.
-pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
+pub(super) fn remove_nodes(search: &mut Search<'_>, case: &Case<'_>) {
     if !lists_each_node(&search.best) && !search.take(NameTable::of(&search.best).listed(&search.best)) {
         return;
     }
-    one_rack(search);
-    drop_nodes(search);
+    flatten_topology(search);
+    remove_listed_nodes(search);
     if search.is_spent() || matches!(search.best.cluster.ring, Ring::Owners(_)) {
         return;
     }
-    let mut keys = script::keys(&search.best);
+    let mut keys = script::steps_by_key(&search.best);
     sort::by_key(&mut keys, |(_, steps)| std::cmp::Reverse(steps.len()));
     let names: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
-    let Some(candidate) = case.ready(&search.best) else { return };
+    let Some(candidate) = case.prepare(&search.best) else { return };
     let best = search.best.clone();
     let rings = names.iter().take(4).flat_map(|main_key| {
         [names.as_slice(), std::slice::from_ref(main_key)]
-            .map(|keys| nodes::with_owners(&best, &candidate.built.config, main_key, keys))
+            .map(|keys| nodes::with_pinned_owners(&best, &candidate.built.config, main_key, keys))
     });
     if search.take_first(rings).is_some() {
-        one_rack(search);
-        drop_nodes(search);
+        flatten_topology(search);
+        remove_listed_nodes(search);
     }
 }
 
@@ -187,16 +185,18 @@ fn lists_each_node(spec: &Spec) -> bool {
 }
 
 /// Tries to put all nodes into one rack and one region.
-fn one_rack(search: &mut Search<'_>) {
+fn flatten_topology(search: &mut Search<'_>) {
     for field in ["rack", "region"] {
         let list_path = format!("/cluster/{field}s");
         let suffix = format!("/{field}");
-        leave_out(search, |path| path == list_path || path.starts_with("/cluster/nodes/") && path.ends_with(&suffix));
+        remove_fields(search, |path| {
+            path == list_path || path.starts_with("/cluster/nodes/") && path.ends_with(&suffix)
+        });
     }
 }
 
 /// Removes all fields whose path satisfies `predicate`, if the scenario still fails without them.
-pub(super) fn leave_out(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
+pub(super) fn remove_fields(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
     if search.is_spent() {
         return;
     }
@@ -204,19 +204,25 @@ pub(super) fn leave_out(search: &mut Search<'_>, predicate: impl Fn(&str) -> boo
     search.take(search.best.without(&fields));
 }
 
-fn drop_nodes(search: &mut Search<'_>) {
-    for orphans in [Orphans::Dropped, Orphans::To(0), Orphans::To(1), Orphans::To(2), Orphans::Anywhere] {
+fn remove_listed_nodes(search: &mut Search<'_>) {
+    for orphans in [
+        OrphanPolicy::Remove,
+        OrphanPolicy::RedirectTo(0),
+        OrphanPolicy::RedirectTo(1),
+        OrphanPolicy::RedirectTo(2),
+        OrphanPolicy::LoadBalance,
+    ] {
         let names = nodes::names(&search.best);
         search.take_away(names.len(), |original, removed| {
             let removed = removed.iter().map(|node| names[*node].clone()).collect();
-            nodes::without(original, &removed, orphans)
+            nodes::without_nodes(original, &removed, orphans)
         });
     }
 }
 
 /// Shortens faults, and removes endpoints from cuts and link faults.
-pub(super) fn smaller_faults(search: &mut Search<'_>) {
-    for step_index in numbers_of(&search.best, |step| step.action.disturbs()) {
+pub(super) fn shrink_faults(search: &mut Search<'_>) {
+    for step_index in step_indices(&search.best, |step| step.action.disturbs()) {
         if search.is_spent() {
             return;
         }
@@ -231,7 +237,8 @@ pub(super) fn smaller_faults(search: &mut Search<'_>) {
                 break;
             }
         }
-        let sizes: Vec<usize> = ends(&mut search.best.script[step_index].action).map(|side| side.0.len()).collect();
+        let sizes: Vec<usize> =
+            endpoint_selectors(&mut search.best.script[step_index].action).map(|side| side.0.len()).collect();
         let parts = sizes.into_iter().enumerate().filter(|(_, size)| *size > 1);
         let parts: Vec<(usize, usize)> =
             parts.flat_map(|(side, size)| (0..size).map(move |part| (side, part))).collect();
@@ -239,7 +246,7 @@ pub(super) fn smaller_faults(search: &mut Search<'_>) {
             let mut spec = original.clone();
             // Remove from the back, so that the earlier indices stay valid.
             for (side, part) in removed.iter().rev().map(|index| parts[*index]) {
-                let side = ends(&mut spec.script[step_index].action).nth(side)?;
+                let side = endpoint_selectors(&mut spec.script[step_index].action).nth(side)?;
                 if side.0.len() > 1 {
                     side.0.remove(part);
                 }
@@ -250,7 +257,7 @@ pub(super) fn smaller_faults(search: &mut Search<'_>) {
 }
 
 /// Returns the endpoint selectors of a cut or a link fault.
-fn ends(action: &mut Action) -> impl Iterator<Item = &mut Selector> {
+fn endpoint_selectors(action: &mut Action) -> impl Iterator<Item = &mut Selector> {
     let ends = match action {
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
             Some(between.iter_mut().flatten().chain(from).chain(to))
@@ -261,7 +268,7 @@ fn ends(action: &mut Action) -> impl Iterator<Item = &mut Selector> {
 }
 
 /// Tries constant network delays, and steps without `draws`.
-pub(super) fn plain_network(search: &mut Search<'_>) {
+pub(super) fn simplify_network(search: &mut Search<'_>) {
     let best = search.best.clone();
     let constant = [1_000_000, 5_000_000, 250_000].map(|ns| {
         let delay = DistSpec::Constant(Span(ns));
@@ -287,12 +294,12 @@ pub(super) fn without_draws(mut spec: Spec) -> Spec {
 }
 
 /// Removes as many optional fields from the steps as possible.
-pub(super) fn plainer_steps(search: &mut Search<'_>, case: &Case<'_>) {
-    leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
+pub(super) fn simplify_steps(search: &mut Search<'_>, case: &Case<'_>) {
+    minimize_fields(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "script", _, name] => ["draws", "picks", "repeat", "plus", "expect"].contains(&name),
         ["", "script", _, "expect", _] => false,
         // A regression test's clients must behave like the user's, or it could still fail after the fix.
-        ["", "script", _, _, "context" | "timeout"] if case.is_test => false,
+        ["", "script", _, _, "context" | "timeout"] if case.is_regression_test => false,
         ["", "script", _, _, name] => {
             let needed = ["key", "value", "via", "node", "nodes", "between", "from", "to", "by", "with", "task"];
             let is_needed = needed.contains(&name);
@@ -303,13 +310,13 @@ pub(super) fn plainer_steps(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 /// Removes as many configuration fields as possible, and switches mechanisms off.
-pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
+pub(super) fn simplify_config(search: &mut Search<'_>, case: &Case<'_>) {
     let may_change = case.may_change_mechanisms();
-    leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
+    minimize_fields(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "warmup" | "measure" | "windows" | "network"] => true,
         ["", "network", "within_region"] | ["", "cluster", "nodes" | "ring", ..] => false,
         // A regression test whose groups had other levels or locations would fail for a different reason.
-        ["", "clients", ..] if case.is_test => false,
+        ["", "clients", ..] if case.is_regression_test => false,
         // Removing these fields would only increase a group's work.
         ["", "clients", _, "arrival" | "keys" | "operations" | "count" | "mix" | "stop", ..] => false,
         ["", "network" | "measure" | "windows" | "keys" | "clients", _, ..] => true,
@@ -333,7 +340,7 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 /// Removes as many as possible of the fields whose path satisfies `predicate`.
-fn leave_out_some(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
+fn minimize_fields(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
     if search.is_spent() {
         return;
     }
@@ -344,23 +351,23 @@ fn leave_out_some(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
 }
 
 /// The units to round times to, in nanoseconds, from coarsest to finest.
-const ROUND: [u64; 7] = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000, 100_000, 10_000, 1_000];
+const ROUNDING_UNITS: [u64; 7] = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000, 100_000, 10_000, 1_000];
 
 /// Rounds times to coarser units, first for all steps together and then for each step.
-pub(super) fn rounder_times(search: &mut Search<'_>) {
+pub(super) fn round_times(search: &mut Search<'_>) {
     let best = search.best.clone();
-    search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, None)));
+    search.take_first(ROUNDING_UNITS.iter().map(|&unit| with_rounded_times(&best, unit, None)));
     for index in 0..search.best.script.len() {
         if search.is_spent() {
             return;
         }
         let best = search.best.clone();
-        search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, Some(index))));
+        search.take_first(ROUNDING_UNITS.iter().map(|&unit| with_rounded_times(&best, unit, Some(index))));
     }
 }
 
 /// Rounds all times to multiples of `unit`, or only those of the step with index `only_step`.
-fn rounded(spec: &Spec, unit: u64, only_step: Option<usize>) -> Spec {
+fn with_rounded_times(spec: &Spec, unit: u64, only_step: Option<usize>) -> Spec {
     let nearest = |span: Span| Span(span.0.saturating_add(unit / 2) / unit * unit);
     let mut spec = spec.clone();
     let mut end = Span::ZERO;
@@ -383,7 +390,7 @@ fn rounded(spec: &Spec, unit: u64, only_step: Option<usize>) -> Spec {
 }
 
 /// Shortens the gaps between steps by moving all later steps earlier.
-pub(super) fn shorter_gaps(search: &mut Search<'_>) {
+pub(super) fn shorten_gaps(search: &mut Search<'_>) {
     let times: BTreeSet<Span> = search.best.script.iter().filter_map(|step| step.at).collect();
     let mut total_shift = 0;
     let mut previous = Span::ZERO;
@@ -415,7 +422,7 @@ pub(super) fn shorter_gaps(search: &mut Search<'_>) {
 }
 
 /// Shortens the time to settle at the end of the run.
-pub(super) fn shorter_settle(search: &mut Search<'_>) {
+pub(super) fn shorten_settle(search: &mut Search<'_>) {
     let best = search.best.clone();
     let settle = best.settle.0;
     let shorter = [0, settle / 16, settle / 4, settle / 2];

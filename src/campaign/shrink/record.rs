@@ -48,13 +48,13 @@ pub struct Recorder {
     /// The recorded requests.
     pub requests: Vec<Request>,
     /// The operation that each script step started, by step index.
-    pub(super) of_steps: BTreeMap<u32, OpId>,
+    pub(super) op_by_step: BTreeMap<u32, OpId>,
     indices: Map<OpId, usize>,
-    step: Option<u32>,
+    current_step: Option<u32>,
 }
 
 impl Recorder {
-    fn request(&mut self, op: OpId) -> Option<&mut Request> {
+    fn request_mut(&mut self, op: OpId) -> Option<&mut Request> {
         self.requests.get_mut(*self.indices.get(&op)?)
     }
 }
@@ -66,12 +66,12 @@ impl Observer for Recorder {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match observation {
-            Observation::StepBegins { step } => self.step = Some(*step),
+            Observation::StepBegins { step } => self.current_step = Some(*step),
             Observation::Started { op, kind, group, session, key, .. } => {
                 if op.is_scripted()
-                    && let Some(step) = self.step.take()
+                    && let Some(step) = self.current_step.take()
                 {
-                    self.of_steps.insert(step, *op);
+                    self.op_by_step.insert(step, *op);
                 }
                 if *kind == OpKind::Update {
                     return;
@@ -94,7 +94,7 @@ impl Observer for Recorder {
             Observation::Sent { header, message, fate, .. }
                 if matches!(header.leg, Leg::ClientRequest | Leg::ClientResponse) =>
             {
-                let Some(request) = self.request(header.op) else { return };
+                let Some(request) = self.request_mut(header.op) else { return };
                 let delay = match fate {
                     MessageFate::Deliver(at) | MessageFate::Twice(at, _) => Some(at.since(now)),
                     MessageFate::Lost(_) => None,
@@ -114,12 +114,12 @@ impl Observer for Recorder {
             Observation::Merged { op, siblings, merged, .. } => {
                 let mut items = siblings.iter().flat_map(|sibling| sibling.value().items());
                 let drops_items = items.any(|item| !merged.has_item(item));
-                if let Some(request) = self.request(*op) {
+                if let Some(request) = self.request_mut(*op) {
                     request.drops_items = drops_items;
                 }
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
-                if let Some(request) = self.request(finished.op) {
+                if let Some(request) = self.request_mut(finished.op) {
                     request.ended = Some((now, finished.outcome));
                 }
             }

@@ -2,7 +2,7 @@
 
 use super::case::{Case, Target};
 use super::search::Verdict;
-use super::{ShrinkResult, one_line};
+use super::{ShrinkResult, truncate_to_line};
 use crate::campaign::harms::ruled_out_by;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
@@ -10,16 +10,16 @@ use crate::scenario::spec::*;
 use crate::workload::config::ContextRule;
 
 /// The time reserved for the control operations before the first step of the counterexample.
-const CONTROL: Span = Span::from_secs(1);
+const CONTROL_DURATION: Span = Span::from_secs(1);
 
 /// The time allowed for the first control write to reach all replicas, so that weak or local levels read it too.
-const REPLICATION: Span = Span(250_000_000);
+const REPLICATION_WAIT: Span = Span(250_000_000);
 
 /// Builds the regression test. `smallest` has the user's own expectation, and `result` describes its violation.
-pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> Spec {
+pub(super) fn build_test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> Spec {
     let suffix =
         if result.example.is_empty() { ".".into() } else { format!(", which had failed with: {}", result.example) };
-    let about = one_line(&format!("A regression test for {}{suffix}", result.broken));
+    let about = truncate_to_line(&format!("A regression test for {}{suffix}", result.broken));
     let metric = smallest.expect.first().and_then(|expectation| Metric::from_path(expectation.metric.as_deref()?));
     let expect = match case.target {
         Target::Property(property) => vec![Expectation::of_property(property.name(), None)],
@@ -27,7 +27,8 @@ pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> S
         // Control operations would change the value of any other metric.
         Target::Metric | Target::Step(_) => return Spec { about, ..smallest.clone() },
     };
-    let with_control = with_control(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
+    let with_control =
+        with_control_operations(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
     Spec { about, expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
 }
 
@@ -35,7 +36,7 @@ pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> S
 ///
 /// A fix may make the operations of the counterexample fail, and then nothing else would test the property. Returns
 /// `None` if the scenario has client groups or chaos.
-pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
+pub(crate) fn with_control_operations(spec: &Spec) -> Option<Spec> {
     if !spec.clients.is_empty() || spec.chaos.is_some() {
         return None;
     }
@@ -62,10 +63,10 @@ pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
         [put.clone(), get.clone(), get, put].into_iter().chain(optional).enumerate().map(|(index, action)| {
             let step =
                 Step { name: Some(name(index + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
-            let plus = if index == 1 { Some(DistSpec::Constant(REPLICATION)) } else { None };
+            let plus = if index == 1 { Some(DistSpec::Constant(REPLICATION_WAIT)) } else { None };
             if index == 0 { step } else { Step { at: None, after: Some(name(index)), plus, ..step } }
         });
-    let shifted = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
+    let shifted = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL_DURATION), ..step.clone() });
     let script = control.chain(shifted).collect();
-    Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL), ..spec.clone() })
+    Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL_DURATION), ..spec.clone() })
 }

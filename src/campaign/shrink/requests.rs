@@ -10,13 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::nodes::key_mut;
 use super::record::{Recorder, Request};
-use super::script::{scripted_clients, select};
+use super::script::{rewrite_selectors, scripted_clients};
 use crate::cluster::config::{LegFate, RunConfig};
 use crate::cluster::known_keys::FirstValue;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::{Leg, Site};
-use crate::scenario::build::{Built, TIMEOUT};
+use crate::scenario::build::{Built, DEFAULT_CLIENT_TIMEOUT};
 use crate::scenario::spec::{
     Action, ClientGroup, Delete, DistSpec, Get, ItemValue, LegFates, Map, Name, OneOrMany, Put, PutContext, Select,
     Spec, Step, Update,
@@ -35,21 +35,27 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
     }
     let names = client_names(spec, config, recorder);
     let taken = spec.script.iter().filter_map(|step| step.name.clone()).collect();
-    let writer = Writer { config, groups: &spec.clients, names: &names, taken, pairs: pairs(recorder) };
+    let writer = StepBuilder {
+        config,
+        groups: &spec.clients,
+        names: &names,
+        used_names: taken,
+        first_requests: pair_requests(recorder),
+    };
     let mut scripted = Spec { clients: Vec::new(), ..spec.clone() };
-    for (step, op) in &recorder.of_steps {
+    for (step, op) in &recorder.op_by_step {
         // Scripted clients are renumbered, so pin the random draws that their steps had.
-        scripted.script[*step as usize].draws.get_or_insert_with(|| draws(*op));
+        scripted.script[*step as usize].draws.get_or_insert_with(|| draws_label(*op));
     }
     for request in recorder.requests.iter().filter(|request| !request.op.is_scripted()) {
-        let is_within_update = writer.pairs.get(&request.op).is_some_and(|get| writer.is_update(get));
+        let is_within_update = writer.first_requests.get(&request.op).is_some_and(|get| writer.is_update(get));
         if !is_within_update {
-            scripted.script.push(writer.step(request));
+            scripted.script.push(writer.build_step(request));
         }
     }
-    outlast_requests(&mut scripted, recorder);
-    keep_first_values(&mut scripted, config, recorder);
-    select(&mut scripted, &mut |part| {
+    extend_duration(&mut scripted, recorder);
+    keep_initial_values(&mut scripted, config, recorder);
+    rewrite_selectors(&mut scripted, &mut |part| {
         let group = |name: &Name| config.groups.iter().position(|group| group.name == name.0);
         let clients = |predicate: &dyn Fn(SessionId) -> bool| -> Vec<Select> {
             names
@@ -60,10 +66,10 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
         };
         match part {
             Select::Client(name) if group(name).is_some() => {
-                clients(&|session| group_of(config, session) == group(name))
+                clients(&|session| session_group(config, session) == group(name))
             }
             Select::Region(_) | Select::Rack(_) => {
-                [vec![part.clone()], clients(&|session| is_at(built, session, part))].concat()
+                [vec![part.clone()], clients(&|session| is_located_in(built, session, part))].concat()
             }
             _ => vec![part.clone()],
         }
@@ -73,7 +79,7 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
 
 /// Extends the duration to cover all requests. An operation may send its second request after the planned end, when no
 /// script step would begin.
-fn outlast_requests(spec: &mut Spec, recorder: &Recorder) {
+fn extend_duration(spec: &mut Spec, recorder: &Recorder) {
     let last = recorder.requests.iter().map(|request| request.began_at.0).max();
     if let (Some(duration), Some(last)) = (&mut spec.duration, last) {
         duration.0 = duration.0.max((last + 1).saturating_sub(spec.settle.0));
@@ -81,7 +87,7 @@ fn outlast_requests(spec: &mut Spec, recorder: &Recorder) {
 }
 
 /// Returns the value of `draws` that gives a step the same random draws as this request.
-fn draws(op: OpId) -> String {
+fn draws_label(op: OpId) -> String {
     let session = op.session().0 + 1;
     let number = op.number();
     let kind = if op.is_scripted() { "scripted" } else { "session" };
@@ -96,14 +102,14 @@ fn client_names(spec: &Spec, config: &RunConfig, recorder: &Recorder) -> BTreeMa
     for request in recorder.requests.iter().filter(|request| !request.op.is_scripted()) {
         names.entry(request.session).or_insert_with(|| {
             let group = &config.groups[request.group.index()];
-            free_name(format!("{}-{}", group.name, request.session.0 - group.first_session.0 + 1), &known)
+            unique_name(format!("{}-{}", group.name, request.session.0 - group.first_session.0 + 1), &known)
         });
     }
     names
 }
 
 /// Returns the group of `original` from which `client_names` derived `client`; `None` for a client of its script.
-pub(crate) fn group_of_client(original: &Spec, client: &str) -> Option<String> {
+pub(crate) fn original_group_name(original: &Spec, client: &str) -> Option<String> {
     if scripted_clients(original).iter().any(|name| name.0 == client) {
         return None;
     }
@@ -111,7 +117,7 @@ pub(crate) fn group_of_client(original: &Spec, client: &str) -> Option<String> {
     Some(group.into())
 }
 
-fn free_name(mut name: String, taken: &BTreeSet<Name>) -> Name {
+fn unique_name(mut name: String, taken: &BTreeSet<Name>) -> Name {
     while taken.contains(name.as_str()) {
         name.push('x');
     }
@@ -119,7 +125,7 @@ fn free_name(mut name: String, taken: &BTreeSet<Name>) -> Name {
 }
 
 /// Maps the ID of each second request to the first request of its operation.
-fn pairs(recorder: &Recorder) -> BTreeMap<OpId, &Request> {
+fn pair_requests(recorder: &Recorder) -> BTreeMap<OpId, &Request> {
     let first = |op: OpId| OpId::of_session(op.session(), op.number() - 1);
     let by_op: BTreeMap<OpId, &Request> = recorder.requests.iter().map(|request| (request.op, request)).collect();
     let seconds = recorder.requests.iter().filter(|request| request.is_second() && !request.op.is_scripted());
@@ -127,32 +133,32 @@ fn pairs(recorder: &Recorder) -> BTreeMap<OpId, &Request> {
 }
 
 /// Converts recorded requests into script steps.
-struct Writer<'a> {
+struct StepBuilder<'a> {
     config: &'a RunConfig,
     groups: &'a [ClientGroup],
     names: &'a BTreeMap<SessionId, Name>,
     /// The names of the existing steps, which new steps must avoid.
-    taken: BTreeSet<Name>,
-    pairs: BTreeMap<OpId, &'a Request>,
+    used_names: BTreeSet<Name>,
+    first_requests: BTreeMap<OpId, &'a Request>,
 }
 
-impl Writer<'_> {
-    fn step(&self, request: &Request) -> Step {
-        let first = self.pairs.get(&request.op).copied();
-        let action = self.action(request, first);
+impl StepBuilder<'_> {
+    fn build_step(&self, request: &Request) -> Step {
+        let first = self.first_requests.get(&request.op).copied();
+        let action = self.build_action(request, first);
         let mut step = Step::at(Span(request.began_at.0), action);
         if let Some(first) = first {
             let ended_at = first.ended.map_or(first.began_at, |(at, _)| at);
             let pause = request.began_at.since(ended_at);
             step.at = None;
-            step.after = Some(self.name(first));
+            step.after = Some(self.step_name(first));
             step.plus = if pause > Span::ZERO { Some(DistSpec::Constant(pause)) } else { None };
         }
         let has_second = !request.is_second()
-            && self.pairs.contains_key(&OpId::of_session(request.session, request.op.number() + 1));
-        step.name = has_second.then(|| self.name(request));
+            && self.first_requests.contains_key(&OpId::of_session(request.session, request.op.number() + 1));
+        step.name = has_second.then(|| self.step_name(request));
         step.client = Some(self.names[&request.session].clone());
-        step.draws = Some(draws(request.op));
+        step.draws = Some(draws_label(request.op));
         step
     }
 
@@ -161,31 +167,31 @@ impl Writer<'_> {
     /// A put of the merged value would hide the items that a merge policy dropped. Under last write wins, a put may
     /// overwrite a value that it has not read, while an update may not.
     fn is_update(&self, get: &Request) -> bool {
-        let has_put = || self.pairs.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
+        let has_put = || self.first_requests.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
         let has_timestamps = self.config.node.versioning.scheme == Scheme::LastWriteWins;
         get.drops_items && self.groups[get.group.index()].merge_policy.is_some()
             || has_timestamps && get.kind == OpKind::Get && !get.is_second() && has_put()
     }
 
     /// Returns the name of a request's step.
-    fn name(&self, request: &Request) -> Name {
-        free_name(format!("{}-{}", self.names[&request.session], request.op.number() / 2), &self.taken)
+    fn step_name(&self, request: &Request) -> Name {
+        unique_name(format!("{}-{}", self.names[&request.session], request.op.number() / 2), &self.used_names)
     }
 
-    fn action(&self, request: &Request, first: Option<&Request>) -> Action {
+    fn build_action(&self, request: &Request, first: Option<&Request>) -> Action {
         let &ClientGroup { n, r, w, read_level, write_level, quorum, timeout, context, .. } =
             &self.groups[request.group.index()];
         let key = self.config.keys.name(request.key);
         let via = request.via.map(|via| self.node_name(via));
-        let timeout = Some(timeout).filter(|timeout| timeout.0 != Some(TIMEOUT));
+        let timeout = Some(timeout).filter(|timeout| timeout.0 != Some(DEFAULT_CLIENT_TIMEOUT));
         let legs = self.legs(request);
         let context = match (first, context) {
-            (Some(first), _) => PutContext::Step(self.name(first)),
+            (Some(first), _) => PutContext::Step(self.step_name(first)),
             (None, rule) => PutContext::Rule(rule),
         };
         match (request.kind, &request.value) {
             _ if self.is_update(request) => {
-                let add = Some(OneOrMany::One(self.name(request).0));
+                let add = Some(OneOrMany::One(self.step_name(request).0));
                 let remove = None;
                 let merge = None;
                 let merge_policy = self.groups[request.group.index()].merge_policy.clone();
@@ -213,7 +219,8 @@ impl Writer<'_> {
                 Action::Delete(Delete { key, via, w, write_level, n, quorum, timeout, reaches: None, legs, context })
             }
             (OpKind::Put, value) => {
-                let value = value.as_ref().map_or(OneOrMany::One("v".into()), |value| written(self.config, value));
+                let value =
+                    value.as_ref().map_or(OneOrMany::One("v".into()), |value| to_script_value(self.config, value));
                 Action::Put(Put { key, value, via, w, write_level, n, quorum, timeout, reaches: None, legs, context })
             }
         }
@@ -225,7 +232,7 @@ impl Writer<'_> {
         let legs =
             [Leg::ClientRequest, Leg::ClientResponse].into_iter().zip(request.ways).filter_map(|(leg, delivery)| {
                 // The response may come from a different node than the one that was contacted.
-                let (node, delay) = delivery.filter(|(node, _)| self.is_far(request, *node))?;
+                let (node, delay) = delivery.filter(|(node, _)| self.is_remote(request, *node))?;
                 let fates = LegFates::ByNode(Map(vec![(self.node_name(node).0, LegFate::Takes(delay))]));
                 Some((leg.name().to_string(), fates))
             });
@@ -237,19 +244,19 @@ impl Writer<'_> {
     }
 
     /// Returns whether a node is in a different region than the request's client.
-    fn is_far(&self, request: &Request, node: NodeId) -> bool {
+    fn is_remote(&self, request: &Request, node: NodeId) -> bool {
         let node_region = self.config.network.nodes.get(node.index()).map(|place| place.region);
-        region_of(self.config, request.session).is_some_and(|client_region| node_region != Some(client_region))
+        session_region(self.config, request.session).is_some_and(|client_region| node_region != Some(client_region))
     }
 }
 
-fn group_of(config: &RunConfig, session: SessionId) -> Option<usize> {
+fn session_group(config: &RunConfig, session: SessionId) -> Option<usize> {
     config.groups.iter().position(|group| session.0 < group.first_session.0 + group.sessions)
 }
 
 /// Returns the region of a session, if it has a location.
-fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
-    match config.network.groups[group_of(config, session)?] {
+fn session_region(config: &RunConfig, session: SessionId) -> Option<u32> {
+    match config.network.groups[session_group(config, session)?] {
         Site::Region(region) => Some(region),
         Site::Rack(place) => Some(place.region),
         Site::Nowhere => None,
@@ -259,13 +266,13 @@ fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
 }
 
 /// Returns whether a session is in the given region or rack.
-fn is_at(built: &Built, session: SessionId, location: &Select) -> bool {
+fn is_located_in(built: &Built, session: SessionId, location: &Select) -> bool {
     let config = &built.config;
     match location {
         Select::Region(region) => {
-            region_of(config, session).is_some_and(|index| config.region_names[index as usize] == region.0)
+            session_region(config, session).is_some_and(|index| config.region_names[index as usize] == region.0)
         }
-        Select::Rack(rack) => match group_of(config, session).map(|group| config.network.groups[group]) {
+        Select::Rack(rack) => match session_group(config, session).map(|group| config.network.groups[group]) {
             Some(Site::Rack(place)) => {
                 built.world.racks.get(place.rack as usize).is_some_and(|(name, _)| *name == rack.0)
             }
@@ -276,7 +283,7 @@ fn is_at(built: &Built, session: SessionId, location: &Select) -> bool {
 }
 
 /// Converts a stored value into its script representation.
-fn written(config: &RunConfig, value: &Value) -> ItemValue {
+fn to_script_value(config: &RunConfig, value: &Value) -> ItemValue {
     let item = |item: &u32| config.texts.get(*item as usize).cloned().unwrap_or_else(|| format!("i{item}"));
     match value {
         Value::Tombstone => OneOrMany::One("deleted".into()),
@@ -288,7 +295,7 @@ fn written(config: &RunConfig, value: &Value) -> ItemValue {
 }
 
 /// Writes out the initial values that client groups had preloaded, for the keys that the steps use.
-fn keep_first_values(spec: &mut Spec, config: &RunConfig, recorder: &Recorder) {
+fn keep_initial_values(spec: &mut Spec, config: &RunConfig, recorder: &Recorder) {
     let script_keys = spec.script.iter().flat_map(|step| step.action.keys()).filter_map(|name| config.keys.id(name));
     let mut used: BTreeSet<KeyId> = script_keys.collect();
     used.extend(recorder.requests.iter().map(|request| request.key));

@@ -16,12 +16,12 @@ pub fn counts(spec: &Spec) -> (usize, usize) {
 }
 
 /// Returns the indices of the steps that satisfy `predicate`.
-pub(super) fn numbers_of(spec: &Spec, predicate: impl Fn(&Step) -> bool) -> BTreeSet<usize> {
+pub(super) fn step_indices(spec: &Spec, predicate: impl Fn(&Step) -> bool) -> BTreeSet<usize> {
     spec.script.iter().enumerate().filter(|(_, step)| predicate(step)).map(|(index, _)| index).collect()
 }
 
 /// Returns the step that `step` depends on: the one it waits for, or else the one whose context it reuses.
-fn needs(step: &Step) -> Option<&Name> {
+fn dependency(step: &Step) -> Option<&Name> {
     let context = match &step.action {
         Action::Put(Put { context, .. }) | Action::Delete(Delete { context, .. }) => Some(context),
         _ => None,
@@ -39,7 +39,8 @@ pub(super) fn without_steps(spec: &Spec, indices: &BTreeSet<usize>) -> Spec {
     let mut index = 0;
     // One pass is enough, since a step comes after the step that it depends on.
     spec.script.retain(|step| {
-        let is_removed = indices.contains(&index) || needs(step).is_some_and(|needed| removed_names.contains(needed));
+        let is_removed =
+            indices.contains(&index) || dependency(step).is_some_and(|needed| removed_names.contains(needed));
         index += 1;
         if is_removed {
             removed_names.extend(step.name.clone());
@@ -65,7 +66,7 @@ pub(super) fn scripted_clients(spec: &Spec) -> Vec<Name> {
 pub(super) fn remove_unknown_clients(spec: &mut Spec) {
     let mut known: BTreeSet<Name> = spec.clients.iter().map(|group| group.name.clone()).collect();
     known.extend(scripted_clients(spec));
-    select(spec, &mut |part| match part {
+    rewrite_selectors(spec, &mut |part| match part {
         Select::Client(client) if !known.contains(client) => Vec::new(),
         Select::Clients if known.is_empty() => Vec::new(),
         _ => vec![part.clone()],
@@ -74,10 +75,10 @@ pub(super) fn remove_unknown_clients(spec: &mut Spec) {
 
 /// Replaces each part of the selectors of cuts, links and faults with the parts that `replace` returns. Steps and links
 /// that then select nothing are removed.
-pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Select>) {
+pub(super) fn rewrite_selectors(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Select>) {
     spec.script.retain_mut(|step| match &mut step.action {
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            select_ends(between, from, to, replace)
+            rewrite_endpoints(between, from, to, replace)
         }
         Action::Crash(Crash { nodes, .. })
         | Action::Restart(NodesOnly { nodes })
@@ -86,9 +87,9 @@ pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Se
         | Action::Pause(NodesOnly { nodes })
         | Action::Slow(Slow { nodes, .. })
         | Action::DiskError(DiskError { nodes, .. })
-        | Action::Skew(Skew { nodes, .. }) => select_one(nodes, replace),
+        | Action::Skew(Skew { nodes, .. }) => rewrite_selector(nodes, replace),
         Action::Repair(RepairRanges { nodes, with }) => {
-            select_one(nodes, replace) && with.as_mut().is_none_or(|with| select_one(with, replace))
+            rewrite_selector(nodes, replace) && with.as_mut().is_none_or(|with| rewrite_selector(with, replace))
         }
         Action::Get(_)
         | Action::Put(_)
@@ -103,24 +104,24 @@ pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Se
         | Action::Load(_) => true,
     });
     let links = &mut spec.network.links;
-    links.retain_mut(|link| select_ends(&mut link.between, &mut link.from, &mut link.to, replace));
+    links.retain_mut(|link| rewrite_endpoints(&mut link.between, &mut link.from, &mut link.to, replace));
 }
 
-fn select_ends(
+fn rewrite_endpoints(
     between: &mut Option<Vec<Selector>>,
     from: &mut Option<Selector>,
     to: &mut Option<Selector>,
     replace: &mut dyn FnMut(&Select) -> Vec<Select>,
 ) -> bool {
     if let Some(groups) = between {
-        groups.retain_mut(|group| select_one(group, replace));
+        groups.retain_mut(|group| rewrite_selector(group, replace));
         return groups.len() >= 2;
     }
-    from.iter_mut().chain(to).all(|end| select_one(end, replace))
+    from.iter_mut().chain(to).all(|end| rewrite_selector(end, replace))
 }
 
 /// Applies `replace` to each part of a selector. Returns whether any part remains.
-fn select_one(selector: &mut Selector, replace: &mut dyn FnMut(&Select) -> Vec<Select>) -> bool {
+fn rewrite_selector(selector: &mut Selector, replace: &mut dyn FnMut(&Select) -> Vec<Select>) -> bool {
     let mut parts: Vec<Select> = Vec::new();
     for part in selector.0.iter().flat_map(replace) {
         if !parts.contains(&part) {
@@ -132,7 +133,7 @@ fn select_one(selector: &mut Selector, replace: &mut dyn FnMut(&Select) -> Vec<S
 }
 
 /// Returns the keys that operations use, each with the indices of its steps, in script order.
-pub(super) fn keys(spec: &Spec) -> Vec<(String, BTreeSet<usize>)> {
+pub(super) fn steps_by_key(spec: &Spec) -> Vec<(String, BTreeSet<usize>)> {
     let mut keys: Vec<(String, BTreeSet<usize>)> = Vec::new();
     for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.is_operation()) {
         for key in step.action.keys() {
@@ -152,7 +153,7 @@ pub(super) fn without_unused_keys(spec: &Spec) -> Spec {
         return spec;
     }
     let mut used: BTreeSet<String> = spec.script.iter().flat_map(|step| step.action.keys()).cloned().collect();
-    select(&mut spec, &mut |part| {
+    rewrite_selectors(&mut spec, &mut |part| {
         let mut inner = part;
         while let Select::Some(_, nested) = inner {
             inner = nested;
@@ -167,8 +168,8 @@ pub(super) fn without_unused_keys(spec: &Spec) -> Spec {
 }
 
 /// Truncates the scenario at `end`: later steps are removed, and faults and clients stop there.
-pub(super) fn until(spec: &Spec, end: Span) -> Spec {
-    let mut spec = without_steps(spec, &numbers_of(spec, |step| step.at.is_some_and(|at| at >= end)));
+pub(super) fn truncate(spec: &Spec, end: Span) -> Spec {
+    let mut spec = without_steps(spec, &step_indices(spec, |step| step.at.is_some_and(|at| at >= end)));
     spec.duration = Some(end);
     for group in &mut spec.clients {
         group.stop = group.stop.filter(|stop| *stop <= end);
@@ -182,7 +183,7 @@ pub(super) fn until(spec: &Spec, end: Span) -> Spec {
 }
 
 /// Sorts the steps by start time. A step that waits for another sorts as if it had that step's start time.
-pub(super) fn sorted(spec: &Spec) -> Spec {
+pub(super) fn sort_steps(spec: &Spec) -> Spec {
     let mut start_times: BTreeMap<&Name, Span> = BTreeMap::new();
     let mut order: Vec<(Span, usize)> = Vec::new();
     for (index, step) in spec.script.iter().enumerate() {
@@ -197,8 +198,8 @@ pub(super) fn sorted(spec: &Spec) -> Spec {
 }
 
 /// Names every fault, and removes the names of operations that have no expectation and that no other step refers to.
-pub(super) fn renamed(spec: &Spec) -> Spec {
-    let needed: BTreeSet<&Name> = spec.script.iter().filter_map(needs).collect();
+pub(super) fn normalize_step_names(spec: &Spec) -> Spec {
+    let needed: BTreeSet<&Name> = spec.script.iter().filter_map(dependency).collect();
     let mut taken: BTreeSet<Name> = spec.script.iter().filter_map(|step| step.name.clone()).collect();
     let mut renamed = spec.clone();
     for step in &mut renamed.script {
@@ -246,14 +247,17 @@ mod tests {
             { "at": "5s", "cut": { "between": ["n1", "n2"] } },
         ]);
         assert_eq!(shrunk.script.encode(), expected, "a cut of clients that exist no more is gone too");
-        assert_eq!(keys(&original), [("K".into(), BTreeSet::from([0, 1, 2])), ("L".into(), BTreeSet::from([3]))]);
+        assert_eq!(
+            steps_by_key(&original),
+            [("K".into(), BTreeSet::from([0, 1, 2])), ("L".into(), BTreeSet::from([3]))]
+        );
     }
 
     #[test]
     fn steps_after_the_new_end_are_removed() {
         let original = spec(json!([
             { "at": "1s", "for": "5s", "crash": { "nodes": "n1" } }, { "at": "2s", "restart": { "nodes": "n1" } } ]));
-        let shrunk = until(&original, Span::from_secs(2));
+        let shrunk = truncate(&original, Span::from_secs(2));
         assert_eq!((shrunk.duration, shrunk.script.len()), (Some(Span::from_secs(2)), 1));
         assert_eq!(shrunk.script[0].for_, Some(Span::from_secs(1)));
     }

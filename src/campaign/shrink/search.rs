@@ -36,7 +36,7 @@ pub fn judge_by(chunk_size: usize, candidates: &[String], judge: impl Fn(&[Strin
 }
 
 /// The maximum number of candidates passed to the [`Judge`] in one call.
-const BATCH: usize = 8;
+const BATCH_SIZE: usize = 8;
 
 /// The state of a search: the smallest failing candidate so far, and the runs used.
 pub struct Search<'a, T> {
@@ -49,7 +49,7 @@ pub struct Search<'a, T> {
     is_stopped: bool,
     is_cancelled: &'a dyn Fn() -> bool,
     /// Hashes of the texts that did not fail.
-    known: BTreeSet<u128>,
+    rejected: BTreeSet<u128>,
     judge: &'a mut Judge<'a>,
     progress: &'a mut dyn FnMut(u64, &T),
 }
@@ -66,14 +66,14 @@ impl<'a, T: Clone + Display> Search<'a, T> {
             budget,
             is_stopped: false,
             is_cancelled: &|| false,
-            known: BTreeSet::new(),
+            rejected: BTreeSet::new(),
             judge,
             progress,
         }
     }
 
     /// Adds a cancellation check between candidates, since serializing a large scenario can take longer than its run.
-    pub(super) fn stopping_when(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
+    pub(super) fn with_stop_check(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
         Search { is_cancelled, ..self }
     }
 
@@ -92,7 +92,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         let candidates = candidates.into_iter().enumerate();
         let mut candidates = candidates.filter_map(|(index, candidate)| Some((index, candidate.into()?))).peekable();
         while !self.is_spent() && candidates.peek().is_some() {
-            let capacity = (self.budget - self.runs).min(BATCH as u64) as usize;
+            let capacity = (self.budget - self.runs).min(BATCH_SIZE as u64) as usize;
             let mut batch: Vec<(usize, T, u128)> = Vec::with_capacity(capacity);
             let mut texts = Vec::with_capacity(capacity);
             while batch.len() < capacity
@@ -101,7 +101,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
             {
                 let text = candidate.to_string();
                 let hash = xxh3_128(text.as_bytes());
-                let is_new = hash != self.best_hash && !self.known.contains(&hash);
+                let is_new = hash != self.best_hash && !self.rejected.contains(&hash);
                 if is_new && !batch.iter().any(|(.., other)| *other == hash) {
                     batch.push((index, candidate, hash));
                     texts.push(text);
@@ -117,7 +117,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
                     (self.progress)(self.runs, &self.best);
                     return Some(index);
                 }
-                self.known.insert(hash);
+                self.rejected.insert(hash);
             }
             (self.progress)(self.runs, &self.best);
         }
@@ -125,7 +125,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     }
 
     /// Restores an earlier best candidate.
-    pub(super) fn go_back(&mut self, earlier: T) {
+    pub(super) fn revert_to(&mut self, earlier: T) {
         self.best_hash = xxh3_128(earlier.to_string().as_bytes());
         self.best = earlier;
     }
@@ -177,61 +177,61 @@ impl<'a, T: Clone + Display> Search<'a, T> {
 mod tests {
     use super::*;
 
-    fn numbers(text: &str) -> Vec<u64> {
+    fn parse_numbers(text: &str) -> Vec<u64> {
         text.split_whitespace().filter_map(|number| number.parse().ok()).collect()
     }
 
-    fn text(numbers: impl IntoIterator<Item = u64>) -> String {
+    fn format_numbers(numbers: impl IntoIterator<Item = u64>) -> String {
         numbers.into_iter().map(|number| format!("{number} ")).collect()
     }
 
     fn without(original: &str, removed: &BTreeSet<usize>) -> String {
-        text(numbers(original).into_iter().filter(|number| !removed.contains(&(*number as usize))))
+        format_numbers(parse_numbers(original).into_iter().filter(|number| !removed.contains(&(*number as usize))))
     }
 
     /// Shrinks the list `0..count` under a predicate. Returns the remaining items and the number of runs.
-    fn shrunk(count: u64, budget: u64, fails: impl Fn(&[u64]) -> bool) -> (Vec<u64>, u64) {
+    fn shrink_list(count: u64, budget: u64, fails: impl Fn(&[u64]) -> bool) -> (Vec<u64>, u64) {
         let mut judge = |candidates: &[String]| -> Vec<Verdict> {
-            let verdict = |text: &String| if fails(&numbers(text)) { Verdict::Fails } else { Verdict::Holds };
+            let verdict = |text: &String| if fails(&parse_numbers(text)) { Verdict::Fails } else { Verdict::Holds };
             candidates.iter().map(verdict).collect()
         };
         let mut no_progress = |_, _: &String| {};
-        let mut search = Search::new(text(0..count), budget, &mut judge, &mut no_progress);
+        let mut search = Search::new(format_numbers(0..count), budget, &mut judge, &mut no_progress);
         search.take_away(count as usize, |original, removed| without(original, removed));
-        (numbers(&search.best), search.runs)
+        (parse_numbers(&search.best), search.runs)
     }
 
     #[test]
-    fn the_failing_items_are_found_in_a_long_list() {
-        let (left, runs) = shrunk(1000, 10_000, |list| list.contains(&3) && list.contains(&777));
+    fn finds_failing_items_in_long_list() {
+        let (left, runs) = shrink_list(1000, 10_000, |list| list.contains(&3) && list.contains(&777));
         assert_eq!(left, [3, 777]);
         assert!(runs < 100, "halving finds two of a thousand: {runs} runs");
-        assert_eq!(shrunk(1000, 10_000, |list| list.contains(&500)).0, [500]);
-        assert!(shrunk(10, 10_000, |_| true).0.is_empty(), "nothing is needed");
+        assert_eq!(shrink_list(1000, 10_000, |list| list.contains(&500)).0, [500]);
+        assert!(shrink_list(10, 10_000, |_| true).0.is_empty(), "nothing is needed");
     }
 
     #[test]
-    fn no_single_item_of_the_result_can_be_removed() {
+    fn result_is_one_minimal() {
         for seed in 0..50u64 {
             // The list fails if it has any three of these numbers.
             let needed: Vec<u64> = (0..40).filter(|n| (n * 7 + seed) % 5 == 0).collect();
             let fails = |list: &[u64]| list.iter().filter(|n| needed.contains(n)).count() >= 3;
-            let (left, _) = shrunk(40, 10_000, fails);
+            let (left, _) = shrink_list(40, 10_000, fails);
             assert_eq!(left.len(), 3, "seed {seed}: {left:?}");
         }
     }
 
     #[test]
-    fn the_budget_is_kept_and_the_best_so_far_still_fails() {
+    fn stays_within_budget_and_best_still_fails() {
         let fails = |list: &[u64]| list.iter().filter(|n| *n % 3 == 0).count() >= 20;
         for budget in [0, 1, 7, 30] {
-            let (left, runs) = shrunk(100, budget, fails);
+            let (left, runs) = shrink_list(100, budget, fails);
             assert!(runs <= budget && fails(&left), "{runs} of {budget} runs, left {left:?}");
         }
     }
 
     #[test]
-    fn the_result_does_not_depend_on_the_batch_size() {
+    fn result_is_independent_of_batch_size() {
         let fails = |list: &[u64]| list.contains(&11) && list.iter().sum::<u64>() > 60;
         let results: Vec<_> = [1, 3, 100]
             .map(|chunk_size: usize| {
@@ -239,7 +239,7 @@ mod tests {
                     let mut verdicts = Vec::new();
                     for chunk in candidates.chunks(chunk_size) {
                         let verdict =
-                            |text: &String| if fails(&numbers(text)) { Verdict::Fails } else { Verdict::Holds };
+                            |text: &String| if fails(&parse_numbers(text)) { Verdict::Fails } else { Verdict::Holds };
                         verdicts.extend(chunk.iter().map(verdict));
                         if verdicts.contains(&Verdict::Fails) {
                             break;
@@ -248,7 +248,7 @@ mod tests {
                     verdicts
                 };
                 let mut no_progress = |_, _: &String| {};
-                let mut search = Search::new(text(0..50), 1000, &mut judge, &mut no_progress);
+                let mut search = Search::new(format_numbers(0..50), 1000, &mut judge, &mut no_progress);
                 search.take_away(50, |original, removed| without(original, removed));
                 (search.best.clone(), search.runs)
             })

@@ -6,15 +6,15 @@
 use std::collections::BTreeSet;
 
 use super::Search;
-use super::script::{self, numbers_of, without_steps};
+use super::script::{self, step_indices, without_steps};
 use crate::scenario::spec::Spec;
 
 /// Removes sequences of operations until none can be removed. Returns whether it finished within the budget.
-pub(super) fn delete_all(search: &mut Search<'_>) -> bool {
-    search.take(script::sorted(&search.best));
+pub(super) fn remove_sequences(search: &mut Search<'_>) -> bool {
+    search.take(script::sort_steps(&search.best));
     loop {
         let best = search.best.clone();
-        let indices: Vec<usize> = numbers_of(&best, |step| !step.action.disturbs()).into_iter().collect();
+        let indices: Vec<usize> = step_indices(&best, |step| !step.action.disturbs()).into_iter().collect();
         let sequences = (1..=indices.len()).rev().flat_map(|length| indices.windows(length));
         let candidates = sequences.map(|sequence| without_sequence(&best, &sequence.iter().copied().collect()));
         if search.take_first(candidates).is_none() {

@@ -6,10 +6,10 @@ use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::Distribution;
 
 /// The minimum failure rate that is mentioned next to a latency.
-pub(crate) const FAILED_MIN: f64 = 0.01;
+pub(crate) const MIN_REPORTED_FAILURE_RATE: f64 = 0.01;
 
 /// A value with its interval, if it has one.
-pub(crate) type Estimate = (f64, Option<(f64, f64)>);
+pub(crate) type ValueWithInterval = (f64, Option<(f64, f64)>);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Statistic {
@@ -20,7 +20,7 @@ pub(crate) enum Statistic {
 
 /// The reason why a cell has no value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Gap {
+pub(crate) enum MissingReason {
     /// The mechanism that the metric measures is off.
     Off,
     /// Nothing happened that the metric could measure, such as the age of stale reads if no read was stale.
@@ -28,30 +28,30 @@ pub(crate) enum Gap {
     NoData,
     TooFewSamples,
     /// The duration had not ended when the run did.
-    Never,
+    NeverEnded,
     /// So many operations failed that the latency falls among them.
-    Failures,
+    TooManyFailures,
 }
 
 /// The meaning of a harm whose value is zero.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Zero {
+pub(crate) enum ZeroMeaning {
     /// The configuration makes the harm impossible.
     Guaranteed,
     /// The harm is possible, but did not occur in this many runs.
-    Unseen { runs: usize },
+    NotObserved { runs: usize },
 }
 
 /// A duration that had not ended when its runs did. Only views use it: verdicts treat the duration as infinite.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Unfinished {
+pub(crate) struct UnfinishedDuration {
     pub lasted_ms: f64,
     /// Whether a longer `settle` would not have ended it either.
     pub needs_repair: bool,
 }
 
-impl Unfinished {
-    pub fn words(self) -> String {
+impl UnfinishedDuration {
+    pub fn label(self) -> String {
         if self.needs_repair { "not by background repair".into() } else { format!("> {}", duration_ms(self.lasted_ms)) }
     }
 }
@@ -59,91 +59,91 @@ impl Unfinished {
 /// The value of one metric for one setting, aggregated over its runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Cell {
-    pub value: Result<f64, Gap>,
+    pub value: Result<f64, MissingReason>,
     pub statistic: Statistic,
     /// The confidence interval of a pooled value or a median, or the range of the seeds around a mean.
     pub interval: Option<(f64, f64)>,
     /// The lowest and the highest value of any seed.
     pub range: Option<(f64, f64)>,
     /// Whether a pooled value hides seeds that are far from it.
-    pub are_seeds_apart: bool,
+    pub has_outlier_seeds: bool,
     /// For a latency, the fraction of operations that failed.
-    pub failed: f64,
+    pub failure_rate: f64,
     /// The failure rate, if it is large enough to mention and the value includes the time that failed operations took.
-    pub includes_failed: Option<f64>,
+    pub included_failure_rate: Option<f64>,
     /// For a harm or a success rate, what it would mean if no operation had the harm.
-    pub if_zero: Option<Zero>,
+    pub meaning_if_zero: Option<ZeroMeaning>,
     /// The runs that a mean or median omits because they had no such event, such as a recovery.
-    pub runs_without: usize,
+    pub omitted_runs: usize,
     /// A lower bound for an unfinished duration, if the runs provide one.
-    pub least: Option<f64>,
+    pub lower_bound: Option<f64>,
     /// The number of runs in which a duration was unfinished; 0 if it was unfinished in all of them.
-    pub runs_unfinished: usize,
-    pub unfinished: Option<Unfinished>,
+    pub unfinished_runs: usize,
+    pub unfinished: Option<UnfinishedDuration>,
 }
 
 impl Cell {
-    pub fn gap(gap: Gap, statistic: Statistic) -> Cell {
+    pub fn missing(gap: MissingReason, statistic: Statistic) -> Cell {
         Cell { value: Err(gap), ..Cell::new((0.0, None), statistic) }
     }
 
-    pub fn new((value, interval): Estimate, statistic: Statistic) -> Cell {
-        let value = if value.is_finite() { Ok(value) } else { Err(Gap::Never) };
+    pub fn new((value, interval): ValueWithInterval, statistic: Statistic) -> Cell {
+        let value = if value.is_finite() { Ok(value) } else { Err(MissingReason::NeverEnded) };
         Cell {
             value,
             statistic,
             interval,
             range: None,
-            are_seeds_apart: false,
-            failed: 0.0,
-            includes_failed: None,
-            if_zero: None,
-            runs_without: 0,
-            least: None,
-            runs_unfinished: 0,
+            has_outlier_seeds: false,
+            failure_rate: 0.0,
+            included_failure_rate: None,
+            meaning_if_zero: None,
+            omitted_runs: 0,
+            lower_bound: None,
+            unfinished_runs: 0,
             unfinished: None,
         }
     }
 
     /// Creates the cell for a latency that falls among failed operations.
-    pub fn failing(failure_rate: f64) -> Cell {
-        Cell { failed: failure_rate, ..Cell::gap(Gap::Failures, Statistic::Pooled) }
+    pub fn from_failure_rate(failure_rate: f64) -> Cell {
+        Cell { failure_rate, ..Cell::missing(MissingReason::TooManyFailures, Statistic::Pooled) }
     }
 
     /// Returns the failure rate, if this latency falls among failed operations.
-    pub fn failures(&self) -> Option<f64> {
-        (self.value == Err(Gap::Failures)).then_some(self.failed)
+    pub fn dominant_failure_rate(&self) -> Option<f64> {
+        (self.value == Err(MissingReason::TooManyFailures)).then_some(self.failure_rate)
     }
 
-    pub fn zero(&self) -> Option<Zero> {
-        if self.value == Ok(0.0) { self.if_zero } else { None }
+    pub fn zero_meaning(&self) -> Option<ZeroMeaning> {
+        if self.value == Ok(0.0) { self.meaning_if_zero } else { None }
     }
 
     /// Returns the number by which cells are compared: zero if nothing happened, and infinite if beyond all known
     /// values.
-    pub fn size(&self) -> Option<f64> {
+    pub fn magnitude(&self) -> Option<f64> {
         match self.value {
             Ok(value) => Some(value),
-            Err(Gap::Off | Gap::NoEvent) => Some(0.0),
-            Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
-            Err(Gap::NoData | Gap::TooFewSamples) => None,
+            Err(MissingReason::Off | MissingReason::NoEvent) => Some(0.0),
+            Err(MissingReason::NeverEnded | MissingReason::TooManyFailures) => Some(f64::INFINITY),
+            Err(MissingReason::NoData | MissingReason::TooFewSamples) => None,
         }
     }
 
     /// Returns a sort key for rankings, lowest first: known values, lower bounds, failures, and then unknown values.
-    pub fn rank(&self, prefers_more: bool) -> (u8, f64) {
+    pub fn rank_key(&self, prefers_more: bool) -> (u8, f64) {
         // Adding 0 turns -0 into 0, since -0 would rank before it.
         let signed = |value: f64| if prefers_more { -value + 0.0 } else { value };
         match self.value {
             Ok(value) => (0, signed(value)),
-            Err(Gap::Off | Gap::NoEvent) => (0, 0.0),
-            Err(Gap::Never) => (1, signed(self.least.unwrap_or(f64::INFINITY))),
-            Err(Gap::Failures) => (2, self.failed),
-            Err(Gap::NoData | Gap::TooFewSamples) => (3, 0.0),
+            Err(MissingReason::Off | MissingReason::NoEvent) => (0, 0.0),
+            Err(MissingReason::NeverEnded) => (1, signed(self.lower_bound.unwrap_or(f64::INFINITY))),
+            Err(MissingReason::TooManyFailures) => (2, self.failure_rate),
+            Err(MissingReason::NoData | MissingReason::TooFewSamples) => (3, 0.0),
         }
     }
 
-    pub fn estimate(&self) -> Option<Estimate> {
+    pub fn estimate(&self) -> Option<ValueWithInterval> {
         Some((self.value.ok()?, self.interval))
     }
 
@@ -155,17 +155,18 @@ impl Cell {
 
     /// Attaches the failure rate to a latency. The rate replaces the value if that falls among the failed operations.
     pub fn with_failures(self, metric: &Metric, failure_rate: f64) -> Cell {
-        let is_unknown = self.value == Err(Gap::Never) && self.least.is_none();
-        let is_reached = failure_rate > 0.0 && (is_unknown || failures_reach(metric, failure_rate));
+        let is_unknown = self.value == Err(MissingReason::NeverEnded) && self.lower_bound.is_none();
+        let is_reached = failure_rate > 0.0 && (is_unknown || falls_among_failures(metric, failure_rate));
         if is_reached {
-            return Cell { statistic: self.statistic, ..Cell::failing(failure_rate) };
+            return Cell { statistic: self.statistic, ..Cell::from_failure_rate(failure_rate) };
         }
         let ranks_failures_last = metric.quantile().is_some() && self.statistic == Statistic::Pooled;
         let includes_failures =
             metric.distribution().is_some_and(Distribution::includes_failures) && !ranks_failures_last;
         Cell {
-            failed: failure_rate,
-            includes_failed: (includes_failures && failure_rate >= FAILED_MIN).then_some(failure_rate),
+            failure_rate,
+            included_failure_rate: (includes_failures && failure_rate >= MIN_REPORTED_FAILURE_RATE)
+                .then_some(failure_rate),
             ..self
         }
     }
@@ -173,28 +174,28 @@ impl Cell {
 
 /// Returns the reason why a run may have nothing to measure. `run_value` looks up metrics of the whole run, and
 /// `scoped_value` those of the scope in question.
-pub(crate) fn absence(
+pub(crate) fn find_missing_reason(
     metric: &Metric,
     run_value: &dyn Fn(&Metric) -> Option<f64>,
     scoped_value: &dyn Fn(&Metric) -> Option<f64>,
-) -> Option<Gap> {
+) -> Option<MissingReason> {
     let is_sampled = || run_value(&Metric::RunSample).is_some();
     if metric
         .sign_of_mechanism()
         .is_some_and(|sign| run_value(&sign).is_none() && !(sign.needs_full_load() && is_sampled()))
     {
-        return Some(Gap::Off);
+        return Some(MissingReason::Off);
     }
     let events = metric.events()?;
     if scoped_value(&events) == Some(0.0) || run_value(&events) == Some(0.0) && metric.is_of_the_whole_run() {
-        Some(Gap::NoEvent)
+        Some(MissingReason::NoEvent)
     } else {
         None
     }
 }
 
 /// Returns whether so many operations failed that a latency has no value. A mean is treated like the median.
-pub(crate) fn failures_reach(metric: &Metric, failure_rate: f64) -> bool {
+pub(crate) fn falls_among_failures(metric: &Metric, failure_rate: f64) -> bool {
     let has_failures = metric.distribution().is_some_and(Distribution::includes_failures);
     failure_rate == 1.0 || has_failures && failure_rate > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
 }

@@ -7,14 +7,14 @@ use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
 use crate::measure::share::{design_effect, student_t_critical};
 
 /// The tail probability of a 95 % interval.
-pub const TAIL: f64 = 0.025;
+pub const TAIL_95: f64 = 0.025;
 
 /// With fewer seeds, two-valued latencies (a timeout or not) give wrong verdicts far more often than the confidence
 /// level allows.
-pub const SEEDS_MIN: usize = 5;
+pub const MIN_SEEDS: usize = 5;
 
 /// Events in fewer runs than this say little about how bad a bad run can be.
-pub const RUNS_WITH_EVENTS_MIN: usize = 10;
+pub const MIN_RUNS_WITH_EVENTS: usize = 10;
 
 /// A value and its confidence interval. One run gives no interval.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -25,23 +25,23 @@ pub struct Estimate {
 
 /// The number of operations that an event affected, and the total number of operations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Events {
+pub struct EventCount {
     pub count: u64,
     pub operations: u64,
 }
 
-impl Events {
+impl EventCount {
     /// Adds up the counts of several runs.
-    pub fn sum(runs: &[Events]) -> Events {
+    pub fn sum(runs: &[EventCount]) -> EventCount {
         let count = runs.iter().map(|run| run.count);
         let operations = runs.iter().map(|run| run.operations);
-        Events { count: count.sum(), operations: operations.sum() }
+        EventCount { count: count.sum(), operations: operations.sum() }
     }
 
     /// Scales the counts down to the simulated operations, each of which stands for `sample` real ones. Confidence
     /// intervals must use the simulated counts.
-    pub(crate) fn simulated(self, sample: u64) -> Events {
-        Events { count: self.count / sample.max(1), operations: self.operations / sample.max(1) }
+    pub(crate) fn to_simulated(self, sample: u64) -> EventCount {
+        EventCount { count: self.count / sample.max(1), operations: self.operations / sample.max(1) }
     }
 
     /// Returns the fraction of operations that were affected, or 0 if there were no operations.
@@ -88,7 +88,7 @@ pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
 /// correlated, so the size is derived from the variance between runs. Returns `None` for fewer than two runs.
 ///
 /// Source: Korn and Graubard 1998, as in [`crate::measure::share::of_clusters`], but for any confidence level.
-pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
+pub fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();
     if parts.len() <= 1 {
@@ -96,12 +96,12 @@ pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
     }
 
     let t_correction = -normal_quantile(tail) / student_t_critical(tail, parts.len() - 1);
-    let operations = Events::sum(runs).operations as f64;
+    let operations = EventCount::sum(runs).operations as f64;
     Some((operations / design_effect(&parts).unwrap_or(1.0) * t_correction * t_correction).min(operations))
 }
 
 /// Returns the Clopper-Pearson interval of a fraction that was observed in `sample_size` independent operations.
-pub fn exact(fraction: f64, sample_size: f64, tail: f64) -> (f64, f64) {
+pub fn clopper_pearson(fraction: f64, sample_size: f64, tail: f64) -> (f64, f64) {
     (lower_limit(fraction, sample_size, tail), upper_limit(fraction, sample_size, tail))
 }
 
@@ -117,14 +117,22 @@ pub(crate) fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
 
 /// Returns the upper confidence limit for the fraction of slow operations. Uses the smaller of two effective sample
 /// sizes: that of the `slow` operations and that of the nearly slow ones in `near`.
-pub(crate) fn slow_share_upper_limit(fraction: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
-    Some(upper_limit(fraction, independent(slow, tail)?.min(independent(near, tail)?), tail))
+pub(crate) fn slow_fraction_upper_limit(
+    fraction: f64,
+    slow: &[EventCount],
+    near: &[EventCount],
+    tail: f64,
+) -> Option<f64> {
+    Some(upper_limit(fraction, effective_sample_size(slow, tail)?.min(effective_sample_size(near, tail)?), tail))
 }
 
 /// Estimates a fraction from the pooled operations of all runs.
-pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
-    let value = Events::sum(runs).fraction();
-    Estimate { value, interval: independent(runs, tail).map(|sample_size| exact(value, sample_size, tail)) }
+pub fn pooled_fraction(runs: &[EventCount], tail: f64) -> Estimate {
+    let value = EventCount::sum(runs).fraction();
+    Estimate {
+        value,
+        interval: effective_sample_size(runs, tail).map(|sample_size| clopper_pearson(value, sample_size, tail)),
+    }
 }
 
 #[cfg(test)]
@@ -140,27 +148,27 @@ mod tests {
     }
 
     #[test]
-    fn a_harm_that_comes_in_bursts_has_a_wide_interval() {
-        let runs = [0, 0, 0, 0, 0, 5, 0, 120].map(|count| Events { count, operations: 1_000 });
-        assert_interval(pooled(&runs, TAIL), [0.015_625, 0.000_129_56, 0.102_98]);
-        assert_eq!(pooled(&runs[7..], TAIL), Estimate { value: 0.12, interval: None });
+    fn bursty_events_give_wide_interval() {
+        let runs = [0, 0, 0, 0, 0, 5, 0, 120].map(|count| EventCount { count, operations: 1_000 });
+        assert_interval(pooled_fraction(&runs, TAIL_95), [0.015_625, 0.000_129_56, 0.102_98]);
+        assert_eq!(pooled_fraction(&runs[7..], TAIL_95), Estimate { value: 0.12, interval: None });
     }
 
     #[test]
-    fn the_interval_of_a_median_is_that_of_the_sign_test() {
+    fn median_interval_matches_sign_test() {
         // Of 10 values, at most one lies below the median with probability 11/1024, and at most two with 56/1024.
         let values = [10.0, 1.0, 9.0, 2.0, 8.0, 3.0, 7.0, 4.0, 6.0, 5.0];
-        assert_interval(median(&values, TAIL), [5.5, 2.0, 9.0]);
-        assert_eq!(median(&values[..5], TAIL).interval, Some((0.0, f64::INFINITY)));
+        assert_interval(median(&values, TAIL_95), [5.5, 2.0, 9.0]);
+        assert_eq!(median(&values[..5], TAIL_95).interval, Some((0.0, f64::INFINITY)));
     }
 
     #[test]
     fn variance_between_runs_decides_the_effective_sample_size() {
         // The squares about the mean of 5 add up to 1,370, so the design effect is 10/9 · 1,370 / 49.75 = 30.597.
-        let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| Events { count, operations: 1_000 });
-        let effective_size = independent(&runs, TAIL).expect("there are several runs");
+        let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| EventCount { count, operations: 1_000 });
+        let effective_size = effective_sample_size(&runs, TAIL_95).expect("there are several runs");
         assert!((effective_size - 245.34).abs() < 0.01, "{effective_size}");
-        let (low, high) = exact(0.01, effective_size, TAIL);
+        let (low, high) = clopper_pearson(0.01, effective_size, TAIL_95);
         assert!((low - 0.001_626).abs() < 1e-6 && (high - 0.031_981).abs() < 1e-6, "{low} {high}");
     }
 }

@@ -43,7 +43,7 @@ impl Population {
     }
 
     /// Returns whether the population covers all clients and the whole run. Every journal stores these populations.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn is_unfiltered(&self) -> bool {
         *self == Population::for_all_clients(self.class(), None)
     }
 
@@ -55,19 +55,19 @@ impl Population {
 /// The latencies of a population.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct Pool {
+pub struct LatencyPool {
     /// The latency histogram of the operations that succeeded.
     pub ok: SparseHistogram,
     /// The number of operations that failed or never ended.
     pub failed: u64,
 }
 
-impl Pool {
-    pub(crate) fn from_tally(tally: &Tally, population: &Population) -> Pool {
+impl LatencyPool {
+    pub(crate) fn from_tally(tally: &Tally, population: &Population) -> LatencyPool {
         let kind = population.class().index();
         let from_sent = population.from_sent;
         let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
-        Pool { ok: SparseHistogram::of(&tally.latency(kind, Some(0), from_sent)), failed }
+        LatencyPool { ok: SparseHistogram::of(&tally.latency(kind, Some(0), from_sent)), failed }
     }
 }
 
@@ -94,7 +94,7 @@ impl Percentile {
     }
 
     /// Restricts `latencies` to the operations that this percentile covers. `latency_ok` excludes failures.
-    pub(crate) fn among<'a>(&self, latencies: RankedLatencies<'a>) -> RankedLatencies<'a> {
+    pub(crate) fn restrict<'a>(&self, latencies: RankedLatencies<'a>) -> RankedLatencies<'a> {
         if matches!(self.metric.distribution(), Some(Distribution::LatencyOk(_))) {
             RankedLatencies { failed: 0, ..latencies }
         } else {
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_latency_is_on_the_right_side_of_a_bound_that_it_equals() {
+    fn constant_latency_compares_exactly_with_equal_bound() {
         let mut stats = DurationStats::<11>::default();
         for _ in 0..10 {
             stats.record(4_000_000);

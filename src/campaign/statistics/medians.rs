@@ -32,19 +32,19 @@ pub fn median_interval(values: &[f64]) -> Option<MedianInterval> {
     }
     let mut sorted = values.to_vec();
     sorted.sort_unstable_by(f64::total_cmp);
-    let (below, level) = rank_below(sorted.len());
+    let (below, level) = interval_rank(sorted.len());
     let (low, high) = (sorted[below], sorted[sorted.len() - 1 - below]);
     Some(MedianInterval { median: median(&sorted), low, high, level, seeds: values.len() })
 }
 
 /// Returns the confidence level of the median's interval for this number of seeds.
 pub fn level(seeds: usize) -> f64 {
-    rank_below(seeds).1
+    interval_rank(seeds).1
 }
 
 /// Returns how many values lie outside the interval at each end, and the interval's confidence level. That number is
 /// the largest k for which `count` tosses of a fair coin show at most k heads with a probability of at most 2.5 %.
-fn rank_below(count: usize) -> (usize, f64) {
+fn interval_rank(count: usize) -> (usize, f64) {
     if count > 1_000 {
         // Use the normal approximation, which agrees with the exact result at a thousand values.
         let half = 0.5 * sqrt(count as f64);
@@ -105,7 +105,7 @@ mod tests {
     use crate::measure::share::percent;
 
     #[test]
-    fn the_interval_of_a_median_and_its_level_are_those_of_the_tables() {
+    fn median_interval_matches_published_tables() {
         // Ranks of the 95 % interval for a median: 10 values 2nd to 9th, 20 values 6th to 15th, 50 values 18th to 33rd.
         let ranks = |count: usize| {
             let values: Vec<f64> = (1..=count).map(|value| value as f64).collect();
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn paired_differences_are_those_of_each_seed() {
+    fn differences_are_paired_by_seed() {
         let a = [Some(10.0), Some(21.0), Some(32.0), None, Some(5.0)];
         let b = [Some(9.0), Some(19.0), Some(29.0), Some(1.0), None];
         assert_eq!(paired(&a, &b), Some(MedianInterval { median: 2.0, low: 1.0, high: 3.0, level: 0.75, seeds: 3 }));
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_seeds_leave_out_the_least_and_the_greatest() {
+    fn ten_seed_interval_excludes_min_and_max() {
         // The values range over 0 … 900 and the differences over 1 … 10. The interval is ranks 2 to 9 of ten, and
         // misses the median if ten tosses give at most one head or at most one tail.
         let b: Vec<Option<f64>> = (0..10).map(|seed| Some(f64::from(seed) * 100.0)).collect();

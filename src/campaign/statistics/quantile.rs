@@ -2,31 +2,31 @@
 //!
 //! Source: Woodruff, "Confidence intervals for medians and other position measures", 1952.
 
-use super::cell::{Cell, Gap, Statistic};
-use super::estimate::{Events, independent, lower_limit, upper_limit};
+use super::cell::{Cell, MissingReason, Statistic};
+use super::estimate::{EventCount, effective_sample_size, lower_limit, upper_limit};
 use super::latencies::RankedLatencies;
 use crate::kernel::math::pow;
 use crate::measure::Metric;
 use crate::measure::metrics::Distribution;
 
 /// A run whose quantile is this many times the pooled one is an outlier that pooling would hide.
-const FAR_FACTOR: u64 = 3;
+const OUTLIER_FACTOR: u64 = 3;
 
 /// One quantile of the pooled samples of all runs.
 pub(crate) struct PooledQuantile<'a> {
-    of: Distribution,
+    distribution: Distribution,
     q: f64,
     samples_needed: u64,
-    pub times: RankedLatencies<'a>,
+    pub latencies: RankedLatencies<'a>,
     /// The pooled quantile; `None` if it falls among failed operations.
     estimate: Option<u64>,
     /// For each run, the operations that are slower than the estimate.
-    above: Vec<Events>,
+    above: Vec<EventCount>,
     /// For each run, the operations in `above` and those that are nearly as slow.
-    near: Vec<Events>,
+    near: Vec<EventCount>,
     /// The lowest and the highest quantile of any run; `u64::MAX` if it falls among failed operations.
     range: (u64, u64),
-    are_seeds_apart: bool,
+    has_outlier_seeds: bool,
 }
 
 impl<'a> PooledQuantile<'a> {
@@ -39,45 +39,47 @@ impl<'a> PooledQuantile<'a> {
         let above = Vec::new();
         let near = Vec::new();
         Some(PooledQuantile {
-            of: distribution,
+            distribution,
             q,
             samples_needed,
-            times: latencies,
+            latencies,
             estimate,
             above,
             near,
             range: (u64::MAX, 0),
-            are_seeds_apart: false,
+            has_outlier_seeds: false,
         })
     }
 
     /// Adds the samples of one run, from which the variance between runs is estimated.
-    pub fn add(&mut self, run: RankedLatencies<'_>) {
+    pub fn add_run(&mut self, run: RankedLatencies<'_>) {
         let operations @ 1.. = run.total_count() else { return };
-        let events = |count: Option<u64>| Events { count: count.unwrap_or(run.failed), operations };
+        let events = |count: Option<u64>| EventCount { count: count.unwrap_or(run.failed), operations };
         self.above.push(events(self.estimate.map(|ns| run.count_at_least(ns + 1, true))));
         self.near.push(events(self.estimate.map(|ns| run.count_above_midpoint(ns + 1))));
         let run_quantile = run.quantile(self.q).unwrap_or(u64::MAX);
         self.range = (self.range.0.min(run_quantile), self.range.1.max(run_quantile));
-        if let Some(threshold) =
-            self.estimate.map(|ns| FAR_FACTOR.saturating_mul(ns.max(1))).filter(|threshold| run_quantile >= *threshold)
+        if let Some(threshold) = self
+            .estimate
+            .map(|ns| OUTLIER_FACTOR.saturating_mul(ns.max(1)))
+            .filter(|threshold| run_quantile >= *threshold)
         {
             // The tail of a few samples is noise, unless most of them are that slow.
-            self.are_seeds_apart |=
+            self.has_outlier_seeds |=
                 operations >= self.samples_needed || run.quantile(0.5).is_none_or(|ns| ns >= threshold);
         }
     }
 
     fn value(&self, q: f64) -> f64 {
-        self.times.quantile(q).map_or(f64::INFINITY, |sample| self.of.to_metric_unit(sample))
+        self.latencies.quantile(q).map_or(f64::INFINITY, |sample| self.distribution.to_metric_unit(sample))
     }
 
     /// Returns the confidence interval. The upper end allows for bursts that the runs missed, which would make the
     /// estimate too low. It is infinite if they may have missed all bursts, so that even the slowest sample is too
     /// fast.
     pub fn interval(&self, tail: f64) -> Option<(f64, f64)> {
-        let above = independent(&self.above, tail)?;
-        let near = independent(&self.near, tail)?;
+        let above = effective_sample_size(&self.above, tail)?;
+        let near = effective_sample_size(&self.near, tail)?;
         let min_fraction = lower_limit(1.0 - self.q, above.min(near), tail);
         let max_fraction = upper_limit(1.0 - self.q, above, tail);
         let is_bounded = pow(self.q, above.min(near)) <= tail;
@@ -92,24 +94,24 @@ impl<'a> PooledQuantile<'a> {
     }
 
     /// Returns the cell for a latency percentile, which has no value unless there are enough operations.
-    pub fn of_latency(&self, metric: &Metric, tail: f64) -> Cell {
-        self.latency_cell(metric, || self.cell(tail))
+    pub fn to_latency_cell(&self, metric: &Metric, tail: f64) -> Cell {
+        self.to_latency_cell_with(metric, || self.to_cell(tail))
     }
 
     /// Like [`PooledQuantile::to_latency_cell`], for a caller that may already have the plain `cell`. Intervals are
     /// expensive.
-    pub fn latency_cell(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
-        let failures = Events { count: self.times.failed, operations: self.times.total_count() };
+    pub fn to_latency_cell_with(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
+        let failures = EventCount { count: self.latencies.failed, operations: self.latencies.total_count() };
         let has_samples = failures.operations >= self.samples_needed;
-        let cell = if has_samples { cell() } else { Cell::gap(Gap::TooFewSamples, Statistic::Pooled) };
+        let cell = if has_samples { cell() } else { Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled) };
         cell.with_failures(metric, failures.fraction())
     }
 
-    pub fn cell(&self, tail: f64) -> Cell {
-        let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.to_metric_unit(sample) };
+    pub fn to_cell(&self, tail: f64) -> Cell {
+        let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.distribution.to_metric_unit(sample) };
         Cell {
             range: (self.above.len() > 1).then(|| (end(self.range.0), end(self.range.1))),
-            are_seeds_apart: self.are_seeds_apart,
+            has_outlier_seeds: self.has_outlier_seeds,
             ..Cell::new((self.value(self.q), self.interval(tail)), Statistic::Pooled)
         }
     }

@@ -1,8 +1,8 @@
 //! Reduces the runs of a setting to one value, according to the kind of metric. Tables, figures, reports, bounds and
 //! rankings all use this rule.
 
-use super::cell::{Cell, Gap, Statistic, Unfinished, failures_reach};
-use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
+use super::cell::{Cell, MissingReason, Statistic, UnfinishedDuration, falls_among_failures};
+use super::estimate::{EventCount, TAIL_95, clopper_pearson, effective_sample_size, mean, pooled_fraction};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
 use crate::kernel::time::Span;
@@ -13,7 +13,7 @@ use crate::measure::{Metric, MetricValue};
 
 /// One run's contribution to the value of a metric.
 #[derive(Clone, Debug)]
-pub(crate) struct RunPart {
+pub(crate) struct RunContribution {
     pub seed: u64,
     pub value: MetricValue,
     /// A lower limit on the value, for a latency percentile that counts a quick failure as fast.
@@ -21,39 +21,39 @@ pub(crate) struct RunPart {
     /// The denominator of a fraction, a rate or a mean.
     pub weight: Option<f64>,
     /// For a latency, the numbers of failed and of all operations.
-    pub failures: Option<Events>,
+    pub failures: Option<EventCount>,
     pub samples: Option<Samples>,
     /// Set if the mechanism that the metric measures was off, or had no event.
-    pub absence: Option<Gap>,
-    pub unfinished: Option<Unfinished>,
+    pub missing_reason: Option<MissingReason>,
+    pub unfinished: Option<UnfinishedDuration>,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Rule {
+pub(crate) struct ReduceOptions {
     /// Whether to use the median of the runs for every kind of metric.
-    pub medians: bool,
+    pub use_median: bool,
     /// Whether to skip the confidence intervals of fractions, to save time.
-    pub skips_intervals: bool,
+    pub skip_intervals: bool,
     /// The error probability at each end of an interval, set for verdicts. A mean then has a confidence interval too.
     pub tail: Option<f64>,
 }
 
-impl RunPart {
-    pub fn new(seed: u64, value: MetricValue) -> RunPart {
-        RunPart {
+impl RunContribution {
+    pub fn new(seed: u64, value: MetricValue) -> RunContribution {
+        RunContribution {
             seed,
             value,
             floor: None,
             weight: None,
             failures: None,
             samples: None,
-            absence: None,
+            missing_reason: None,
             unfinished: None,
         }
     }
 
     /// Returns the value, or its lower bound if only that is known.
-    pub fn least(&self) -> Option<f64> {
+    pub fn value_or_lower_bound(&self) -> Option<f64> {
         if let MetricValue::AtLeast(bound) = self.value { Some(bound) } else { self.value.number() }
     }
 
@@ -66,65 +66,69 @@ impl RunPart {
     }
 }
 
-pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
+pub(crate) fn reduce(metric: &Metric, runs: &[RunContribution], rule: ReduceOptions) -> Cell {
     let statistic = match metric.kind() {
-        _ if rule.medians => Statistic::Median,
+        _ if rule.use_median => Statistic::Median,
         Kind::Count | Kind::Level(_) => Statistic::Mean,
         Kind::Share | Kind::Distribution => Statistic::Pooled,
         _ => Statistic::Median,
     };
     let with_data: Vec<_> = runs.iter().filter(|run| run.has_data()).collect();
     let cell = match statistic {
-        _ if !runs.is_empty() && runs.iter().all(|run| run.absence == Some(Gap::Off)) => Cell::gap(Gap::Off, statistic),
-        _ if with_data.is_empty() && !runs.is_empty() && runs.iter().all(|run| run.absence.is_some()) => {
-            Cell::gap(Gap::NoEvent, statistic)
+        _ if !runs.is_empty() && runs.iter().all(|run| run.missing_reason == Some(MissingReason::Off)) => {
+            Cell::missing(MissingReason::Off, statistic)
         }
-        _ if with_data.is_empty() => Cell::gap(Gap::NoData, statistic),
+        _ if with_data.is_empty() && !runs.is_empty() && runs.iter().all(|run| run.missing_reason.is_some()) => {
+            Cell::missing(MissingReason::NoEvent, statistic)
+        }
+        _ if with_data.is_empty() => Cell::missing(MissingReason::NoData, statistic),
         // The runs in which the value is unknown are those with the stalest reads.
         _ if matches!(metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..))
             && runs.iter().any(|run| run.is_absent() && run.weight > Some(0.0)) =>
         {
-            Cell::gap(Gap::NoData, statistic)
+            Cell::missing(MissingReason::NoData, statistic)
         }
-        Statistic::Pooled => {
-            of_samples(metric, &with_data, rule).or_else(|| of_weights(metric, &with_data, rule)).unwrap_or_else(|| {
-                of_values(
+        Statistic::Pooled => reduce_samples(metric, &with_data, rule)
+            .or_else(|| reduce_weighted(metric, &with_data, rule))
+            .unwrap_or_else(|| {
+                reduce_values(
                     metric,
                     runs,
                     if metric.quantile() == Some(1.0) { statistic } else { Statistic::Median },
                     rule,
                 )
-            })
-        }
-        _ => of_values(metric, runs, statistic, rule),
+            }),
+        _ => reduce_values(metric, runs, statistic, rule),
     };
-    let failed = Events::sum(&runs.iter().filter_map(|run| run.failures).collect::<Vec<_>>()).fraction();
+    let failed = EventCount::sum(&runs.iter().filter_map(|run| run.failures).collect::<Vec<_>>()).fraction();
     // Operations that never ended count as failed, and are reported as such.
     let unfinished = runs.iter().filter(|run| failed == 0.0 && run.value.or_infinite() == Some(f64::INFINITY)).count();
     Cell {
-        runs_unfinished: if unfinished < runs.len() { unfinished } else { 0 },
-        are_seeds_apart: cell.are_seeds_apart && unfinished == 0,
+        unfinished_runs: if unfinished < runs.len() { unfinished } else { 0 },
+        has_outlier_seeds: cell.has_outlier_seeds && unfinished == 0,
         ..cell.with_failures(metric, failed)
     }
 }
 
-fn range(values: &[f64]) -> Option<(f64, f64)> {
+fn min_max(values: &[f64]) -> Option<(f64, f64)> {
     let [low, high] = [f64::min, f64::max].map(|end| values.iter().copied().reduce(end));
     if values.len() > 1 { low.zip(high) } else { None }
 }
 
 /// Reduces the per-run values. Only a maximum can be pooled this way.
-fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule) -> Cell {
+fn reduce_values(metric: &Metric, runs: &[RunContribution], statistic: Statistic, rule: ReduceOptions) -> Cell {
     // Results omit a count that a run had no occasion to measure. Lasting divergence is omitted where it is unknown.
     let is_count = metric.kind() == Kind::Count && *metric != Metric::DivergentKeysLasting;
     // Each value with its lower bound.
     let mut pairs = Vec::new();
     for run in runs {
         pairs.extend(match run.value {
-            _ if run.failures.is_some_and(|failures| failures_reach(metric, failures.fraction())) && run.has_data() => {
+            _ if run.failures.is_some_and(|failures| falls_among_failures(metric, failures.fraction()))
+                && run.has_data() =>
+            {
                 Some((f64::INFINITY, f64::INFINITY))
             }
-            MetricValue::TooFewSamples => return Cell::gap(Gap::TooFewSamples, statistic),
+            MetricValue::TooFewSamples => return Cell::missing(MissingReason::TooFewSamples, statistic),
             MetricValue::AtLeast(lower_bound) => Some((f64::INFINITY, lower_bound)),
             MetricValue::NothingToMeasure if is_count => Some((0.0, 0.0)),
             value => value.number().into_iter().chain(run.floor).reduce(f64::max).map(|value| (value, value)),
@@ -133,23 +137,23 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
     let (values, lower_bounds): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
     let estimate = |values: &[f64]| {
         let median = median_interval(values)?;
-        let range = range(values);
+        let range = min_max(values);
         Some(match statistic {
             Statistic::Median => (median.median, range.and(Some((median.low, median.high)))),
             Statistic::Mean => {
-                let mean = mean(values, rule.tail.unwrap_or(TAIL));
+                let mean = mean(values, rule.tail.unwrap_or(TAIL_95));
                 (mean.value, if rule.tail.is_some() { mean.interval } else { range })
             }
             Statistic::Pooled => (range.map_or(values[0], |(_, highest)| highest), None),
         })
     };
-    let Some(estimated) = estimate(&values) else { return Cell::gap(Gap::NoData, statistic) };
+    let Some(estimated) = estimate(&values) else { return Cell::missing(MissingReason::NoData, statistic) };
     let lower_bound =
         estimated.0.is_infinite().then(|| estimate(&lower_bounds)).flatten().map(|(lower_bound, _)| lower_bound);
     Cell {
-        range: range(&values),
-        runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
-        least: lower_bound.filter(|lower_bound| lower_bound.is_finite()),
+        range: min_max(&values),
+        omitted_runs: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
+        lower_bound: lower_bound.filter(|lower_bound| lower_bound.is_finite()),
         unfinished: if estimated.0.is_infinite() { unfinished_median(runs) } else { None },
         ..Cell::new(estimated, statistic)
     }
@@ -157,7 +161,7 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
 
 /// Returns the median duration, counting each unfinished one until the end of its run. Returns `None` if such a run did
 /// not record that time.
-fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
+fn unfinished_median(runs: &[RunContribution]) -> Option<UnfinishedDuration> {
     let mut times = Vec::new();
     let mut needs_repair = true;
     for run in runs {
@@ -172,16 +176,16 @@ fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
         }
     }
     let lasted_ms = median_interval(&times)?.median;
-    runs.iter().any(|run| run.unfinished.is_some()).then_some(Unfinished { lasted_ms, needs_repair })
+    runs.iter().any(|run| run.unfinished.is_some()).then_some(UnfinishedDuration { lasted_ms, needs_repair })
 }
 
 /// Returns the sum of the numerators over the sum of the denominators, or `None` if a run lacks its weight.
-fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
+fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptions) -> Option<Cell> {
     if metric.quantile().is_some() {
         return None;
     }
     let is_unfinished = runs.iter().any(|run| matches!(run.value, MetricValue::AtLeast(_)));
-    let runs = runs.iter().filter_map(|run| Some((run.least()?, run.weight)));
+    let runs = runs.iter().filter_map(|run| Some((run.value_or_lower_bound()?, run.weight)));
     let (values, weights): (Vec<f64>, Vec<f64>) =
         runs.map(|(value, weight)| Some((value, weight?))).collect::<Option<_>>()?;
     let pairs = || values.iter().zip(&weights);
@@ -190,20 +194,20 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
     let value =
         (total_weight > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / total_weight)?;
     if is_unfinished {
-        return Some(Cell { least: Some(value), ..Cell::gap(Gap::Never, Statistic::Pooled) });
+        return Some(Cell { lower_bound: Some(value), ..Cell::missing(MissingReason::NeverEnded, Statistic::Pooled) });
     }
     let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|fraction| *fraction <= 1.0);
     let distance_to_limit = if is_fraction { value.min(1.0 - value) } else { value };
-    let tail = rule.tail.unwrap_or(TAIL);
+    let tail = rule.tail.unwrap_or(TAIL_95);
     // Without any event, it is unknown how events cluster in runs. A verdict includes a note about that.
-    let interval = if rule.skips_intervals || distance_to_limit <= 0.0 && rule.tail.is_none() {
+    let interval = if rule.skip_intervals || distance_to_limit <= 0.0 && rule.tail.is_none() {
         None
     } else if is_fraction {
-        let events = pairs().map(|(fraction, total)| Events {
+        let events = pairs().map(|(fraction, total)| EventCount {
             count: (fraction * total).round() as u64,
             operations: total.round() as u64,
         });
-        pooled(&Vec::from_iter(events), tail).interval
+        pooled_fraction(&Vec::from_iter(events), tail).interval
     } else {
         // The variance of a ratio estimator is that of these residuals (Cochran, "Sampling Techniques", §6.4).
         let residuals = pairs().map(|(run_value, weight)| value + (run_value - value) * weight * count / total_weight);
@@ -211,17 +215,18 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
     };
     // Closed-loop clients send the most in their fast seeds, which then outweigh the others.
     let has_outlier_seeds = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * distance_to_limit + 1e-12;
-    Some(Cell {
-        range: range(&values),
-        are_seeds_apart: has_outlier_seeds,
-        ..Cell::new((value, interval), Statistic::Pooled)
-    })
+    Some(Cell { range: min_max(&values), has_outlier_seeds, ..Cell::new((value, interval), Statistic::Pooled) })
 }
 
 /// Reduces the pooled samples of all runs. Returns `None` if a run lacks samples, or if the metric needs none.
-fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
+fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptions) -> Option<Cell> {
     // Stored samples are rounded, so a single run keeps the value that its expectations see.
-    if let [RunPart { value: MetricValue::Number(value), failures: None | Some(Events { count: 0, .. }), .. }] = parts {
+    if let [
+        RunContribution {
+            value: MetricValue::Number(value), failures: None | Some(EventCount { count: 0, .. }), ..
+        },
+    ] = parts
+    {
         return Some(Cell::new((*value, None), Statistic::Pooled));
     }
     let runs: Vec<(u64, &Samples)> =
@@ -230,17 +235,16 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     // The runs' values reflect what their samples do not: that quorums overlap, or that one group would hide another.
     let all_runs_equal = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
     if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &pooled_samples) {
-        let has_reads =
-            |run: &RunPart| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
+        let has_reads = |run: &RunContribution| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
         if parts.iter().any(|run| run.is_absent() && has_reads(run)) {
-            return Some(Cell::gap(Gap::NoData, Statistic::Pooled));
+            return Some(Cell::missing(MissingReason::NoData, Statistic::Pooled));
         }
         let [fresh, reads] = Some(freshness.around(after.0)).filter(|[_, reads]| *reads > 0)?;
         let value = fresh as f64 / reads as f64;
         let band = freshness.band(after.0).map(|(low, high, _)| (low, high));
-        let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
+        let band = rule.tail.map_or(band, |tail| fresh_fraction_interval(&runs, after.0, value, tail));
         return Some(if reads < metric.samples_needed() && !all_runs_equal(1.0) {
-            Cell::gap(Gap::TooFewSamples, Statistic::Pooled)
+            Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled)
         } else {
             Cell::new((value, band), Statistic::Pooled)
         });
@@ -251,7 +255,7 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
         return Some(Cell::new((0.0, None), Statistic::Pooled));
     }
     if pooled_samples.count(distribution) < metric.samples_needed() {
-        return Some(Cell::gap(Gap::TooFewSamples, Statistic::Pooled));
+        return Some(Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled));
     }
     if let Samples::Freshness(freshness) = &pooled_samples {
         return Some(visibility_cell(freshness.time_until_visible(q, metric.samples_needed()), parts));
@@ -259,41 +263,48 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     let latencies = pooled_samples.latencies(distribution)?;
     let mut quantile = PooledQuantile::new(metric, latencies)?;
     for run in runs.iter().filter_map(|(_, run)| run.latencies(distribution)) {
-        quantile.add(run);
+        quantile.add_run(run);
     }
-    let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
-    let is_unfinished = cell.value == Err(Gap::Never) && distribution.op_class().is_none();
-    let lower_bound = if is_unfinished { Some(least_quantile(parts, distribution, latencies, q)) } else { None };
-    Some(Cell { least: lower_bound.filter(|lower_bound| lower_bound.is_finite()), ..cell })
+    let cell = quantile.to_cell(rule.tail.unwrap_or(TAIL_95));
+    let is_unfinished = cell.value == Err(MissingReason::NeverEnded) && distribution.op_class().is_none();
+    let lower_bound = if is_unfinished { Some(quantile_lower_bound(parts, distribution, latencies, q)) } else { None };
+    Some(Cell { lower_bound: lower_bound.filter(|lower_bound| lower_bound.is_finite()), ..cell })
 }
 
 /// Builds the cell for a time until visible. `pooled` is its value from the pooled reads of all runs.
-fn visibility_cell(pooled: MetricValue, runs: &[&RunPart]) -> Cell {
-    let at_least = |lower_bound| Cell { least: lower_bound, ..Cell::gap(Gap::Never, Statistic::Pooled) };
+fn visibility_cell(pooled: MetricValue, runs: &[&RunContribution]) -> Cell {
+    let at_least = |lower_bound| Cell { lower_bound, ..Cell::missing(MissingReason::NeverEnded, Statistic::Pooled) };
     let has_only_lower_bounds = runs.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
     match pooled {
         MetricValue::Never => at_least(None),
-        _ if has_only_lower_bounds => at_least(runs.iter().filter_map(|run| run.least()).reduce(f64::min)),
+        _ if has_only_lower_bounds => {
+            at_least(runs.iter().filter_map(|run| run.value_or_lower_bound()).reduce(f64::min))
+        }
         MetricValue::AtLeast(lower_bound) => at_least(Some(lower_bound)),
         MetricValue::Number(ms) => Cell::new((ms, None), Statistic::Pooled),
-        _ => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
+        _ => Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled),
     }
 }
 
 /// Returns the interval of a pooled fraction of fresh reads, treating runs as independent clusters.
-fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, fraction: f64, tail: f64) -> Option<(f64, f64)> {
+fn fresh_fraction_interval(runs: &[(u64, &Samples)], after: Span, fraction: f64, tail: f64) -> Option<(f64, f64)> {
     let reads = runs.iter().filter_map(|(_, run)| match run {
         Samples::Freshness(freshness) => Some(freshness.around(after)),
         _ => None,
     });
-    let fresh: Vec<_> = reads.map(|[count, operations]| Events { count, operations }).collect();
-    Some(exact(fraction, independent(&fresh, tail)?, tail))
+    let fresh: Vec<_> = reads.map(|[count, operations]| EventCount { count, operations }).collect();
+    Some(clopper_pearson(fraction, effective_sample_size(&fresh, tail)?, tail))
 }
 
 /// Returns a lower bound for a pooled quantile that falls among unfinished durations. The samples do not record how
 /// long those had lasted.
-fn least_quantile(runs: &[&RunPart], distribution: Distribution, latencies: RankedLatencies<'_>, q: f64) -> f64 {
-    let run_bounds = runs.iter().map(|run| run.least().unwrap_or(0.0));
+fn quantile_lower_bound(
+    runs: &[&RunContribution],
+    distribution: Distribution,
+    latencies: RankedLatencies<'_>,
+    q: f64,
+) -> f64 {
+    let run_bounds = runs.iter().map(|run| run.value_or_lower_bound().unwrap_or(0.0));
     let finished_quantile = (q * latencies.total_count() as f64 - latencies.failed as f64) / latencies.ok.count as f64;
     let finished_bound = if finished_quantile > 0.0 {
         distribution.to_metric_unit(latencies.ok.quantile(finished_quantile))
@@ -308,9 +319,12 @@ mod tests {
     use super::*;
     use MetricValue::{AtLeast, Never, NothingToMeasure, Number, TooFewSamples};
 
-    fn of(name: &str, runs: &[(MetricValue, f64)]) -> Cell {
-        let run = |&(value, weight)| RunPart { weight: (weight > 0.0).then_some(weight), ..RunPart::new(0, value) };
-        reduce(&Metric::from_path(name).unwrap(), &runs.iter().map(run).collect::<Vec<_>>(), Rule::default())
+    fn reduce_runs(name: &str, runs: &[(MetricValue, f64)]) -> Cell {
+        let run = |&(value, weight)| RunContribution {
+            weight: (weight > 0.0).then_some(weight),
+            ..RunContribution::new(0, value)
+        };
+        reduce(&Metric::from_path(name).unwrap(), &runs.iter().map(run).collect::<Vec<_>>(), ReduceOptions::default())
     }
 
     #[test]
@@ -318,26 +332,32 @@ mod tests {
         let runs = [(Number(1.0), 8.0), (Number(2.0), 1.0), (Number(9.0), 1.0)];
         let names =
             ["hints.created", "hints.held_max", "ops.rate", "siblings.mean", "siblings.max", "convergence.time"];
-        assert_eq!(names.map(|name| of(name, &runs).value), [4.0, 4.0, 1.9, 1.9, 9.0, 2.0].map(Ok));
-        assert!(of("ops.rate", &runs).are_seeds_apart);
+        assert_eq!(names.map(|name| reduce_runs(name, &runs).value), [4.0, 4.0, 1.9, 1.9, 9.0, 2.0].map(Ok));
+        assert!(reduce_runs("ops.rate", &runs).has_outlier_seeds);
     }
 
     #[test]
     fn no_run_is_left_out_silently() {
-        let reduce_with_four = |name, other| of(name, &[(Number(4.0), 1.0), (other, 0.0)]);
-        assert_eq!(reduce_with_four("stale.age.p99", TooFewSamples).value, Err(Gap::TooFewSamples));
-        assert_eq!(reduce_with_four("convergence.time", Never).value, Err(Gap::Never));
+        let reduce_with_four = |name, other| reduce_runs(name, &[(Number(4.0), 1.0), (other, 0.0)]);
+        assert_eq!(reduce_with_four("stale.age.p99", TooFewSamples).value, Err(MissingReason::TooFewSamples));
+        assert_eq!(reduce_with_four("convergence.time", Never).value, Err(MissingReason::NeverEnded));
         assert_eq!(reduce_with_four("stale.reads", NothingToMeasure).value, Ok(2.0));
-        assert_eq!(reduce_with_four("recovery.time", NothingToMeasure).runs_without, 1);
+        assert_eq!(reduce_with_four("recovery.time", NothingToMeasure).omitted_runs, 1);
         assert_eq!(reduce_with_four("ops.rate", Number(2.0)).statistic, Statistic::Median);
     }
 
     #[test]
-    fn a_time_that_has_not_ended_gives_a_lower_bound_or_is_counted() {
+    fn unfinished_duration_gives_lower_bound_or_is_counted() {
         let runs = [(Number(4.0), 3.0), (Number(6.0), 1.0), (AtLeast(2.0), 1.0)];
-        let summarize = |name| (of(name, &runs).value, of(name, &runs).least, of(name, &runs).runs_unfinished);
-        assert_eq!(summarize("vulnerability.max"), (Err(Gap::Never), Some(6.0), 1));
-        assert_eq!(summarize("vulnerability.mean"), (Err(Gap::Never), Some(4.0), 1));
+        let summarize = |name| {
+            (
+                reduce_runs(name, &runs).value,
+                reduce_runs(name, &runs).lower_bound,
+                reduce_runs(name, &runs).unfinished_runs,
+            )
+        };
+        assert_eq!(summarize("vulnerability.max"), (Err(MissingReason::NeverEnded), Some(6.0), 1));
+        assert_eq!(summarize("vulnerability.mean"), (Err(MissingReason::NeverEnded), Some(4.0), 1));
         assert_eq!(summarize("hints.age_max"), (Ok(6.0), None, 1));
     }
 }

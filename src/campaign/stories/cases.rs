@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::clients::Clients;
-use super::faults::{Faults, Kinds};
+use super::faults::{AllowedFaults, FaultKindSet};
 use super::schedules::Session;
 use crate::check::probe::{MAX_PROBED_NODES, NodeMask};
 use crate::cluster::config::RunConfig;
@@ -16,21 +16,21 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Position, Spec};
 
 /// The maximum number of keys in a search.
-const KEYS_MAX: usize = 32;
+const MAX_KEYS: usize = 32;
 
 /// A node that can take part in an execution.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Participant {
     /// The number of the key's replicas that the node owns.
-    pub copies: usize,
+    pub replica_count: usize,
     /// Nodes of the same class can be swapped without changing an execution.
     pub(super) class: u64,
     pub(super) region: u32,
-    pub(super) faults: Kinds,
+    pub(super) faults: FaultKindSet,
 }
 
 /// A key and its participating nodes, with a combination of clients.
-pub(crate) struct StoryCase {
+pub(crate) struct SearchCase {
     pub(super) position: Position,
     pub(super) clients: Clients,
     /// The key's owners in preference list order, followed by other nodes.
@@ -43,7 +43,7 @@ pub(crate) struct StoryCase {
 }
 
 /// A key, described by its preference list.
-struct Key {
+struct KeyPlacement {
     position: Position,
     /// The owners, each repeated once per replica.
     owners: Vec<NodeId>,
@@ -53,42 +53,42 @@ struct Key {
 }
 
 /// A node's region, its faults, and the clients that contact it. This is independent of any preference list.
-type Nature = (u32, Kinds, u64);
+type NodeSignature = (u32, FaultKindSet, u64);
 
 /// An owner's faults, the clients that contact it, its replica count, and whether a join displaces it.
-type Owner = (Kinds, u64, usize, bool);
+type OwnerSignature = (FaultKindSet, u64, usize, bool);
 
 /// A case without the identities of its nodes and regions: the owners and members of each region, and the faults of the
 /// other participants.
-type Outline = (Vec<(Vec<Owner>, Vec<(Kinds, u64)>)>, Vec<Kinds>);
+type CaseSignature = (Vec<(Vec<OwnerSignature>, Vec<(FaultKindSet, u64)>)>, Vec<FaultKindSet>);
 
-pub(super) struct Finder<'a> {
+pub(super) struct CaseBuilder<'a> {
     pub spec: &'a Spec,
     pub config: &'a RunConfig,
-    pub faults: &'a Faults,
+    pub faults: &'a AllowedFaults,
     pub joiner: Option<NodeId>,
 }
 
-impl Finder<'_> {
+impl CaseBuilder<'_> {
     /// Returns the cases, starting with those whose replicas are on the fewest nodes, and whether keys had to be left
     /// out.
-    pub fn cases(&self, all_clients: &[Clients]) -> Result<(Vec<StoryCase>, bool), InputError> {
+    pub fn build_cases(&self, all_clients: &[Clients]) -> Result<(Vec<SearchCase>, bool), InputError> {
         let mut cases = Vec::new();
         let mut seen = BTreeSet::new();
         let mut key_count = 0;
         let roles: Vec<_> = all_clients.iter().flat_map(Clients::roles).collect();
-        for key in self.keys(all_clients)? {
+        for key in self.distinct_keys(all_clients)? {
             let previous_len = cases.len();
             for clients in all_clients {
-                let case = self.case(&key, clients)?;
+                let case = self.build_case(&key, clients)?;
                 let role_indices = clients.roles().map(|role| roles.iter().position(|other| other.group == role.group));
                 let pairing = (clients.other_writer.is_some(), clients.other_reader.is_some());
-                if seen.insert((role_indices, pairing, self.outline(&key, &case))) {
+                if seen.insert((role_indices, pairing, self.case_signature(&key, &case))) {
                     cases.push(case);
                 }
             }
             key_count += usize::from(cases.len() > previous_len);
-            if key_count > KEYS_MAX {
+            if key_count > MAX_KEYS {
                 cases.truncate(previous_len);
                 return Ok((cases, true));
             }
@@ -96,15 +96,15 @@ impl Finder<'_> {
         Ok((cases, false))
     }
 
-    fn nature(&self, node: NodeId, clients: &[Clients]) -> Nature {
+    fn node_signature(&self, node: NodeId, clients: &[Clients]) -> NodeSignature {
         let roles = clients.iter().flat_map(Clients::roles);
         let contacts =
             roles.fold(0, |code: u64, role| code.wrapping_mul(3) + u64::from(role.contacts.contains(&node.index())));
-        (self.config.network.nodes[node.index()].region, self.faults.at(node), contacts)
+        (self.config.network.nodes[node.index()].region, self.faults.for_node(node), contacts)
     }
 
     /// Returns one key for each distinct sequence of node signatures in a preference list.
-    fn keys(&self, clients: &[Clients]) -> Result<Vec<Key>, InputError> {
+    fn distinct_keys(&self, clients: &[Clients]) -> Result<Vec<KeyPlacement>, InputError> {
         let members = &self.config.ring.initial_members;
         if members.is_empty() {
             return Err(InputError::new("the stories need a ring that has members from the start"));
@@ -113,7 +113,7 @@ impl Finder<'_> {
         let ring = layout.initial_ring(members);
         let joined = self.joiner.map(|joiner| layout.after_join(&ring, joiner));
         let signatures: Vec<_> =
-            (0..self.config.node_names.len() as u32).map(|node| self.nature(NodeId(node), clients)).collect();
+            (0..self.config.node_names.len() as u32).map(|node| self.node_signature(NodeId(node), clients)).collect();
         let mut keys = Vec::new();
         let mut seen = BTreeSet::new();
         for segment in (0..ring.segments()).map(SegmentId) {
@@ -129,13 +129,13 @@ impl Finder<'_> {
             if seen.insert(description) {
                 let position = Position(layout.middle_of(segment));
                 let others = [list, members].concat();
-                keys.push(Key { position, owners, others, displaced });
+                keys.push(KeyPlacement { position, owners, others, displaced });
             }
         }
         // A join does not affect the other keys, and each of those is equivalent to a moving key unless its owners
         // differ.
-        let owners = |key: &Key| {
-            key.owners.iter().map(|owner| (signatures[owner.index()], key.copies(*owner))).collect::<Vec<_>>()
+        let owners = |key: &KeyPlacement| {
+            key.owners.iter().map(|owner| (signatures[owner.index()], key.replica_count(*owner))).collect::<Vec<_>>()
         };
         let moving = BTreeSet::from_iter(keys.iter().filter(|key| !key.displaced.is_empty()).map(owners));
         keys.retain(|key| !key.displaced.is_empty() || !moving.contains(&owners(key)));
@@ -144,21 +144,21 @@ impl Finder<'_> {
     }
 
     /// Returns whether owners are interchangeable. They are not if the preference list order decides which are asked.
-    fn are_owners_alike(&self, clients: &Clients) -> bool {
+    fn are_owners_symmetric(&self, clients: &Clients) -> bool {
         let cluster = &self.spec.cluster;
         (cluster.reads.ask == Fanout::All || self.config.node.reads.order.is_unpredictable())
             && matches!(
                 cluster.coordination.write_coordinator,
                 WriteCoordinator::AnyOfList | WriteCoordinator::Contacted
             )
-            && clients.roles().iter().all(|role| !role.keeps_its_node() && role.group.n.is_none())
+            && clients.roles().iter().all(|role| !role.is_sticky() && role.group.n.is_none())
     }
 
-    fn case(&self, key: &Key, clients: &Clients) -> Result<StoryCase, InputError> {
+    fn build_case(&self, key: &KeyPlacement, clients: &Clients) -> Result<SearchCase, InputError> {
         let default_quorum = self.spec.cluster.replication.quorum;
         let is_sloppy =
             clients.roles().iter().any(|role| role.group.quorum.unwrap_or(default_quorum) == Quorum::Sloppy);
-        let signature = |node: &NodeId| self.nature(*node, std::slice::from_ref(clients));
+        let signature = |node: &NodeId| self.node_signature(*node, std::slice::from_ref(clients));
         let mut nodes: Vec<NodeId> = Vec::new();
         for owner in &key.owners {
             if !nodes.contains(owner) {
@@ -181,19 +181,19 @@ impl Finder<'_> {
             )));
         }
         // Nodes learn of a join in a particular order, which breaks the symmetry.
-        let are_symmetric = self.are_owners_alike(clients) && self.joiner.is_none();
+        let are_symmetric = self.are_owners_symmetric(clients) && self.joiner.is_none();
         let mut participants = Vec::new();
         for (index, node) in nodes.iter().enumerate() {
-            let replica_count = key.copies(*node);
+            let replica_count = key.replica_count(*node);
             let mut class = index;
             if are_symmetric && index < owners {
                 class = nodes
                     .iter()
-                    .position(|other| signature(other) == signature(node) && key.copies(*other) == replica_count)
+                    .position(|other| signature(other) == signature(node) && key.replica_count(*other) == replica_count)
                     .unwrap_or(index);
             }
             let (region, faults, _) = signature(node);
-            participants.push(Participant { copies: replica_count, class: class as u64, region, faults });
+            participants.push(Participant { replica_count, class: class as u64, region, faults });
         }
 
         let contacts = Session::ALL.map(|session| {
@@ -203,17 +203,17 @@ impl Finder<'_> {
         });
 
         let joiner = self.joiner.map(|_| nodes.len() - 1);
-        Ok(StoryCase { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts })
+        Ok(SearchCase { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts })
     }
 
-    fn outline(&self, key: &Key, case: &StoryCase) -> Outline {
-        let signature = |node: &NodeId| self.nature(*node, std::slice::from_ref(&case.clients));
+    fn case_signature(&self, key: &KeyPlacement, case: &SearchCase) -> CaseSignature {
+        let signature = |node: &NodeId| self.node_signature(*node, std::slice::from_ref(&case.clients));
         let (owners, others) = case.nodes.split_at(case.owners().len());
         let mut regions = vec![(Vec::new(), Vec::new()); self.config.network.regions.max(1) as usize];
         for node in owners {
             let (region, faults, contacts) = signature(node);
             let (region_owners, _) = &mut regions[region as usize];
-            region_owners.push((faults, contacts, key.copies(*node), key.displaced.contains(node)));
+            region_owners.push((faults, contacts, key.replica_count(*node), key.displaced.contains(node)));
         }
         for node in &self.config.ring.initial_members {
             let (region, faults, contacts) = signature(node);
@@ -222,7 +222,7 @@ impl Finder<'_> {
         }
 
         for (region_owners, members) in &mut regions {
-            if self.are_owners_alike(&case.clients) {
+            if self.are_owners_symmetric(&case.clients) {
                 sort::ascending(region_owners);
             }
             sort::ascending(members);
@@ -232,13 +232,13 @@ impl Finder<'_> {
     }
 }
 
-impl Key {
-    fn copies(&self, node: NodeId) -> usize {
+impl KeyPlacement {
+    fn replica_count(&self, node: NodeId) -> usize {
         self.owners.iter().filter(|owner| **owner == node).count()
     }
 }
 
-impl StoryCase {
+impl SearchCase {
     /// Returns whether all nodes that `session` may contact are participants, so that an execution can take them down.
     pub(super) fn has_all_contacts(&self, session: Session) -> bool {
         self.contacts[session as usize].count_ones() as usize == self.clients.role(session).contacts.len()
@@ -246,6 +246,6 @@ impl StoryCase {
 
     /// Returns the participant indices of the owners.
     pub fn owners(&self) -> std::ops::Range<usize> {
-        0..self.participants.partition_point(|participant| participant.copies > 0)
+        0..self.participants.partition_point(|participant| participant.replica_count > 0)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::schedules::Session;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Among, ClientGroup, Data, ListedLevel, Location, Reach, Routing, Spec};
+use crate::scenario::spec::{Among, CandidateLevel, ClientGroup, Data, Location, Reach, Routing, Spec};
 use crate::workload::config::{Failover, Pick, ReplicaOrder};
 
 /// The sessions of a group that are in one region and use one pair of levels.
@@ -22,21 +22,21 @@ pub(super) struct Clients {
     /// `None` if the writers are the readers, so that a session can read its own writes.
     pub other_reader: Option<Role>,
     /// Whether there is a second writing session.
-    pub has_peers: bool,
+    pub has_second_writer: bool,
     /// Whether any session sticks to one node.
-    pub keep_their_nodes: bool,
+    pub has_sticky_session: bool,
     /// Whether values are sets, to which updates add items.
-    pub have_sets: bool,
+    pub uses_sets: bool,
 }
 
 impl Role {
     /// Returns whether requests go only to owners of the key.
-    pub fn knows_the_ring(&self) -> bool {
+    pub fn is_ring_aware(&self) -> bool {
         matches!(self.group.routing, Routing::RingAware(_))
     }
 
     /// Returns whether a session switches to another node only if its usual one is down.
-    pub fn keeps_its_node(&self) -> bool {
+    pub fn is_sticky(&self) -> bool {
         match &self.group.routing {
             Routing::LoadBalancer(balancer) => balancer.pick == Pick::Sticky,
             Routing::RingAware(polling) => polling.order == ReplicaOrder::List,
@@ -50,7 +50,7 @@ impl Role {
     }
 
     /// Returns the roles of a group: one for each of its regions and each level that a policy may choose.
-    fn all_of(group: &ClientGroup, first_session: u32, names: &NameTable) -> Vec<Role> {
+    fn for_group(group: &ClientGroup, first_session: u32, names: &NameTable) -> Vec<Role> {
         let regions: Vec<Option<&String>> = match &group.location {
             Location::Nowhere => vec![None],
             Location::Region(region) => vec![Some(&region.0)],
@@ -66,18 +66,18 @@ impl Role {
                     .collect()
             }
         };
-        let levels_or = |list: Option<&Vec<ListedLevel>>, default| list.cloned().unwrap_or(vec![default]);
+        let levels_or = |list: Option<&Vec<CandidateLevel>>, default| list.cloned().unwrap_or(vec![default]);
         let reads = levels_or(
             group.levels.as_ref().and_then(|levels| levels.r.as_ref()),
-            ListedLevel(group.r, group.read_level),
+            CandidateLevel(group.r, group.read_level),
         );
         let writes = levels_or(
             group.levels.as_ref().and_then(|levels| levels.w.as_ref()),
-            ListedLevel(group.w, group.write_level),
+            CandidateLevel(group.w, group.write_level),
         );
         let mut roles = Vec::new();
-        for contacts in regions.into_iter().map(|region| contacts(group, region, names)) {
-            for (&ListedLevel(r, read_level), &ListedLevel(w, write_level)) in
+        for contacts in regions.into_iter().map(|region| contactable_nodes(group, region, names)) {
+            for (&CandidateLevel(r, read_level), &CandidateLevel(w, write_level)) in
                 reads.iter().flat_map(|read| writes.iter().map(move |write| (read, write)))
             {
                 let group = ClientGroup { r, read_level, w, write_level, ..group.clone() };
@@ -91,7 +91,7 @@ impl Role {
     }
 }
 
-fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> Vec<usize> {
+fn contactable_nodes(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> Vec<usize> {
     let is_near = match &group.routing {
         Routing::LoadBalancer(balancer) => match &balancer.among {
             Among::Of(selector) => {
@@ -109,17 +109,17 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
 impl Clients {
     /// Returns every combination of a writing role, optionally another role that writes its keys, and optionally
     /// another role that reads them.
-    pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
+    pub fn combinations(spec: &Spec, names: &NameTable) -> Vec<Clients> {
         let mut combinations = Vec::new();
         for groups in spec.groups_by_shared_keys() {
             let roles: Vec<_> =
-                groups.iter().flat_map(|group| Role::all_of(group, first_session(spec, group), names)).collect();
+                groups.iter().flat_map(|group| Role::for_group(group, first_session(spec, group), names)).collect();
             for writer in roles.iter().filter(|role| role.group.writes()) {
                 let is_other_session = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
                 for other_writer in
-                    none_or(&roles, &|role| role != writer && role.group.writes() && is_other_session(role))
+                    optional_roles(&roles, &|role| role != writer && role.group.writes() && is_other_session(role))
                 {
-                    for other_reader in none_or(&roles, &|role| role != writer && role.group.reads()) {
+                    for other_reader in optional_roles(&roles, &|role| role != writer && role.group.reads()) {
                         let any = |predicate: fn(&Role) -> bool| {
                             [Some(writer), other_writer, other_reader].into_iter().flatten().any(predicate)
                         };
@@ -127,9 +127,9 @@ impl Clients {
                             writer: writer.clone(),
                             other_writer: other_writer.cloned(),
                             other_reader: other_reader.cloned(),
-                            has_peers: other_writer.is_some() || writer.group.count > 1,
-                            keep_their_nodes: any(Role::keeps_its_node),
-                            have_sets: any(|role| role.group.updates() || !matches!(role.group.data, Data::Blob(_))),
+                            has_second_writer: other_writer.is_some() || writer.group.count > 1,
+                            has_sticky_session: any(Role::is_sticky),
+                            uses_sets: any(|role| role.group.updates() || !matches!(role.group.data, Data::Blob(_))),
                         });
                     }
                 }
@@ -163,6 +163,6 @@ fn first_session(spec: &Spec, group: &ClientGroup) -> u32 {
 }
 
 /// Returns the choices for an optional role: `None`, then each role that satisfies `predicate`.
-fn none_or<'a>(roles: &'a [Role], predicate: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
+fn optional_roles<'a>(roles: &'a [Role], predicate: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
     [None].into_iter().chain(roles.iter().filter(|role| predicate(role)).map(Some)).collect()
 }

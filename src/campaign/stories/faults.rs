@@ -8,30 +8,30 @@ use crate::scenario::swarm::FaultKind;
 
 /// A bit set of fault kinds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct Kinds(u32);
+pub(crate) struct FaultKindSet(u32);
 
-impl Kinds {
+impl FaultKindSet {
     /// A running node loses its disk. In a node's set, [`FaultKind::LostDisk`] instead means a crash that loses it.
-    const WIPE: Kinds = Kinds(1 << FaultKind::ALL.len());
+    const WIPE: FaultKindSet = FaultKindSet(1 << FaultKind::ALL.len());
 
-    pub const fn of(kind: FaultKind) -> Kinds {
-        Kinds(1 << kind as u32)
+    pub const fn single(kind: FaultKind) -> FaultKindSet {
+        FaultKindSet(1 << kind as u32)
     }
 
-    pub const fn has(self, kind: FaultKind) -> bool {
+    pub const fn contains(self, kind: FaultKind) -> bool {
         self.0 >> kind as u32 & 1 == 1
     }
 
-    pub const fn with(self, other: Kinds) -> Kinds {
-        Kinds(self.0 | other.0)
+    pub const fn union(self, other: FaultKindSet) -> FaultKindSet {
+        FaultKindSet(self.0 | other.0)
     }
 
     pub(super) const fn has_wipe(self) -> bool {
-        self.0 & Kinds::WIPE.0 != 0
+        self.0 & FaultKindSet::WIPE.0 != 0
     }
 
     pub(super) const fn has_crash(self, disk: DiskFate) -> bool {
-        self.has(match disk {
+        self.contains(match disk {
             DiskFate::Kept => FaultKind::Crash,
             DiskFate::TailLost => FaultKind::PowerFailure,
             DiskFate::Lost => FaultKind::LostDisk,
@@ -41,49 +41,52 @@ impl Kinds {
 
 /// The fault kinds allowed at each node.
 #[derive(Clone, Debug)]
-pub(super) struct Faults {
-    by_node: Vec<Kinds>,
+pub(super) struct AllowedFaults {
+    by_node: Vec<FaultKindSet>,
     /// All allowed kinds, including those that affect only clients.
-    pub anywhere: Kinds,
+    pub all_kinds: FaultKindSet,
     /// The groups whose clocks may be skewed.
     skewed_groups: Vec<String>,
 }
 
-impl Faults {
-    pub fn of(spec: &Spec, chaos: &Chaos, names: &NameTable) -> Faults {
+impl AllowedFaults {
+    pub fn new(spec: &Spec, chaos: &Chaos, names: &NameTable) -> AllowedFaults {
         use FaultKind::*;
         let skewed_groups =
             spec.clients.iter().filter(|group| may_skew(chaos, group)).map(|group| group.name.0.clone()).collect();
-        let mut faults =
-            Faults { by_node: vec![Kinds::default(); names.nodes.len()], anywhere: Kinds::default(), skewed_groups };
-        let mut add = |kind: Kinds, among: &Selector| {
+        let mut faults = AllowedFaults {
+            by_node: vec![FaultKindSet::default(); names.nodes.len()],
+            all_kinds: FaultKindSet::default(),
+            skewed_groups,
+        };
+        let mut add = |kind: FaultKindSet, among: &Selector| {
             let takes_down =
-                kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|fault| kind.has(*fault));
+                kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|fault| kind.contains(*fault));
             if chaos.present.0 > 0.0 && !(takes_down && chaos.down_at_once == 0) {
-                faults.anywhere = faults.anywhere.with(kind);
+                faults.all_kinds = faults.all_kinds.union(kind);
                 let nodes = names.nodes_of(among).unwrap_or_else(|| (0..names.nodes.len()).collect());
                 for node in nodes {
-                    faults.by_node[node] = faults.by_node[node].with(kind);
+                    faults.by_node[node] = faults.by_node[node].union(kind);
                 }
             }
         };
         if let Some(crash) = chaos.crash.as_on() {
             let weights = [(Crash, crash.disk.kept), (PowerFailure, crash.disk.tail_lost), (LostDisk, crash.disk.lost)];
             for (kind, _) in weights.into_iter().filter(|(_, weight)| *weight > 0.0) {
-                add(Kinds::of(kind), &crash.among);
+                add(FaultKindSet::single(kind), &crash.among);
             }
         }
         // A connection that retransmits turns a lost message into a late one.
         let can_lose_messages = spec.network.connections.as_on().is_none_or(|rules| !rules.recovers_losses);
         let others = [
-            (Kinds::of(Pause), chaos.pause.as_on().map(|class| &class.among)),
-            (Kinds::of(Cut), chaos.cut.as_on().map(|class| &class.among)),
+            (FaultKindSet::single(Pause), chaos.pause.as_on().map(|class| &class.among)),
+            (FaultKindSet::single(Cut), chaos.cut.as_on().map(|class| &class.among)),
             (
-                Kinds::of(Link),
+                FaultKindSet::single(Link),
                 chaos.link.as_on().filter(|link| can_lose_messages && link.loss.0 > 0.0).map(|class| &class.among),
             ),
-            (Kinds::WIPE, chaos.wipe.as_on().map(|class| &class.among)),
-            (Kinds::of(Skew), chaos.skew.as_on().map(|class| &class.among)),
+            (FaultKindSet::WIPE, chaos.wipe.as_on().map(|class| &class.among)),
+            (FaultKindSet::single(Skew), chaos.skew.as_on().map(|class| &class.among)),
         ];
         for (kind, among) in others {
             if let Some(among) = among {
@@ -94,16 +97,17 @@ impl Faults {
     }
 
     /// Returns the allowed kinds as a report names them, with a wipe counted as a lost disk.
-    pub fn kinds(&self) -> Kinds {
-        let wipe = if self.anywhere.has_wipe() { Kinds::of(FaultKind::LostDisk) } else { Kinds::default() };
-        Kinds(self.anywhere.0 & !Kinds::WIPE.0).with(wipe)
+    pub fn reported_kinds(&self) -> FaultKindSet {
+        let wipe =
+            if self.all_kinds.has_wipe() { FaultKindSet::single(FaultKind::LostDisk) } else { FaultKindSet::default() };
+        FaultKindSet(self.all_kinds.0 & !FaultKindSet::WIPE.0).union(wipe)
     }
 
     pub fn may_skew(&self, group: &ClientGroup) -> bool {
-        self.anywhere.has(FaultKind::Skew) && self.skewed_groups.contains(&group.name.0)
+        self.all_kinds.contains(FaultKind::Skew) && self.skewed_groups.contains(&group.name.0)
     }
 
-    pub fn at(&self, node: NodeId) -> Kinds {
+    pub fn for_node(&self, node: NodeId) -> FaultKindSet {
         self.by_node[node.index()]
     }
 

@@ -2,7 +2,7 @@
 
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::verdicts::checklist::Handling;
 use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
@@ -10,7 +10,7 @@ use crate::check::{Finding, Property};
 use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
-const OF_CLIENTS: [Property; 12] = [
+const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
     Property::Linearizable,
@@ -25,7 +25,8 @@ const OF_CLIENTS: [Property; 12] = [
     Property::Convergence,
 ];
 
-const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the harms that these cover; `run` judges it";
+const UNSUPPORTED_METRIC_REASON: &str =
+    "stories judge only properties, and bounds of 0 on the harms that these cover; `run` judges it";
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,12 +53,12 @@ pub(crate) struct Goal {
 /// Returns whether an expectation is a numeric limit, rather than a property or a harm that must not occur.
 pub(crate) fn is_sla(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Metric { .. })
-        && (0..expectation.settings.len()).all(|index| Goal::of_metric(expectation, index).is_none())
+        && (0..expectation.settings.len()).all(|index| Goal::from_metric(expectation, index).is_none())
 }
 
 impl Goal {
     /// Returns the goals of a setting, and how each expectation is handled. `spec` has the faults that executions use.
-    pub(super) fn all_of(
+    pub(super) fn for_setting(
         campaign: &Campaign,
         setting: u32,
         spec: &Spec,
@@ -70,18 +71,22 @@ impl Goal {
         for ((expectation, declared), handling) in expectations.zip(&mut handlings) {
             let Some(index) = expectation.settings.iter().position(|listed| *listed == setting) else { continue };
             match &expectation.subject {
-                Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Judged),
+                Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Evaluated),
                 Subject::Property { properties, must_break, .. } => {
                     // A sweep does not assert a property in the settings where it cannot hold.
                     let assertion = if properties[index].is_empty() { Assertion::None } else { Assertion::Named };
                     let assertion = if *must_break { Assertion::MustBreak } else { assertion };
                     let property = declared.property.as_deref().and_then(Property::from_name);
                     goals.extend(property.map(|property| Goal { property, metric: None, assertion }));
-                    *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Judged };
+                    *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Evaluated };
                 }
                 Subject::Metric { .. } => {
-                    let goal = Goal::of_metric(expectation, index);
-                    *handling = if goal.is_some() { Handling::Judged } else { Handling::Beyond(NO_HARM) };
+                    let goal = Goal::from_metric(expectation, index);
+                    *handling = if goal.is_some() {
+                        Handling::Evaluated
+                    } else {
+                        Handling::Unsupported(UNSUPPORTED_METRIC_REASON)
+                    };
                     goals.extend(goal.filter(|goal| !goals.contains(goal)));
                 }
             }
@@ -93,7 +98,8 @@ impl Goal {
             for property in Property::ALL.iter().copied() {
                 let assertion = if threats.is_asserted(property) { Assertion::Guaranteed } else { Assertion::None };
                 let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
-                let is_wanted = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
+                let is_wanted =
+                    is_new && (assertion == Assertion::Guaranteed || CLIENT_VISIBLE_PROPERTIES.contains(&property));
                 if is_wanted {
                     goals.push(Goal { property, metric: None, assertion });
                 }
@@ -103,7 +109,7 @@ impl Goal {
     }
 
     /// Returns the goal for an expectation that forbids a harm; `index` is the position among its settings.
-    fn of_metric(expectation: &Expectation, index: usize) -> Option<Goal> {
+    fn from_metric(expectation: &Expectation, index: usize) -> Option<Goal> {
         let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
         // A mean below 1 still allows the harm in some runs.
         let is_count_per_run = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
@@ -147,42 +153,42 @@ impl Goal {
     }
 
     /// Returns whether the goal is reported even if no execution violates it.
-    pub fn is_of_interest(&self) -> bool {
-        self.assertion != Assertion::Guaranteed || OF_CLIENTS.contains(&self.property)
+    pub fn is_always_reported(&self) -> bool {
+        self.assertion != Assertion::Guaranteed || CLIENT_VISIBLE_PROPERTIES.contains(&self.property)
     }
 
     /// Returns whether only a read can violate the goal.
-    pub const fn is_of_reads(&self) -> bool {
+    pub const fn concerns_reads(&self) -> bool {
         use Property::*;
         matches!(self.property, Regular | Linearizable | ReadYourWrites | MonotonicReads)
     }
 
     /// Returns whether only an acknowledged write can violate the goal.
-    pub(super) const fn is_of_acknowledged_writes(&self) -> bool {
+    pub(super) const fn concerns_acknowledged_writes(&self) -> bool {
         matches!(self.property, Property::Regular | Property::ReadYourWrites | Property::NoLostAcknowledgedWrites)
     }
 
     /// Returns whether the goal concerns the rings of a run, regardless of what clients do.
-    pub(super) const fn is_of_rings(&self) -> bool {
+    pub(super) const fn concerns_rings(&self) -> bool {
         use Property::*;
         matches!(self.property, ListsAreDistinct | RangesCoverRing | MinimalMovement | PlacementIsFair)
     }
 
     /// Returns whether the goal can be checked only after the cluster has settled.
-    pub(super) const fn needs_rest(&self) -> bool {
+    pub(super) const fn needs_settling(&self) -> bool {
         use Property::*;
         matches!(self.property, Convergence | NewestWriteWins | NoResurrectedSiblings | NoResurrectedDeletes)
             || matches!(self.property, HintsFindOwners | NothingLeaks | ViewsConverge | DetectorIsSound | MovesComplete)
     }
 
     /// Returns the checker's description of a violation, if the run has one.
-    pub(super) fn violation_in(&self, run: &RunResult) -> Option<String> {
+    pub(super) fn find_violation(&self, run: &RunResult) -> Option<String> {
         let example = match run.findings.get(&self.property) {
             Some(Finding::Violated { example, .. }) => Some(example.clone()),
             _ => None,
         };
         let Some(query) = &self.metric else {
-            let is_exempt = self.assertion == Assertion::Guaranteed && run.late_write().excuses(self.property);
+            let is_exempt = self.assertion == Assertion::Guaranteed && run.late_write().exempts(self.property);
             return if is_exempt { None } else { example };
         };
         let count = run.value(query)?.number().filter(|count| *count > 0.0)?;

@@ -24,11 +24,11 @@ mod successors;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use faults::Kinds;
+pub(crate) use faults::FaultKindSet;
 pub(crate) use goals::{Goal, is_sla};
-pub(crate) use play::Answer;
-pub(crate) use schedules::Next;
+pub(crate) use play::GoalOutcome;
+pub(crate) use schedules::NextStart;
 pub(crate) use scope::Scope;
 pub(crate) use script::{KEY, PROBING_CLIENT};
-pub(crate) use search::{Limits, Search, Searched};
-pub(crate) use story::{Choice, Onset, Outage, Phase, Story};
+pub(crate) use search::{Limits, Search, SearchOutcome};
+pub(crate) use story::{Choice, Execution, Onset, OutageKind, Phase};

@@ -6,47 +6,47 @@
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Deletes, Detector};
-use crate::scenario::build::typical;
+use crate::scenario::build::representative_dist;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Spec, Versioning};
 
 /// Executions wait for tombstones and hints to expire only if they do so within this time.
-pub(super) const LONGEST_WAIT: Span = Span::from_secs(300);
+pub(super) const MAX_EXPIRY_WAIT: Span = Span::from_secs(300);
 
 /// How long an execution waits for a policy to suspect a node, or for an operation that has no timeout.
-pub(super) const UNKNOWN_TIME: Span = Span::from_secs(120);
+pub(super) const FALLBACK_WAIT: Span = Span::from_secs(120);
 
 /// The timing of an execution, derived from the shortest timeout of the cluster.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pace {
+pub(crate) struct Timing {
     /// The delay of a message within a region.
-    pub hop: Span,
+    pub hop_delay: Span,
     /// Long enough for an operation's remaining messages to arrive.
     pub pause: Span,
     /// The delay of a response that other responses overtake.
-    pub slow: Span,
+    pub late_response_delay: Span,
     /// The delay of a write that the following operations overtake.
-    pub late: Span,
+    pub late_write_delay: Span,
     /// Long enough for late messages to arrive, and for coordinators to fall back to other nodes.
-    pub patience: Span,
+    pub drain_time: Span,
     /// The offset of a skewed clock. Any skew larger than the time between two writes is harmful.
     pub skew: Span,
     /// How long to wait for an outage to be detected; `None` if no wait is needed.
-    pub time_to_notice: Option<Span>,
+    pub detection_time: Option<Span>,
     /// How long an outage must last for hints to stop being stored, if the scenario's outages can last that long.
     pub time_past_hint_window: Option<Span>,
     /// How long until a scan has dropped an undelivered hint, if an execution can wait that long.
-    pub hint_life: Option<Span>,
+    pub hint_lifetime: Option<Span>,
     /// How long tombstones are kept, if an execution can wait until they expire.
-    pub tombstone_life: Option<Span>,
+    pub tombstone_lifetime: Option<Span>,
 }
 
-impl Pace {
-    pub(super) fn of(spec: &Spec, files: &Files) -> Pace {
+impl Timing {
+    pub(super) fn new(spec: &Spec, files: &Files) -> Timing {
         let cluster = &spec.cluster;
         let client_timeouts = spec.clients.iter().map(|group| group.timeout.0);
         let coordination = &cluster.coordination;
-        let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.timeout_of_puts()];
+        let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.write_timeout()];
         let shortest = timeouts.into_iter().chain(client_timeouts).flatten().fold(Span::from_ms(100), Span::min);
         let hop_delay = Span((shortest.0 / 1_000).max(2));
         // If the scenario's delays keep two writes from sharing a timestamp, the pauses must do so too.
@@ -58,30 +58,30 @@ impl Pace {
         let late_write_delay = hop_delay * 500;
         let drain_time = late_write_delay * 5;
         let hint_lifetime = cluster.hints.as_on().and_then(|hints| {
-            let scans = hints.scan_every.map_or(Span::ZERO, |every| every.min(LONGEST_WAIT) * 2);
-            hints.ttl.filter(|ttl| *ttl <= LONGEST_WAIT).map(|ttl| ttl + scans + drain_time)
+            let scans = hints.scan_every.map_or(Span::ZERO, |every| every.min(MAX_EXPIRY_WAIT) * 2);
+            hints.ttl.filter(|ttl| *ttl <= MAX_EXPIRY_WAIT).map(|ttl| ttl + scans + drain_time)
         });
         let tombstone_lifetime = match cluster.deletes {
-            Deletes::Tombstone { keep, .. } => keep.filter(|keep| *keep <= LONGEST_WAIT),
+            Deletes::Tombstone { keep, .. } => keep.filter(|keep| *keep <= MAX_EXPIRY_WAIT),
             Deletes::Remove => Some(Span::ZERO),
         };
         let skew = (late_write_delay * 2).max(pause * 10);
-        let detection_time = detection(spec).map(|time| time + pause);
+        let detection_time = detection_delay(spec).map(|time| time + pause);
         let window = cluster.hints.as_on().and_then(|hints| hints.window);
         let exceeded_window = window.filter(|window| *window < longest_outage(spec, files));
         let time_past_hint_window =
             exceeded_window.map(|window| window + detection_time.unwrap_or_default() + drain_time);
-        Pace {
-            hop: hop_delay,
+        Timing {
+            hop_delay,
             pause,
-            slow: hop_delay * 50,
-            late: late_write_delay,
-            patience: drain_time,
+            late_response_delay: hop_delay * 50,
+            late_write_delay,
+            drain_time,
             skew,
-            time_to_notice: detection_time,
+            detection_time,
             time_past_hint_window,
-            hint_life: hint_lifetime,
-            tombstone_life: tombstone_lifetime,
+            hint_lifetime,
+            tombstone_lifetime,
         }
     }
 
@@ -91,7 +91,7 @@ impl Pace {
     }
 
     /// Rounds `time` up to the next time at which a phase can begin.
-    pub(super) fn rounded(&self, time: Span) -> Span {
+    pub(super) fn round_up(&self, time: Span) -> Span {
         self.pause * time.0.div_ceil(self.pause.0)
     }
 }
@@ -106,7 +106,7 @@ fn longest_outage(spec: &Spec, files: &Files) -> Span {
     ];
     let mut longest = Span::ZERO;
     for length in lengths.into_iter().flatten() {
-        if let Ok(distribution) = typical(length, files) {
+        if let Ok(distribution) = representative_dist(length, files) {
             longest = longest.max(Span(distribution.quantile(0.99) as u64));
         }
     }
@@ -114,13 +114,13 @@ fn longest_outage(spec: &Spec, files: &Files) -> Span {
 }
 
 /// Returns how long the failure detector takes; `None` if it is instant or never notices.
-fn detection(spec: &Spec) -> Option<Span> {
+fn detection_delay(spec: &Spec) -> Option<Span> {
     let detector = spec.cluster.detector;
     let coordination = &spec.cluster.coordination;
     match detector {
         Detector::Perfect => None,
         Detector::Local { .. } | Detector::Gossiped { .. } => coordination.peer_timeout.0.or(coordination.timeout.0),
-        Detector::Policy { .. } => Some(UNKNOWN_TIME),
+        Detector::Policy { .. } => Some(FALLBACK_WAIT),
         // Gossiped heartbeats arrive at uneven intervals, which makes the detector slower to suspect.
         Detector::Phi { .. } | Detector::Ping { .. } => {
             Some(Span::from_secs((1.5 * crate::scenario::effects::detection_time(detector).as_secs()) as u64 + 1))

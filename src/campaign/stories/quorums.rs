@@ -6,16 +6,16 @@ use crate::check::probe::NodeMask;
 pub(super) struct Quorums<'a> {
     pub participants: &'a [Participant],
     /// Nodes with equal hashes are interchangeable.
-    pub rows: &'a [u64],
+    pub node_hashes: &'a [u64],
     /// Whether the consistency level counts responses per region.
     pub is_regional: bool,
 }
 
-pub(super) const fn has(mask: NodeMask, index: usize) -> bool {
+pub(super) const fn mask_contains(mask: NodeMask, index: usize) -> bool {
     mask >> index & 1 == 1
 }
 
-pub(super) fn members(mut mask: NodeMask) -> Vec<usize> {
+pub(super) fn mask_indices(mut mask: NodeMask) -> Vec<usize> {
     let mut indices = Vec::new();
     while mask != 0 {
         indices.push(mask.trailing_zeros() as usize);
@@ -24,20 +24,20 @@ pub(super) fn members(mut mask: NodeMask) -> Vec<usize> {
     indices
 }
 
-pub(super) fn set_of(indices: &[usize]) -> NodeMask {
+pub(super) fn mask_from_indices(indices: &[usize]) -> NodeMask {
     indices.iter().fold(0, |mask, index| mask | 1 << index)
 }
 
 impl Quorums<'_> {
     /// Returns the subsets of `candidates` that give as many responses as the candidates in `reference` do.
-    pub fn like(&self, reference: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
+    pub fn equivalent_sets(&self, reference: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
         let last_region = self.participants.iter().map(|participant| self.region(participant)).max();
         let mut remaining = vec![0; last_region.unwrap_or(0) + 1];
-        for index in reference.iter().filter(|index| has(candidates, **index)) {
+        for index in reference.iter().filter(|index| mask_contains(candidates, **index)) {
             remaining[self.region(&self.participants[*index])] += 1;
         }
         let mut found = Vec::new();
-        self.extend((0, 0), &members(candidates), &mut remaining, &mut found);
+        self.collect_sets((0, 0), &mask_indices(candidates), &mut remaining, &mut found);
         found
     }
 
@@ -45,7 +45,7 @@ impl Quorums<'_> {
         if self.is_regional { participant.region as usize } else { 0 }
     }
 
-    fn extend(
+    fn collect_sets(
         &self,
         (taken, skipped): (NodeMask, NodeMask),
         rest: &[usize],
@@ -57,15 +57,15 @@ impl Quorums<'_> {
         }
         let Some((&next, rest)) = rest.split_first() else { return };
         let participant = &self.participants[next];
-        let is_symmetric = |other: &usize| self.rows[*other] == self.rows[next];
+        let is_symmetric = |other: &usize| self.node_hashes[*other] == self.node_hashes[next];
         let region = self.region(participant);
         let needed = remaining[self.region(participant)];
-        if needed > 0 && !members(skipped).iter().any(is_symmetric) {
-            remaining[region] = needed.saturating_sub(participant.copies.max(1));
-            self.extend((taken | 1 << next, skipped), rest, remaining, found);
+        if needed > 0 && !mask_indices(skipped).iter().any(is_symmetric) {
+            remaining[region] = needed.saturating_sub(participant.replica_count.max(1));
+            self.collect_sets((taken | 1 << next, skipped), rest, remaining, found);
             remaining[region] = needed;
         }
-        self.extend((taken, skipped | 1 << next), rest, remaining, found);
+        self.collect_sets((taken, skipped | 1 << next), rest, remaining, found);
     }
 }
 
@@ -74,11 +74,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn there_is_one_set_for_each_way_to_take_unequal_nodes() {
-        let node = |region| Participant { copies: 1, class: 0, region, faults: Default::default() };
+    fn symmetric_sets_are_enumerated_once() {
+        let node = |region| Participant { replica_count: 1, class: 0, region, faults: Default::default() };
         let participants = [0, 0, 0, 1, 1].map(node);
         let count = |node_hashes: [u64; 5], is_regional| {
-            Quorums { participants: &participants, rows: &node_hashes, is_regional }.like(&[0, 1], 0b11111).len()
+            Quorums { participants: &participants, node_hashes: &node_hashes, is_regional }
+                .equivalent_sets(&[0, 1], 0b11111)
+                .len()
         };
         // Two of five nodes; two of the first region's three; and 2 + 0, 1 + 1 or 0 + 2 of two classes.
         assert_eq!(

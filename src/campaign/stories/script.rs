@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cases::StoryCase;
+use super::cases::SearchCase;
 use super::goals::Goal;
-use super::pace::UNKNOWN_TIME;
-use super::quorums::members;
-use super::schedules::{Next, Operation, Session};
+use super::pace::FALLBACK_WAIT;
+use super::quorums::mask_indices;
+use super::schedules::{NextStart, Operation, Session};
 use super::scope::Scope;
-use super::story::{Choice, Onset, Outage, Phase, Story};
+use super::story::{Choice, Execution, Onset, OutageKind, Phase};
 use crate::check::assumptions::Guarantee;
 use crate::check::probe::NodeMask;
 use crate::cluster::config::LegFate;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Detector;
-use crate::scenario::build::TIMEOUT;
+use crate::scenario::build::DEFAULT_CLIENT_TIMEOUT;
 use crate::scenario::spec::*;
-use crate::scenario::story_file::Expected;
+use crate::scenario::story_file::ExpectedOutcome;
 use crate::workload::OpKind;
 
 pub(crate) const KEY: &str = "K";
@@ -29,7 +29,7 @@ const OTHER_KEY: &str = "other";
 pub(crate) const PROBING_CLIENT: &str = "eve";
 
 /// The time allowed for a join to complete once its data may move.
-const JOIN_TIME: Span = Span::from_secs(60);
+const JOIN_DURATION: Span = Span::from_secs(60);
 
 /// How the scenario of an execution ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,32 +43,32 @@ pub(super) enum Ending {
     WithControl(Span),
 }
 
-struct Writer<'a> {
+struct ScriptBuilder<'a> {
     scope: &'a Scope,
-    story: &'a Story,
-    case: &'a StoryCase,
+    execution: &'a Execution,
+    case: &'a SearchCase,
     steps: Vec<Step>,
 }
 
 impl Scope {
-    pub(super) fn spec_of(&self, execution: &Story, ending: Ending) -> Spec {
+    pub(super) fn build_spec(&self, execution: &Execution, ending: Ending) -> Spec {
         let mut builder =
-            Writer { scope: self, story: execution, case: &self.cases[execution.case], steps: Vec::new() };
+            ScriptBuilder { scope: self, execution, case: &self.cases[execution.case], steps: Vec::new() };
         if let Ending::WithControl(_) = ending {
-            builder.control();
+            builder.push_control_operations();
         }
         let mut last = None;
         for (index, phase) in execution.phases.iter().enumerate() {
             last = Some(match phase.operation {
-                Some(operation) => builder.operation(index, operation),
-                None => (builder.gap(index), None),
+                Some(operation) => builder.push_operation(index, operation),
+                None => (builder.push_gap(index), None),
             });
         }
-        let mut spec = Spec { settle: self.pace.patience, ..self.spec.clone() };
+        let mut spec = Spec { settle: self.timing.drain_time, ..self.spec.clone() };
         match ending {
-            Ending::Open => builder.steps.extend(last.map(|(time, after)| inspection(time, after))),
+            Ending::Open => builder.steps.extend(last.map(|(time, after)| inspect_step(time, after))),
             Ending::Settled(at) | Ending::WithControl(at) => {
-                spec.duration = Some(at + self.pace.pause);
+                spec.duration = Some(at + self.timing.pause);
                 spec.settle = self.settle;
                 spec.measure.until_settled = true;
             }
@@ -84,15 +84,15 @@ impl Scope {
 
     /// Makes each step start relative to the preceding operation. With fixed times, a change that slows a write down
     /// would let the read overlap it, and the scenario would pass whether or not the cluster is fixed.
-    pub(super) fn in_sequence(&self, execution: &Story, spec: &Spec) -> Spec {
+    pub(super) fn chain_steps(&self, execution: &Execution, spec: &Spec) -> Spec {
         let mut spec = spec.clone();
         let mut operations = Vec::new();
         let pairs =
             execution.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
         for (index, (operation, choices, gap_at)) in pairs.enumerate() {
             let name = Name(format!("op-{}", index + 1));
-            if operation.next == Next::AfterIt {
-                operations.push((name, gap_at, self.rest_after(choices)));
+            if operation.next == NextStart::AfterCompletion {
+                operations.push((name, gap_at, self.response_wait(choices)));
             }
         }
         for step in &mut spec.script {
@@ -102,7 +102,7 @@ impl Scope {
                 continue;
             };
             let plus =
-                step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *response_wait + self.pace.pause));
+                step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *response_wait + self.timing.pause));
             step.after = Some(name.clone());
             step.plus = plus;
         }
@@ -110,38 +110,38 @@ impl Scope {
     }
 
     /// Returns how long after its end an operation with these choices may still have responses in flight.
-    fn rest_after(&self, choices: &[Choice]) -> Span {
+    fn response_wait(&self, choices: &[Choice]) -> Span {
         let has_late_response = choices.iter().any(|choice| matches!(choice, Choice::Late(Leg::ReadResponse, _)));
-        self.pace.pause + if has_late_response { self.pace.slow } else { Span::ZERO }
+        self.timing.pause + if has_late_response { self.timing.late_response_delay } else { Span::ZERO }
     }
 
     /// Renders a scenario file that fails while the execution violates `goal`, and passes once the cluster is fixed.
-    pub(crate) fn file_of(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
+    pub(crate) fn render_file(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
         let name = goal.name();
         // A file may name a property that cannot hold only if it expects the violation.
         let must_break = goal.must_break() || matches!(spec.guarantee(goal.property), Guarantee::CannotHold(_));
         let expectation = match goal.metric {
-            Some(_) => Expected::Zero(&name),
-            None if must_break => Expected::Violation(&name),
-            None => Expected::Property(&name),
+            Some(_) => ExpectedOutcome::Zero(&name),
+            None if must_break => ExpectedOutcome::Violation(&name),
+            None => ExpectedOutcome::Property(&name),
         };
         self.file.with_script(spec, expectation, about)
     }
 
     /// Maps each client of an execution to the name of its group.
-    pub(crate) fn client_groups(&self, execution: &Story) -> BTreeMap<String, String> {
+    pub(crate) fn client_groups(&self, execution: &Execution) -> BTreeMap<String, String> {
         let clients = &self.cases[execution.case].clients;
         Session::ALL.map(|session| (session.name().into(), clients.role(session).group.name.0.clone())).into()
     }
 
     /// Returns the far and near sides of the partition that begins in `phase`. Non-participants can stand in for
     /// owners, so they join the partitioned stand-ins, if there are any.
-    pub(crate) fn sides(&self, execution: &Story, phase: usize) -> [Vec<String>; 2] {
+    pub(crate) fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[execution.case];
         let partitioned: Vec<_> = execution.phases[phase]
             .choices
             .iter()
-            .filter(|choice| choice.is_cut())
+            .filter(|choice| choice.is_partition())
             .filter_map(|choice| choice.node())
             .collect();
         let are_others_far = partitioned.iter().any(|node| *node >= case.owners().end && Some(*node) != case.joiner)
@@ -156,7 +156,7 @@ impl Scope {
     }
 
     /// Returns how much time passes in a gap, if it has a wait.
-    pub(crate) fn wait_in(&self, execution: &Story, gap: usize) -> Option<Span> {
+    pub(crate) fn wait_duration(&self, execution: &Execution, gap: usize) -> Option<Span> {
         let choices = &execution.phases[gap].choices;
         let explicit =
             choices.iter().find_map(|choice| if let Choice::Wait(time) = choice { Some(*time) } else { None })?;
@@ -167,49 +167,49 @@ impl Scope {
         let has_join = so_far().flat_map(|phase| &phase.choices).any(|choice| matches!(choice, Choice::Join(_)));
         let has_delete =
             so_far().any(|phase| phase.operation.is_some_and(|(operation, _)| operation.kind == OpKind::Delete));
-        let outage_continues = choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_)));
+        let outage_continues = choices.iter().any(|choice| matches!(choice, Choice::StaysUnreachable(_)));
 
-        let mut wait = self.pace.patience;
+        let mut wait = self.timing.drain_time;
         if has_join {
-            wait = wait.max(self.spec.cluster.transfer.wait + JOIN_TIME);
+            wait = wait.max(self.spec.cluster.transfer.wait + JOIN_DURATION);
         }
-        if has_delete && let Some(lifetime) = self.pace.tombstone_life {
-            wait = wait.max(lifetime * 2 + self.pace.patience);
+        if has_delete && let Some(lifetime) = self.timing.tombstone_lifetime {
+            wait = wait.max(lifetime * 2 + self.timing.drain_time);
         }
-        if outage_continues && let Some(lifetime) = self.pace.hint_life {
+        if outage_continues && let Some(lifetime) = self.timing.hint_lifetime {
             wait = wait.max(lifetime);
         }
         Some(wait)
     }
 }
 
-fn inspection(time: Span, after: Option<Name>) -> Step {
+fn inspect_step(time: Span, after: Option<Name>) -> Step {
     let step = Step::at(time, Action::Inspect(Inspect { key: Some(KEY.into()), node: None }));
     if after.is_none() { step } else { Step { at: None, after, plus: Some(DistSpec::Constant(time)), ..step } }
 }
 
-impl Writer<'_> {
-    fn name(&self, node: usize) -> Name {
-        Name(self.scope.name(self.story.case, node).into())
+impl ScriptBuilder<'_> {
+    fn node_name(&self, node: usize) -> Name {
+        Name(self.scope.node_name(self.execution.case, node).into())
     }
 
     fn selector(&self, nodes: impl IntoIterator<Item = usize>) -> Selector {
-        Selector(nodes.into_iter().map(|node| Select::Node(self.name(node))).collect())
+        Selector(nodes.into_iter().map(|node| Select::Node(self.node_name(node))).collect())
     }
 
     fn value(&self, number: usize) -> ItemValue {
-        if self.case.clients.have_sets {
+        if self.case.clients.uses_sets {
             OneOrMany::Many(vec![format!("v{number}")])
         } else {
             OneOrMany::One(format!("v{number}"))
         }
     }
 
-    fn control(&mut self) {
-        let operations = self.story.phases.iter().filter_map(|phase| phase.operation);
+    fn push_control_operations(&mut self) {
+        let operations = self.execution.phases.iter().filter_map(|phase| phase.operation);
         for (number, (operation, via)) in operations.enumerate() {
-            let step = self.request(
-                self.scope.pace.pause * (3 * number as u64),
+            let step = self.request_step(
+                self.scope.timing.pause * (3 * number as u64),
                 (operation, via),
                 (OTHER_KEY, number + 1),
                 &[],
@@ -218,7 +218,7 @@ impl Writer<'_> {
         }
     }
 
-    fn request(
+    fn request_step(
         &self,
         at: Span,
         (operation, via): (Operation, usize),
@@ -228,14 +228,14 @@ impl Writer<'_> {
         let group = &self.case.clients.role(operation.client).group;
         let picks = self.picks((operation, via), choices);
         let &ClientGroup { n, r, w, read_level, write_level, quorum, .. } = group;
-        let timeout = Some(group.timeout.0.unwrap_or(UNKNOWN_TIME))
-            .filter(|timeout| *timeout != TIMEOUT)
+        let timeout = Some(group.timeout.0.unwrap_or(FALLBACK_WAIT))
+            .filter(|timeout| *timeout != DEFAULT_CLIENT_TIMEOUT)
             .map(|timeout| OrNever(Some(timeout)));
         let key = key.to_string();
-        let via = Some(self.name(via));
+        let via = Some(self.node_name(via));
         let legs = self.legs(choices);
         let reaches = None;
-        let context = PutContext::Rule(group.context_of_writes().unwrap_or(group.context));
+        let context = PutContext::Rule(group.write_context().unwrap_or(group.context));
         let value = self.value(number);
         let merge = group.scripted_merge();
         #[rustfmt::skip]
@@ -257,14 +257,15 @@ impl Writer<'_> {
         let traits = self.scope.traits;
         let case = self.case;
         let reads = matches!(operation.kind, OpKind::Get | OpKind::Update);
-        let is_forwarded = traits.forwards_by_chance && (case.participants[via].copies == 0 || case.joiner.is_some());
+        let is_forwarded =
+            traits.has_random_forwarding && (case.participants[via].replica_count == 0 || case.joiner.is_some());
         let mut asked: NodeMask = 0;
         let mut preferred: NodeMask = 0;
         let mut affected: NodeMask = 0;
         for choice in choices {
             match *choice {
-                Choice::Asks(node) => asked |= 1 << node,
-                Choice::ForwardsTo(node) => preferred |= 1 << node,
+                Choice::ReadFrom(node) => asked |= 1 << node,
+                Choice::ForwardTo(node) => preferred |= 1 << node,
                 other => affected |= other.node().map_or(0, |node| 1 << node),
             }
         }
@@ -273,21 +274,21 @@ impl Writer<'_> {
         let names = |sets: &[NodeMask]| {
             let mut names = Vec::new();
             for set in sets {
-                for node in members(set & owners) {
-                    names.push(self.name(node));
+                for node in mask_indices(set & owners) {
+                    names.push(self.node_name(node));
                 }
             }
             names
         };
-        let asks = if reads && traits.order_is_a_choice { names(&[asked, !asked]) } else { Vec::new() };
-        let has_forward_target = operation.kind != OpKind::Get && (is_forwarded || traits.relays);
+        let asks = if reads && traits.has_random_read_order { names(&[asked, !asked]) } else { Vec::new() };
+        let has_forward_target = operation.kind != OpKind::Get && (is_forwarded || traits.relays_writes);
         let forwards_to = if has_forward_target {
             names(&[preferred, !preferred & !affected, !preferred & affected])
         } else {
             Vec::new()
         };
         let read_repair =
-            if reads && traits.repair_is_a_choice { Some(!choices.contains(&Choice::NoRepair)) } else { None };
+            if reads && traits.has_random_read_repair { Some(!choices.contains(&Choice::NoRepair)) } else { None };
         if asks.is_empty() && forwards_to.is_empty() && read_repair.is_none() {
             return None;
         }
@@ -295,18 +296,18 @@ impl Writer<'_> {
     }
 
     fn legs(&self, choices: &[Choice]) -> Option<Legs> {
-        let timing = self.scope.pace;
+        let timing = self.scope.timing;
         let mut legs: Vec<(String, LegFates)> = Vec::new();
         for choice in choices {
             let (leg, node, fate) = match *choice {
-                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(timing.slow)),
-                Choice::Late(leg, node) => (leg, node, LegFate::Takes(timing.late)),
+                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(timing.late_response_delay)),
+                Choice::Late(leg, node) => (leg, node, LegFate::Takes(timing.late_write_delay)),
                 Choice::Lost(leg, node) => (leg, node, LegFate::Lost),
                 _ => continue,
             };
             match legs.iter_mut().find(|(name, _)| name == leg.name()) {
-                Some((_, LegFates::ByNode(fates))) => fates.0.push((self.name(node).0, fate)),
-                _ => legs.push((leg.name().into(), LegFates::ByNode(Map(vec![(self.name(node).0, fate)])))),
+                Some((_, LegFates::ByNode(fates))) => fates.0.push((self.node_name(node).0, fate)),
+                _ => legs.push((leg.name().into(), LegFates::ByNode(Map(vec![(self.node_name(node).0, fate)])))),
             }
         }
         (!legs.is_empty()).then_some(Map(legs))
@@ -314,42 +315,43 @@ impl Writer<'_> {
 
     /// Appends an operation with its faults. Returns when to inspect the key: at a time, or that long after the named
     /// step.
-    fn operation(&mut self, phase_index: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
-        let Phase { at, choices, .. } = &*self.story.phases[phase_index];
-        let timing = self.scope.pace;
+    fn push_operation(&mut self, phase_index: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
+        let Phase { at, choices, .. } = &*self.execution.phases[phase_index];
+        let timing = self.scope.timing;
         let lead = |choice: &Choice| match choice {
-            Choice::Out { onset: Onset::Noticed, .. } => timing.time_to_notice,
-            Choice::Out { onset: Onset::PastHintWindow, .. } => timing.time_past_hint_window,
+            Choice::Unreachable { onset: Onset::Detected, .. } => timing.detection_time,
+            Choice::Unreachable { onset: Onset::PastHintWindow, .. } => timing.time_past_hint_window,
             _ => None,
         };
         let leads = BTreeSet::from_iter(choices.iter().filter_map(lead));
         let at = *at + leads.last().copied().unwrap_or_default();
-        for choice in self.story.phases[phase_index].in_order() {
-            self.fault(Span(at.0 - lead(&choice).unwrap_or_default().0), phase_index, choice);
+        for choice in self.execution.phases[phase_index].ordered_choices() {
+            self.push_fault(Span(at.0 - lead(&choice).unwrap_or_default().0), phase_index, choice);
         }
         for lead in leads.iter().rev() {
-            self.unanswered_requests(Span(at.0 - lead.0), via);
+            self.push_probe_requests(Span(at.0 - lead.0), via);
         }
-        let count = self.story.phases[..=phase_index].iter().filter(|phase| phase.operation.is_some()).count();
+        let count = self.execution.phases[..=phase_index].iter().filter(|phase| phase.operation.is_some()).count();
         let name = Name(format!("op-{count}"));
-        self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (operation, via), (KEY, count), choices) });
-        let response_wait = self.scope.rest_after(choices);
+        self.steps
+            .push(Step { name: Some(name.clone()), ..self.request_step(at, (operation, via), (KEY, count), choices) });
+        let response_wait = self.scope.response_wait(choices);
         match operation.next {
-            Next::AfterIt => (response_wait, Some(name)),
-            Next::WhileUnderWay => (at + response_wait + timing.pause, None),
-            Next::WithIt => (at + timing.hop, None),
+            NextStart::AfterCompletion => (response_wait, Some(name)),
+            NextStart::WhileInFlight => (at + response_wait + timing.pause, None),
+            NextStart::DuringUpdate => (at + timing.hop_delay, None),
         }
     }
 
     /// Appends reads that make the failure detector notice an outage. Without heartbeats, it relies on unanswered
     /// requests.
-    fn unanswered_requests(&mut self, at: Span, via: usize) {
+    fn push_probe_requests(&mut self, at: Span, via: usize) {
         let (Detector::Local { failures, .. } | Detector::Gossiped { failures, .. }) = self.scope.spec.cluster.detector
         else {
             return;
         };
         let key = OTHER_KEY.into();
-        let via = Some(self.name(via));
+        let via = Some(self.node_name(via));
         let r = Some(self.case.owners().len() as u32);
         let get =
             Get { key, via, r, read_level: None, n: None, quorum: None, timeout: None, reaches: None, legs: None };
@@ -358,70 +360,72 @@ impl Writer<'_> {
     }
 
     /// Appends the steps of a gap, and returns its end time.
-    fn gap(&mut self, phase_index: usize) -> Span {
-        let Phase { at, choices, .. } = &*self.story.phases[phase_index];
+    fn push_gap(&mut self, phase_index: usize) -> Span {
+        let Phase { at, choices, .. } = &*self.execution.phases[phase_index];
         let scope = self.scope;
         // An outage ends as the gap begins, and its node may crash again.
         let start = *at;
-        let at = *at + scope.wait_in(self.story, phase_index).unwrap_or_default() + scope.pace.pause;
-        for choice in self.story.phases[phase_index].in_order() {
-            self.fault(if matches!(choice, Choice::Join(_)) { start } else { at }, phase_index, choice);
+        let at = *at + scope.wait_duration(self.execution, phase_index).unwrap_or_default() + scope.timing.pause;
+        for choice in self.execution.phases[phase_index].ordered_choices() {
+            self.push_fault(if matches!(choice, Choice::Join(_)) { start } else { at }, phase_index, choice);
         }
-        at + scope.pace.pause * if choices.iter().any(|choice| choice.fault().is_some()) { 2 } else { 0 }
+        at + scope.timing.pause * if choices.iter().any(|choice| choice.fault_kind().is_some()) { 2 } else { 0 }
     }
 
-    fn fault(&mut self, mut at: Span, phase_index: usize, choice: Choice) {
+    fn push_fault(&mut self, mut at: Span, phase_index: usize, choice: Choice) {
         let scope = self.scope;
-        let phase = &self.story.phases[phase_index];
+        let phase = &self.execution.phases[phase_index];
         let nodes = self.selector(choice.node());
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
         let until = move |gap: Option<&Phase>| gap.map(|gap| Span(gap.at.0 - at.0));
         let (action, duration) = match choice {
-            Choice::Out { node, how: kind, .. } => {
+            Choice::Unreachable { node, kind, .. } => {
                 let action = match kind {
-                    Outage::Down(disk) => crash(nodes, disk),
-                    Outage::CutOff => Action::Cut(Cut {
-                        between: Some(scope.sides(self.story, phase_index).map(side_of_cut).into()),
+                    OutageKind::Down(disk) => crash(nodes, disk),
+                    OutageKind::Partitioned => Action::Cut(Cut {
+                        between: Some(
+                            scope.partition_sides(self.execution, phase_index).map(selector_from_names).into(),
+                        ),
                         from: None,
                         to: None,
                     }),
-                    Outage::Paused => Action::Pause(NodesOnly { nodes }),
+                    OutageKind::Paused => Action::Pause(NodesOnly { nodes }),
                 };
-                (action, until(self.story.end_of_outage(phase_index, node)))
+                (action, until(self.execution.outage_end(phase_index, node)))
             }
             Choice::Skew { node, is_ahead } => {
                 let client = phase.operation.map(|(operation, _)| Select::Client(Name(operation.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
-                let gap = self.story.phases[phase_index..].iter().find(|phase| phase.operation.is_none());
+                let gap = self.execution.phases[phase_index..].iter().find(|phase| phase.operation.is_none());
                 (
                     Action::Skew(Skew {
                         nodes,
-                        by: SignedSpan(scope.pace.skew.0 as i64 * if is_ahead { 1 } else { -1 }),
+                        by: SignedSpan(scope.timing.skew.0 as i64 * if is_ahead { 1 } else { -1 }),
                     }),
                     until(gap.map(|phase| &**phase)),
                 )
             }
-            Choice::Unconfirmed(_) => {
+            Choice::ConfirmationLost(_) => {
                 let (operation, via) = phase.operation.expect("only a write is forwarded");
                 // `legs` would drop the confirmations of all coordinators. An update's read finishes before this fault
                 // begins.
-                at = at + scope.pace.hop * if operation.kind == OpKind::Update { 4 } else { 0 };
+                at = at + scope.timing.hop_delay * if operation.kind == OpKind::Update { 4 } else { 0 };
                 let from = Some(nodes);
                 let to = Some(self.selector([via]));
                 let loss = Some(Fraction(1.0));
                 let link = LinkFault { between: None, from, to, loss, duplicate: None, slower: None, extra: None };
-                (Action::Link(link), Some(scope.pace.pause))
+                (Action::Link(link), Some(scope.timing.pause))
             }
-            Choice::Crash(_, disk) => (crash(nodes, disk), Some(scope.pace.pause)),
+            Choice::Crash(_, disk) => (crash(nodes, disk), Some(scope.timing.pause)),
             Choice::Wipe(_) => (Action::Wipe(Wipe { nodes, keys: None, fraction: None }), None),
-            Choice::Join(node) => (Action::Join(Admin { node: self.name(node), via: None }), None),
-            Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return,
-            Choice::Late(..) | Choice::Lost(..) | Choice::StaysOut(_) | Choice::Wait(_) => return,
+            Choice::Join(node) => (Action::Join(Admin { node: self.node_name(node), via: None }), None),
+            Choice::ReadFrom(_) | Choice::ForwardTo(_) | Choice::NoRepair => return,
+            Choice::Late(..) | Choice::Lost(..) | Choice::StaysUnreachable(_) | Choice::Wait(_) => return,
         };
         self.steps.push(Step { for_: duration, ..Step::at(at, action) });
     }
 }
 
-fn side_of_cut(names: Vec<String>) -> Selector {
+fn selector_from_names(names: Vec<String>) -> Selector {
     Selector(names.into_iter().map(|name| Select::Node(Name(name))).collect())
 }

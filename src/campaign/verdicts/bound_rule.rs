@@ -8,9 +8,9 @@
 //!
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::campaign::runs::facts).
 
-use super::uneventful::{self, DecidingRuns};
+use super::uneventful::{self, RelevantRuns};
 use super::{doubts, excused, under_way, unsettled, untested};
-use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
+use crate::campaign::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::statistics::latencies::Percentile;
@@ -25,7 +25,7 @@ use crate::scenario::name_table::NameTable;
 
 /// Returns the query of an expectation that is a plain bound on latency, success or freshness. An expectation with a
 /// range, `close_to` or `versus` is evaluated against the stored metric instead.
-pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
+pub(super) fn bounded_query(expectation: &Expectation) -> Option<&Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     let allowed_kinds = if query.metric.is_more_better() {
         [BoundKind::Above, BoundKind::AtLeast]
@@ -56,14 +56,16 @@ pub(crate) struct ClientSubset {
     /// The bound's query, narrowed to these clients.
     pub query: Query,
     /// A label such as `in region eu` or `of clients batch`.
-    pub words: String,
+    pub label: String,
     /// Whether the bound must hold for these clients alone. Otherwise a violation only gives a warning.
     pub is_binding: bool,
 }
 
 /// Returns the regions and client groups for which a bound is also measured.
-pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSubset> {
-    let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
+pub(crate) fn client_subsets(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSubset> {
+    let Some(query) = bounded_query(expectation).filter(|query| query.narrow.client.is_none()) else {
+        return Vec::new();
+    };
     let mut regions: Vec<String> = Vec::new();
     if loaded.base.has_cases() {
         for setting in &loaded.settings {
@@ -90,7 +92,7 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSub
 
 fn client_subset(query: &Query, client: String, label: String, is_binding: bool) -> ClientSubset {
     let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
-    ClientSubset { query: Query { narrow, ..query.clone() }, words: label, is_binding }
+    ClientSubset { query: Query { narrow, ..query.clone() }, label, is_binding }
 }
 
 /// Returns the operation class whose counts make up a fraction, or whose failures rank last in a percentile.
@@ -104,24 +106,25 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 }
 
 /// Returns the queries, facts and properties that each run must evaluate for these expectations.
-pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
-    let mut checks = Checks::of(expectations);
-    checks.facts.extend(doubts::facts(loaded, &checks.queries));
+pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
+    let mut checks = Checks::from_expectations(expectations);
+    checks.facts.extend(doubts::required_facts(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
         checks.facts.insert(Fact::Backlog);
     }
-    if expectations.iter().any(excused::is_all) {
+    if expectations.iter().any(excused::asserts_all_properties) {
         checks.facts.insert(Fact::LateWrite);
     }
-    if expectations.iter().any(untested::names_a_property) {
+    if expectations.iter().any(untested::is_named_property) {
         checks.facts.insert(Fact::Opportunities);
     }
     for expectation in expectations {
-        checks.facts.extend(uneventful::facts(expectation));
-        checks.facts.extend(unsettled::fact(expectation));
-        let subsets = parts(loaded, expectation);
-        let during = under_way::with_those_under_way(loaded, expectation);
-        let queries = bounded(expectation).into_iter().chain(subsets.iter().map(|subset| &subset.query)).chain(&during);
+        checks.facts.extend(uneventful::required_facts(expectation));
+        checks.facts.extend(unsettled::required_fact(expectation));
+        let subsets = client_subsets(loaded, expectation);
+        let during = under_way::query_including_in_flight(loaded, expectation);
+        let queries =
+            bounded_query(expectation).into_iter().chain(subsets.iter().map(|subset| &subset.query)).chain(&during);
         for Query { metric, narrow } in queries {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count_metric(), op.success_metric()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
@@ -129,7 +132,9 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
                 checks.facts.insert(Fact::Reads(query));
             }
             checks.facts.extend(
-                counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
+                counts
+                    .chain([metric.clone()])
+                    .map(|metric| Fact::ValueForBound(Query { metric, narrow: narrow.clone() })),
             );
         }
     }
@@ -145,47 +150,47 @@ pub(crate) fn apply(
     judgements: &mut [Judgement],
 ) {
     for (expectation, index) in expectations.iter().zip(0..) {
-        if excused::is_all(expectation) {
-            replace(judgements, index, excused::judge_all(expectation, runs));
+        if excused::asserts_all_properties(expectation) {
+            replace_judgements(judgements, index, excused::evaluate_all_properties(expectation, runs));
         }
-        if let Some(revised) = unsettled::judge(loaded, expectation, runs) {
-            replace(judgements, index, revised);
+        if let Some(revised) = unsettled::evaluate(loaded, expectation, runs) {
+            replace_judgements(judgements, index, revised);
         }
-        let relevant = DecidingRuns::new(loaded, expectation, runs);
-        let mut revised = match bounded(expectation) {
-            Some(overall) => judge_worst_clients(loaded, expectation, overall, &relevant),
-            None if relevant.are_all_runs() => continue,
+        let relevant = RelevantRuns::new(loaded, expectation, runs);
+        let mut revised = match bounded_query(expectation) {
+            Some(overall) => evaluate_worst_region(loaded, expectation, overall, &relevant),
+            None if relevant.is_unfiltered() => continue,
             None => check::evaluate(std::slice::from_ref(expectation), &relevant),
         };
         for judgement in &mut revised {
-            relevant.restate(judgement);
+            relevant.remap_judgement(judgement);
         }
-        replace(judgements, index, revised);
+        replace_judgements(judgements, index, revised);
     }
-    doubts::qualify(loaded, expectations, runs, judgements);
+    doubts::apply(loaded, expectations, runs, judgements);
 }
 
 /// Returns each setting's worst judgement among all clients together and the clients of each region.
-fn judge_worst_clients(
+fn evaluate_worst_region(
     loaded: &Loaded,
     expectation: &Expectation,
     overall: &Query,
     runs: &dyn RunsWithFacts,
 ) -> Vec<Judgement> {
-    let overall_judgements = Clients { runs, expectation, whole: overall, query: overall }.judge();
+    let overall_judgements = ClientRuns { runs, expectation, overall, query: overall }.evaluate();
     let mut worst = overall_judgements.clone();
-    for subset in parts(loaded, expectation).iter().filter(|subset| subset.is_binding) {
-        let clients = Clients { runs, expectation, whole: overall, query: &subset.query };
-        let zipped = worst.iter_mut().zip(clients.judge()).zip(&overall_judgements);
-        let differing =
-            zipped.filter(|((_, regional), baseline)| regional != *baseline && !clients.are_absent(regional.setting));
+    for subset in client_subsets(loaded, expectation).iter().filter(|subset| subset.is_binding) {
+        let clients = ClientRuns { runs, expectation, overall, query: &subset.query };
+        let zipped = worst.iter_mut().zip(clients.evaluate()).zip(&overall_judgements);
+        let differing = zipped
+            .filter(|((_, regional), baseline)| regional != *baseline && !clients.has_no_operations(regional.setting));
         for ((worst, regional), _) in
             differing.filter(|((worst, regional), _)| is_no_better(regional, worst, &overall.metric))
         {
             let reason = if regional.because.is_empty() {
                 String::new()
             } else {
-                format!("{}: {}", subset.words, regional.because)
+                format!("{}: {}", subset.label, regional.because)
             };
             *worst = Judgement { because: reason, ..regional };
         }
@@ -195,16 +200,20 @@ fn judge_worst_clients(
 
 /// Returns whether some runs of a setting have too few samples for a bound, and all others have a value.
 pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> bool {
-    let Some(overall) = bounded(expectation) else { return false };
-    let clients = Clients { runs, expectation, whole: overall, query: overall };
+    let Some(overall) = bounded_query(expectation) else { return false };
+    let clients = ClientRuns { runs, expectation, overall, query: overall };
     let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, overall)).collect();
     values.contains(&MetricValue::TooFewSamples)
         && values.iter().all(|value| matches!(value, MetricValue::Number(_) | MetricValue::TooFewSamples))
 }
 
 /// Returns the lowest and highest per-seed value, as the expectation evaluates them for all clients.
-pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
-    let clients = bounded(expectation).map(|overall| Clients { runs, expectation, whole: overall, query: overall });
+pub(crate) fn range_across_seeds(
+    expectation: &Expectation,
+    setting: u32,
+    runs: &dyn RunsWithFacts,
+) -> Option<[f64; 2]> {
+    let clients = bounded_query(expectation).map(|overall| ClientRuns { runs, expectation, overall, query: overall });
     check::evaluate::range_across_seeds(
         expectation,
         setting,
@@ -214,9 +223,9 @@ pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn
 
 /// Returns the minimum and maximum over the seeds whose value is only a lower bound. Returns `None` if there are no
 /// such seeds, or if some seed's value is truly infinite.
-pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
+pub(crate) fn lower_bound_range(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
-    let clients = bounded(expectation).map(|overall| Clients { runs, expectation, whole: overall, query: overall });
+    let clients = bounded_query(expectation).map(|overall| ClientRuns { runs, expectation, overall, query: overall });
     let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
     let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)).collect();
     let minimums =
@@ -224,7 +233,7 @@ pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn R
     (!values.contains(&MetricValue::Never)).then_some([minimums.clone().reduce(f64::min)?, minimums.reduce(f64::max)?])
 }
 
-fn replace(judgements: &mut [Judgement], expectation: u32, revised: Vec<Judgement>) {
+fn replace_judgements(judgements: &mut [Judgement], expectation: u32, revised: Vec<Judgement>) {
     for (judgement, revised) in
         judgements.iter_mut().filter(|judgement| judgement.expectation == expectation).zip(revised)
     {
@@ -240,16 +249,16 @@ fn is_no_better(regional: &Judgement, worst: &Judgement, metric: &Metric) -> boo
 }
 
 /// A view of the runs restricted to some clients. A run without these clients falls back to its value for all clients.
-pub(super) struct Clients<'a> {
+pub(super) struct ClientRuns<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub expectation: &'a Expectation,
-    pub whole: &'a Query,
+    pub overall: &'a Query,
     pub query: &'a Query,
 }
 
-impl Clients<'_> {
+impl ClientRuns<'_> {
     /// Evaluates the expectation, returning one judgement per setting.
-    pub fn judge(&self) -> Vec<Judgement> {
+    pub fn evaluate(&self) -> Vec<Judgement> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         for judgement in judgements
             .iter_mut()
@@ -263,17 +272,17 @@ impl Clients<'_> {
         judgements
     }
 
-    fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
-        let run = JudgedRun { runs: self.runs, setting, seed };
+    fn metric_value(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
+        let run = RunRef { runs: self.runs, setting, seed };
         let value_for = |clients: &Query| {
-            run.for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
+            run.value_for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
         };
-        value_for(self.query).or_else(|| value_for(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
+        value_for(self.query).or_else(|| value_for(self.overall)).unwrap_or(MetricValue::NothingToMeasure)
     }
 
     /// Returns the actual and required read counts for `fresh_at`, if there are too few reads and they do not violate
     /// the limit.
-    fn lacking_reads(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
+    fn read_shortfall(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
         let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.query.metric, &self.expectation.subject)
         else {
             return None;
@@ -282,26 +291,27 @@ impl Clients<'_> {
         let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, index)).reduce(f64::max)?;
         let needed = ((1.0 / (1.0 - limit).max(0.0)).round() as u64)
             .clamp(self.query.metric.samples_needed(), TARGET_READS_PER_ESTIMATE);
-        let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.query)?;
-        let is_within = self.answer(setting, seed, &self.query.metric).number().is_none_or(|fresh| fresh >= limit);
+        let reads = RunRef { runs: self.runs, setting, seed }.reads(self.query)?;
+        let is_within =
+            self.metric_value(setting, seed, &self.query.metric).number().is_none_or(|fresh| fresh >= limit);
         if (1..needed).contains(&reads) && is_within { Some([reads, needed]) } else { None }
     }
 
     /// Returns whether these clients start none of the bounded operations in a setting, as in a region without clients.
-    fn are_absent(&self, setting: u32) -> bool {
-        let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count_metric()).number() == Some(0.0);
+    fn has_no_operations(&self, setting: u32) -> bool {
+        let has_none = |op: OpClass, seed| self.metric_value(setting, seed, &op.count_metric()).number() == Some(0.0);
         counted_op(&self.query.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
     }
 }
 
-impl Runs for Clients<'_> {
+impl Runs for ClientRuns<'_> {
     fn seeds(&self, setting: u32) -> u32 {
         self.runs.seeds(setting)
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        self.lacking_reads(setting, seed)
-            .map_or_else(|| self.answer(setting, seed, &query.metric), |_| MetricValue::TooFewSamples)
+        self.read_shortfall(setting, seed)
+            .map_or_else(|| self.metric_value(setting, seed, &query.metric), |_| MetricValue::TooFewSamples)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
@@ -311,7 +321,7 @@ impl Runs for Clients<'_> {
     /// Explains that a value has too few samples, or that failures make it slower than the stored metric.
     fn explain(&self, setting: u32, seed: u32, reason: String) -> String {
         let metric = &self.query.metric;
-        if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
+        if let Some([reads, needed]) = self.read_shortfall(setting, seed) {
             let needed = pluralize(needed, "read");
             let reads = with_commas(reads);
             return format!(
@@ -320,24 +330,26 @@ impl Runs for Clients<'_> {
             );
         }
         let Some(op) = counted_op(metric) else { return reason };
-        let number = |metric: Metric| self.answer(setting, seed, &metric).number();
+        let number = |metric: Metric| self.metric_value(setting, seed, &metric).number();
         let failed = number(op.success_metric()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
         let Some(percentile) = Percentile::from_query(self.query) else {
             return match failed {
-                Some(failed) if self.answer(setting, seed, metric) == MetricValue::Never => no_mean(failed),
+                Some(failed) if self.metric_value(setting, seed, metric) == MetricValue::Never => {
+                    failed_mean_reason(failed)
+                }
                 _ => reason,
             };
         };
-        match (self.answer(setting, seed, metric), failed) {
+        match (self.metric_value(setting, seed, metric), failed) {
             (MetricValue::TooFewSamples, _) => number(op.count_metric()).map_or(reason, |actual| {
-                let needed = pluralize(metric.samples_needed(), noun(op));
+                let needed = pluralize(metric.samples_needed(), operation_noun(op));
                 let advice = self.query.narrow.advice_for_more_samples();
                 format!(
                     "too few samples: each run needs {needed}, and one had {}; {advice}",
                     with_commas(actual as u64)
                 )
             }),
-            (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
+            (MetricValue::Never, Some(failed)) => failed_percentile_reason(&percentile, failed, ""),
             (MetricValue::Never, None) => "failed operations reach the percentile".into(),
             (MetricValue::Number(_), Some(failed)) => {
                 format!("{reason}, with the {} that failed counted as slowest", precise_percent(failed))
@@ -347,18 +359,18 @@ impl Runs for Clients<'_> {
     }
 }
 
-fn noun(op: OpClass) -> &'static str {
+fn operation_noun(op: OpClass) -> &'static str {
     if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.as_str() }
 }
 
 /// Explains why a mean latency meets no limit, given the failure rate.
-pub(crate) fn no_mean(failed: f64) -> String {
+pub(crate) fn failed_mean_reason(failed: f64) -> String {
     format!("{} failed, and a failure counts as slow", precise_percent(failed))
 }
 
 /// Formats a reason such as `6% of gets failed, and it allows 1%`. `when` is inserted after the verb.
-pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
-    let operation = noun(percentile.population.class());
+pub(crate) fn failed_percentile_reason(percentile: &Percentile, failed: f64, when: &str) -> String {
+    let operation = operation_noun(percentile.population.class());
     let allowed = 1.0 - percentile.q;
     format!(
         "{} of {operation}s failed{when}, and it allows {}",

@@ -19,26 +19,30 @@ use crate::scenario::{Loaded, Setting, spec};
 
 /// The cause of an omission, which determines whether it affects the status.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Excuse {
+pub(crate) enum OmissionKind {
     /// There is no acceptable cause, so the result is inconclusive.
-    None,
+    Unexcused,
     /// The command cannot evaluate it. The result is inconclusive only if nothing else was evaluated.
-    Design,
+    Unsupported,
     /// The user excluded it.
-    User,
+    ExcludedByUser,
     /// The combination of axis values is not a valid scenario.
-    Invalid,
+    InvalidSetting,
 }
 
-keyed!(Excuse, [Excuse::None, Excuse::Design, Excuse::User, Excuse::Invalid], Excuse::key);
+keyed!(
+    OmissionKind,
+    [OmissionKind::Unexcused, OmissionKind::Unsupported, OmissionKind::ExcludedByUser, OmissionKind::InvalidSetting],
+    OmissionKind::key
+);
 
-impl Excuse {
+impl OmissionKind {
     const fn key(self) -> &'static str {
         match self {
-            Excuse::None => "none",
-            Excuse::Design => "design",
-            Excuse::User => "user",
-            Excuse::Invalid => "invalid",
+            OmissionKind::Unexcused => "none",
+            OmissionKind::Unsupported => "design",
+            OmissionKind::ExcludedByUser => "user",
+            OmissionKind::InvalidSetting => "invalid",
         }
     }
 }
@@ -53,41 +57,41 @@ record! {
         pub settings: Vec<String> [Sparse],
         pub because: String,
         /// `design`, `user`, `invalid`, or `none` if it makes the result inconclusive.
-        pub excuse: Excuse,
+        pub excuse: OmissionKind,
     }
 }
 
 impl Omission {
-    pub fn new(what: &str, reason: &str, kind: Excuse) -> Omission {
+    pub fn new(what: &str, reason: &str, kind: OmissionKind) -> Omission {
         Omission { what: what.into(), settings: Vec::new(), because: reason.into(), excuse: kind }
     }
 
     /// Returns an omission for each script step that has an `expect`.
-    pub fn of_steps(spec: &spec::Spec, reason: &str) -> Vec<Omission> {
+    pub fn for_steps(spec: &spec::Spec, reason: &str) -> Vec<Omission> {
         let name = |index, step: &spec::Step| {
             step.name.as_ref().map_or(format!("script.{index}"), |name| format!("step {name}"))
         };
         let steps = spec.script.iter().enumerate().filter(|(_, step)| step.expect.is_some());
-        steps.map(|(index, step)| Omission::new(&name(index, step), reason, Excuse::Design)).collect()
+        steps.map(|(index, step)| Omission::new(&name(index, step), reason, OmissionKind::Unsupported)).collect()
     }
 }
 
 /// How a command handles one expectation in one setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Handling {
-    Judged,
+    Evaluated,
     /// The command never evaluates such an expectation, for the given reason.
-    Beyond(&'static str),
+    Unsupported(&'static str),
     /// There is no verdict, and the command does not know why.
     Missing,
 }
 
 /// Describes which checklist entries a command evaluates.
-pub(crate) struct Command<'a> {
+pub(crate) struct CommandScope<'a> {
     /// Returns the handling for an expectation index and a setting number.
     pub handling: &'a dyn Fn(usize, u32) -> Handling,
     /// The reason why the command does not check script steps; `None` if it does.
-    pub without_steps: Option<&'static str>,
+    pub steps_skip_reason: Option<&'static str>,
     /// The items that the command removed from the user's scenario.
     pub removed: &'a [Omission],
 }
@@ -96,73 +100,85 @@ pub(crate) struct Command<'a> {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Checklist {
     pub omissions: Vec<Omission>,
-    is_any_judged: bool,
+    has_verdict: bool,
 }
 
 impl Checklist {
     /// Builds the checklist. `expectations` are those in the user's file, so they include `"all"` only if the user
     /// wrote it.
-    pub fn new(loaded: &Loaded, expectations: &[Expectation], command: &Command<'_>) -> Checklist {
-        let mut checklist = Checklist { omissions: command.removed.to_vec(), is_any_judged: false };
+    pub fn new(loaded: &Loaded, expectations: &[Expectation], command: &CommandScope<'_>) -> Checklist {
+        let mut checklist = Checklist { omissions: command.removed.to_vec(), has_verdict: false };
         for (index, (expectation, declared)) in expectations.iter().zip(&loaded.base.expect).enumerate() {
-            checklist.add(&Entries { loaded, expectation, written: declared }, &|setting| {
+            checklist.add(&ExpectationEntries { loaded, expectation, declared }, &|setting| {
                 (command.handling)(index, setting)
             });
         }
         let mut specs = loaded.settings.iter().map(|setting| &setting.spec);
-        match command.without_steps {
+        match command.steps_skip_reason {
             Some(reason) => {
-                let skipped_steps = specs.flat_map(|spec| Omission::of_steps(spec, reason));
+                let skipped_steps = specs.flat_map(|spec| Omission::for_steps(spec, reason));
                 checklist.omissions.extend(
                     BTreeMap::from_iter(skipped_steps.map(|omission| (omission.what.clone(), omission))).into_values(),
                 );
             }
-            None => checklist.is_any_judged |= specs.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
+            None => checklist.has_verdict |= specs.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
         }
-        if command.without_steps.is_none() && loaded.settings.iter().any(|setting| setting.spec.needs_another_ring()) {
-            checklist.omissions.push(Omission::new("the original failure", RING_CHANGED, Excuse::None));
+        if command.steps_skip_reason.is_none()
+            && loaded.settings.iter().any(|setting| setting.spec.requires_different_ring())
+        {
+            checklist.omissions.push(Omission::new(
+                "the original failure",
+                RING_CHANGED_REASON,
+                OmissionKind::Unexcused,
+            ));
         }
-        if checklist.is_any_judged || !checklist.omissions.is_empty() {
+        if checklist.has_verdict || !checklist.omissions.is_empty() {
             let reason = "the command leaves it out";
-            checklist
-                .omissions
-                .extend(loaded.dropped_points.iter().map(|point| Omission::new(point, reason, Excuse::User)));
+            checklist.omissions.extend(
+                loaded.dropped_points.iter().map(|point| Omission::new(point, reason, OmissionKind::ExcludedByUser)),
+            );
         }
         let skipped = loaded.skipped.iter();
         checklist.omissions.extend(
-            skipped.map(|setting| Omission::new(&describe(&setting.values), &setting.because, Excuse::Invalid)),
+            skipped.map(|setting| {
+                Omission::new(&describe(&setting.values), &setting.because, OmissionKind::InvalidSetting)
+            }),
         );
         checklist
     }
 
-    fn add(&mut self, entries: &Entries<'_>, handling: &dyn Fn(u32) -> Handling) {
-        let Entries { loaded, written: declared, .. } = entries;
+    fn add(&mut self, entries: &ExpectationEntries<'_>, handling: &dyn Fn(u32) -> Handling) {
+        let ExpectationEntries { loaded, declared, .. } = entries;
         let mut evaluated_count = 0;
         let mut omitted = BTreeMap::<_, Vec<&Setting>>::new();
         let mut inapplicable = None;
         for setting in loaded.settings.iter().filter(|setting| matches(&setting.values, declared.where_.as_ref())) {
             let handled = handling(setting.number);
-            let cause = entries.why_not_asked(setting);
+            let cause = entries.inapplicable_reason(setting);
             let (reason, kind) = match (handled, cause) {
                 (_, Some(cause)) => {
                     inapplicable = Some((cause, setting));
                     continue;
                 }
-                (Handling::Judged, _) if entries.place(setting).is_some() => {
+                (Handling::Evaluated, _) if entries.setting_index(setting).is_some() => {
                     evaluated_count += 1;
                     continue;
                 }
-                (Handling::Beyond(reason), _) => (reason.into(), Excuse::Design),
-                _ => entries.obstacle(setting).map_or((NO_RULE.into(), Excuse::None), |cause| (cause, Excuse::Design)),
+                (Handling::Unsupported(reason), _) => (reason.into(), OmissionKind::Unsupported),
+                _ => entries
+                    .unsupported_reason(setting)
+                    .map_or((NO_RULE_REASON.into(), OmissionKind::Unexcused), |cause| {
+                        (cause, OmissionKind::Unsupported)
+                    }),
             };
             omitted.entry((kind, reason)).or_default().push(setting);
         }
-        self.is_any_judged |= evaluated_count > 0;
+        self.has_verdict |= evaluated_count > 0;
         if let Some((cause, setting)) = inapplicable
             && evaluated_count == 0
             && omitted.is_empty()
         {
-            omitted.insert((Excuse::Design, cause.into()), vec![setting]);
+            omitted.insert((OmissionKind::Unsupported, cause.into()), vec![setting]);
         }
         let is_omitted_everywhere = evaluated_count == 0 && omitted.len() == 1;
         self.omissions.extend(omitted.into_iter().map(|((kind, reason), settings)| Omission {
@@ -170,7 +186,7 @@ impl Checklist {
             settings: if is_omitted_everywhere {
                 Vec::new()
             } else {
-                settings.iter().map(|setting| entries.name_of(setting)).collect()
+                settings.iter().map(|setting| entries.setting_name(setting)).collect()
             },
             because: reason,
             excuse: kind,
@@ -180,47 +196,48 @@ impl Checklist {
     /// Returns the command's status, given the status of its worst verdict.
     pub fn status(&self, verdict_status: Status) -> Status {
         let has = |kind| self.omissions.iter().any(|omission| omission.excuse == kind);
-        let is_inconclusive = has(Excuse::None) || !self.is_any_judged && has(Excuse::Design) && !has(Excuse::User);
+        let is_inconclusive = has(OmissionKind::Unexcused)
+            || !self.has_verdict && has(OmissionKind::Unsupported) && !has(OmissionKind::ExcludedByUser);
         verdict_status.max(if is_inconclusive { Status::Inconclusive } else { Status::Passed })
     }
 }
 
-const RING_CHANGED: &str = "the ring has changed, so the test's keys may have other replicas; \
+const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may have other replicas; \
     generate the test again, or remove `regression.ring` to accept this ring";
 
-const NO_RULE: &str = "no rule gives it a verdict, which is a bug of the program";
+const NO_RULE_REASON: &str = "no rule gives it a verdict, which is a bug of the program";
 
 /// Returns the handling function of a command that supports every expectation and produced these judgements.
-pub(crate) fn handling_of(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
+pub(crate) fn handling_from_judgements(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
     let evaluated = std::collections::BTreeSet::from_iter(
         judgements.iter().map(|judgement| (judgement.expectation, judgement.setting)),
     );
     move |index, setting| {
-        if evaluated.contains(&(index as u32, setting)) { Handling::Judged } else { Handling::Missing }
+        if evaluated.contains(&(index as u32, setting)) { Handling::Evaluated } else { Handling::Missing }
     }
 }
 
 /// The checklist entries of one expectation.
-struct Entries<'a> {
+struct ExpectationEntries<'a> {
     loaded: &'a Loaded,
     expectation: &'a Expectation,
-    written: &'a spec::Expectation,
+    declared: &'a spec::Expectation,
 }
 
-impl Entries<'_> {
-    fn place(&self, setting: &Setting) -> Option<usize> {
+impl ExpectationEntries<'_> {
+    fn setting_index(&self, setting: &Setting) -> Option<usize> {
         self.expectation.settings.binary_search(&setting.number).ok()
     }
 
     fn text(&self, setting: &Setting) -> String {
-        match &self.written.property {
-            Some(name) if self.written.must == Some(spec::Must::Break) => format!("{name} breaks"),
+        match &self.declared.property {
+            Some(name) if self.declared.must == Some(spec::Must::Break) => format!("{name} breaks"),
             Some(name) => name.clone(),
-            None => self.expectation.text(self.place(setting).unwrap_or(0)),
+            None => self.expectation.text(self.setting_index(setting).unwrap_or(0)),
         }
     }
 
-    fn name_of(&self, setting: &Setting) -> String {
+    fn setting_name(&self, setting: &Setting) -> String {
         match self.loaded.base.sweep.axes[..] {
             [ref only] if only.cases => case_name(self.loaded, setting.number),
             _ => describe(&setting.values),
@@ -228,8 +245,8 @@ impl Entries<'_> {
     }
 
     /// Returns why the expectation does not apply to a setting that its `where` matches.
-    fn why_not_asked(&self, setting: &Setting) -> Option<&'static str> {
-        let Some(index) = self.place(setting) else {
+    fn inapplicable_reason(&self, setting: &Setting) -> Option<&'static str> {
+        let Some(index) = self.setting_index(setting) else {
             return (case_name(self.loaded, setting.number) == BASELINE).then_some("it is about a fault");
         };
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
@@ -245,9 +262,9 @@ impl Entries<'_> {
     }
 
     /// Returns why no command can evaluate the expectation in a setting.
-    fn obstacle(&self, setting: &Setting) -> Option<String> {
-        let Some(index) = self.place(setting) else {
-            return exemption(self.written, &setting.spec).map(|(field, _)| match field {
+    fn unsupported_reason(&self, setting: &Setting) -> Option<String> {
+        let Some(index) = self.setting_index(setting) else {
+            return exemption(self.declared, &setting.spec).map(|(field, _)| match field {
                 "window" => "there is no such window".into(),
                 _ => "no fault there gives it a value".into(),
             });
@@ -256,11 +273,11 @@ impl Entries<'_> {
             Subject::Metric { versus: Some(versus), .. } if versus.settings[index].is_none() => {
                 Some("the setting to compare with is invalid".into())
             }
-            Subject::Metric { .. } => super::doubts::lacks_full_load(self.loaded, self.expectation, setting.number),
+            Subject::Metric { .. } => super::doubts::skip_reason(self.loaded, self.expectation, setting.number),
             Subject::Property { properties, .. } if !properties[index].is_empty() => None,
             Subject::Property { is_all: true, .. } => Some("no property is guaranteed".into()),
             Subject::Property { .. } => {
-                match setting.spec.guarantee(Property::from_name(self.written.property.as_deref()?)?) {
+                match setting.spec.guarantee(Property::from_name(self.declared.property.as_deref()?)?) {
                     Guarantee::CannotHold(reason) => Some(format!("it cannot hold: {reason}")),
                     _ => None,
                 }
@@ -277,21 +294,21 @@ mod tests {
     use crate::scenario::source::Memory;
 
     #[test]
-    fn a_verdict_that_is_missing_for_no_known_reason_is_inconclusive() {
+    fn unexplained_missing_verdict_is_inconclusive() {
         let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "9/s" } ],
             "expect": [ "get.count > 0" ], "sweep": { "axes": { "r": [1, 2, 3] } } }"#;
         let loaded = load(&Memory::new("a.json", text), &[]).unwrap();
         let status = |second: Handling| {
-            let handling = |_, setting| if setting == 1 { second } else { Handling::Judged };
-            let command = Command { handling: &handling, without_steps: None, removed: &[] };
+            let handling = |_, setting| if setting == 1 { second } else { Handling::Evaluated };
+            let command = CommandScope { handling: &handling, steps_skip_reason: None, removed: &[] };
             let checklist = Checklist::new(&loaded, &expectations(&loaded).unwrap(), &command);
             (
                 checklist.status(Status::Passed),
                 checklist.omissions.into_iter().flat_map(|omission| omission.settings).collect::<Vec<_>>(),
             )
         };
-        assert_eq!(status(Handling::Judged), (Status::Passed, vec![]));
-        assert_eq!(status(Handling::Beyond("it is so")), (Status::Passed, vec!["r=2".to_string()]));
+        assert_eq!(status(Handling::Evaluated), (Status::Passed, vec![]));
+        assert_eq!(status(Handling::Unsupported("it is so")), (Status::Passed, vec!["r=2".to_string()]));
         assert_eq!(status(Handling::Missing), (Status::Inconclusive, vec!["r=2".to_string()]));
     }
 }

@@ -1,23 +1,23 @@
 //! Evaluates `"all"`, exempting the properties that a [late write](crate::campaign::runs::late_writes) can violate.
 
-use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
+use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check;
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::{Finding, Judgement, Property, Runs};
 use crate::measure::MetricValue;
 
-pub(super) fn is_all(expectation: &Expectation) -> bool {
+pub(super) fn asserts_all_properties(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Property { is_all: true, .. })
 }
 
 /// Evaluates `"all"` in each of its settings. A property from which a run is exempt counts as held.
-pub(super) fn judge_all(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<Judgement> {
-    check::evaluate(std::slice::from_ref(expectation), &Excused(runs))
+pub(super) fn evaluate_all_properties(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<Judgement> {
+    check::evaluate(std::slice::from_ref(expectation), &RunsWithExemptions(runs))
 }
 
-struct Excused<'a>(&'a dyn RunsWithFacts);
+struct RunsWithExemptions<'a>(&'a dyn RunsWithFacts);
 
-impl Runs for Excused<'_> {
+impl Runs for RunsWithExemptions<'_> {
     fn seeds(&self, setting: u32) -> u32 {
         self.0.seeds(setting)
     }
@@ -28,7 +28,7 @@ impl Runs for Excused<'_> {
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         let finding = self.0.finding(setting, seed, property);
-        let run = JudgedRun { runs: self.0, setting, seed };
-        if finding != Finding::Held && run.late_write().excuses(property) { Finding::Held } else { finding }
+        let run = RunRef { runs: self.0, setting, seed };
+        if finding != Finding::Held && run.late_write().exempts(property) { Finding::Held } else { finding }
     }
 }

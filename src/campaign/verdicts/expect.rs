@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
@@ -43,8 +43,8 @@ fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectati
         settings.iter().map(|setting| value(setting).expect("each setting is at a point of each axis")).collect()
     });
     let subject = match &expectation.property {
-        Some(name) => property(name, expectation, &settings),
-        None => metric(loaded, expectation, &settings)?,
+        Some(name) => resolve_property(name, expectation, &settings),
+        None => resolve_metric(loaded, expectation, &settings)?,
     };
     let numbers = settings.iter().map(|setting| setting.number).collect();
     Ok(Expectation { subject, settings: numbers, points, over: expectation.over, claim: expectation.claim.clone() })
@@ -52,7 +52,7 @@ fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectati
 
 /// Resolves the properties to assert in each setting. `all` asserts those that the configuration guarantees. A named
 /// property is asserted wherever it can hold.
-fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) -> Subject {
+fn resolve_property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) -> Subject {
     let must_break = expectation.must == Some(spec::Must::Break);
     let is_all = name == "all";
     let asserted = |setting: &&Setting| {
@@ -73,7 +73,7 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
 }
 
 /// Returns the properties that these expectations assert for a run.
-pub(crate) fn asserted_in<'a>(
+pub(crate) fn asserted_properties<'a>(
     run: &RunResult,
     expectations: impl IntoIterator<Item = &'a Expectation>,
 ) -> Vec<Property> {
@@ -83,7 +83,7 @@ pub(crate) fn asserted_in<'a>(
         if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
             && let Some(index) = expectation.settings.iter().position(|setting| *setting == run.setting)
         {
-            asserted.extend(properties[index].iter().filter(|property| !(*is_all && late_write.excuses(**property))));
+            asserted.extend(properties[index].iter().filter(|property| !(*is_all && late_write.exempts(**property))));
         }
     }
     asserted
@@ -109,7 +109,7 @@ impl Inspection {
 
 /// Lists the properties checked in a run, in the order of the reference manual, with a reason for each unasserted one.
 pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
-    let asserted = asserted_in(run, expectations);
+    let asserted = asserted_properties(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
     let guarantees = setting.map(|setting| setting.spec.guarantees());
     let mut inspections = Vec::new();
@@ -126,7 +126,11 @@ pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &R
     inspections
 }
 
-fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, InputError> {
+fn resolve_metric(
+    loaded: &Loaded,
+    expectation: &spec::Expectation,
+    settings: &[&Setting],
+) -> Result<Subject, InputError> {
     let resolved = written::resolve(expectation).map_err(|error| InputError::new(format!("{error:?}")))?;
     let Resolved { metric, versus: other, bounds, within } =
         resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
@@ -134,7 +138,7 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
     let narrow = Narrow {
         window: expectation.window.as_ref().map(ToString::to_string),
         client: expectation.client.as_ref().map(ToString::to_string).or(region),
-        nodes: nodes(loaded, expectation.node.as_ref())?,
+        nodes: resolve_nodes(loaded, expectation.node.as_ref())?,
         step: expectation.step.as_ref().map(ToString::to_string),
     };
     let query = Query { metric, narrow };
@@ -149,7 +153,7 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
                 narrow.client = Some(client.to_string());
             }
             if versus.node.is_some() {
-                narrow.nodes = nodes(loaded, versus.node.as_ref())?;
+                narrow.nodes = resolve_nodes(loaded, versus.node.as_ref())?;
             }
             let metric = match other {
                 Some(other) => other,
@@ -169,12 +173,12 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
 }
 
 fn without_ignored_window(mut query: Query) -> Query {
-    query.narrow.window.take_if(|window| written::is_ignored(window, &query.metric));
+    query.narrow.window.take_if(|window| written::is_window_ignored(window, &query.metric));
     query
 }
 
 /// Returns the names of the selected nodes, or the selector's own terms if a name is selected in only some settings.
-fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
+fn resolve_nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
     let Some(selector) = selector else { return Ok(None) };
     let (mut names, mut unselected): (Vec<String>, BTreeSet<String>) = Default::default();
     // Settings may have different nodes. A name that a run does not know selects nothing in that run.
@@ -192,13 +196,13 @@ fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<Stri
         }
     }
     Ok(Some(if names.iter().any(|name| unselected.contains(name)) {
-        selector.0.iter().filter_map(selector_word).collect()
+        selector.0.iter().filter_map(selector_text).collect()
     } else {
         names
     }))
 }
 
-fn selector_word(part: &Select) -> Option<String> {
+fn selector_text(part: &Select) -> Option<String> {
     match part {
         Select::Node(name) => Some(name.to_string()),
         Select::Rack(name) => Some(format!("rack:{name}")),

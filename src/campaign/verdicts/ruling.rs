@@ -41,7 +41,7 @@ impl Decision {
         if self == Decision::NotTested {
             return None;
         }
-        Some(Status::of_verdict(self.verdict()))
+        Some(Status::from_verdict(self.verdict()))
     }
 }
 
@@ -57,11 +57,11 @@ impl From<Verdict> for Decision {
 
 /// The decision on one expectation in one setting.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Ruling {
+pub(crate) struct ExpectationDecision {
     /// A description of the expectation.
     pub text: String,
     pub setting: u32,
     pub decision: Decision,
     /// The explanation shown to users; empty for a plain pass.
-    pub because: String,
+    pub reason: String,
 }

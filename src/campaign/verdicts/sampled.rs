@@ -4,7 +4,7 @@
 //! a count of zero that no guarantee backs.
 
 use crate::campaign::harms::ruled_out_by;
-use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::facts::RunFacts;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
 use crate::kernel::time::Span;
@@ -14,27 +14,27 @@ use crate::scenario::Loaded;
 use crate::scenario::spec::{DistSpec, Spec};
 
 /// The rule of three: if no event was seen, up to three are expected at 95 % confidence.
-const UNSEEN_EVENTS: f64 = 3.0;
+const MAX_UNSEEN_EVENTS: f64 = 3.0;
 
 /// The reason why a sampled run cannot show that a bound is met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Doubt {
+pub(crate) enum SamplingCaveat {
     NoQueues,
     NoneSeen,
-    Rough,
-    Overload,
+    Imprecise,
+    PossibleOverload,
 }
 
 /// The evidence behind a value of one sampled run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
-pub enum Basis {
+pub enum SampleBasis {
     /// Enough events, or a guarantee.
-    Sound,
+    Sufficient,
     /// No evidence: the value depends on queues, which a sampled run does not have.
     NoQueues,
     /// Too few events, or keys with too few writes.
-    Rough,
+    Imprecise,
     /// Only the absence of an event that the configuration allows.
     NoEvent,
     /// The number of simulated operations, none of which failed.
@@ -43,45 +43,48 @@ pub enum Basis {
     LightLoad,
 }
 
-impl Doubt {
+impl SamplingCaveat {
     /// Returns why the sampled runs of one setting cannot show that a bound is met, if they cannot.
-    pub fn about_bound(metric: &Metric, (kind, limit): (BoundKind, f64), runs: &[Basis]) -> Option<Doubt> {
+    pub fn for_bound(metric: &Metric, (kind, limit): (BoundKind, f64), runs: &[SampleBasis]) -> Option<SamplingCaveat> {
         let is_lower = matches!(kind, BoundKind::AtLeast | BoundKind::Above);
         let is_upper = matches!(kind, BoundKind::AtMost | BoundKind::Below);
         // A bound that requires harm is met as soon as a sampled run shows that harm.
         let requires_harm = if metric.is_more_better() { is_upper } else { is_lower };
-        let without_failure = |run: &Basis| if let Basis::NoFailure(count) = run { Some(*count) } else { None };
+        let without_failure =
+            |run: &SampleBasis| if let SampleBasis::NoFailure(count) = run { Some(*count) } else { None };
         match runs.iter().map(without_failure).sum::<Option<f64>>() {
-            _ if runs.contains(&Basis::NoQueues) => Some(Doubt::NoQueues),
+            _ if runs.contains(&SampleBasis::NoQueues) => Some(SamplingCaveat::NoQueues),
             _ if runs.is_empty() || requires_harm => None,
-            _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
-            _ if runs.contains(&Basis::LightLoad) => Some(Doubt::Overload),
+            _ if runs.contains(&SampleBasis::Imprecise) => Some(SamplingCaveat::Imprecise),
+            _ if runs.contains(&SampleBasis::LightLoad) => Some(SamplingCaveat::PossibleOverload),
             // Faults fail the same fraction of sampled operations, so enough of them can confirm a limit below 100 %.
-            Some(operations) if !is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS => Some(Doubt::NoneSeen),
-            None if runs.iter().all(|run| *run == Basis::NoEvent) => Some(Doubt::NoneSeen),
+            Some(operations) if !is_lower || (1.0 - limit) * operations < MAX_UNSEEN_EVENTS => {
+                Some(SamplingCaveat::NoneSeen)
+            }
+            None if runs.iter().all(|run| *run == SampleBasis::NoEvent) => Some(SamplingCaveat::NoneSeen),
             _ => None,
         }
     }
 
     /// Returns the caveat, if any, for named properties that no run violated.
-    pub fn of_properties(spec: &Spec, named: &[Property]) -> Option<Doubt> {
-        if !is_sample(spec) || named.iter().all(|property| spec.guarantees_to(None, *property)) {
+    pub fn for_properties(spec: &Spec, named: &[Property]) -> Option<SamplingCaveat> {
+        if !is_sampled(spec) || named.iter().all(|property| spec.is_guaranteed_for(None, *property)) {
             return None;
         }
-        Some(Doubt::NoneSeen)
+        Some(SamplingCaveat::NoneSeen)
     }
 
-    pub const fn words(self) -> &'static str {
+    pub const fn message(self) -> &'static str {
         match self {
-            Doubt::NoQueues => "a sample does not measure latency or load",
-            Doubt::NoneSeen => "none seen in a sample",
-            Doubt::Overload => "a sample does not show whether the full load is too much",
-            Doubt::Rough => "only a rough number in a sample",
+            SamplingCaveat::NoQueues => "a sample does not measure latency or load",
+            SamplingCaveat::NoneSeen => "none seen in a sample",
+            SamplingCaveat::PossibleOverload => "a sample does not show whether the full load is too much",
+            SamplingCaveat::Imprecise => "only a rough number in a sample",
         }
     }
 
-    pub fn with_advice(self) -> String {
-        format!("{}; `--set sample=null` simulates all operations", self.words())
+    pub fn message_with_advice(self) -> String {
+        format!("{}; `--set sample=null` simulates all operations", self.message())
     }
 }
 
@@ -89,7 +92,7 @@ impl Doubt {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct SampledQuery {
     query: Query,
-    sample: f64,
+    sample_factor: f64,
     is_ruled_out: bool,
     may_overload: bool,
 }
@@ -97,52 +100,54 @@ pub(crate) struct SampledQuery {
 impl SampledQuery {
     /// Returns `None` if the setting runs at full load.
     pub fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
-        if !is_sample(spec) {
+        if !is_sampled(spec) {
             return None;
         }
         let sample_factor = spec.sample?.into();
-        let is_ruled_out = property_of(&query.metric)
-            .is_some_and(|property| spec.guarantees_to(query.narrow.client.as_deref(), property));
+        let is_ruled_out = guaranteeing_property(&query.metric)
+            .is_some_and(|property| spec.is_guaranteed_for(query.narrow.client.as_deref(), property));
         // An automatically sampled drill comes with one at full load, which would reveal an overload.
         let may_overload =
-            doubts_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
-        Some(SampledQuery { query: query.clone(), sample: sample_factor, is_ruled_out, may_overload })
+            caveats_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
+        Some(SampledQuery { query: query.clone(), sample_factor, is_ruled_out, may_overload })
     }
 
     /// Returns the evidence behind a run's value, or `None` if the run had nothing to measure.
-    pub fn basis(&self, run: &dyn Facts) -> Option<Basis> {
+    pub fn basis(&self, run: &dyn RunFacts) -> Option<SampleBasis> {
         let Query { metric, narrow } = &self.query;
         if metric.needs_full_load() {
-            return Some(Basis::NoQueues);
+            return Some(SampleBasis::NoQueues);
         }
         let is_perfect = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
         let no_failure = |count: Metric| {
-            let full_scale_count = run.for_bound(&count, narrow).and_then(MetricValue::number);
-            Basis::NoFailure(full_scale_count.unwrap_or(0.0) / self.sample)
+            let full_scale_count = run.value_for_bound(&count, narrow).and_then(MetricValue::number);
+            SampleBasis::NoFailure(full_scale_count.unwrap_or(0.0) / self.sample_factor)
         };
         Some(match *metric {
-            _ if self.may_overload => Basis::LightLoad,
+            _ if self.may_overload => SampleBasis::LightLoad,
             Metric::Success(op) if is_perfect => no_failure(Metric::Count(op)),
             Metric::MultiGetSuccess if is_perfect => no_failure(Metric::MultiGetCount),
-            _ if is_perfect && self.is_ruled_out => Basis::Sound,
-            _ if is_perfect && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
-            _ if run.is_rough(&self.query) => Basis::Rough,
-            _ => Basis::Sound,
+            _ if is_perfect && self.is_ruled_out => SampleBasis::Sufficient,
+            _ if is_perfect && (metric.counts_sampled_events() || guaranteeing_property(metric).is_some()) => {
+                SampleBasis::NoEvent
+            }
+            _ if run.is_imprecise(&self.query) => SampleBasis::Imprecise,
+            _ => SampleBasis::Sufficient,
         })
     }
 }
 
-pub(crate) fn is_sample(spec: &Spec) -> bool {
+pub(crate) fn is_sampled(spec: &Spec) -> bool {
     spec.sample.is_some_and(|sample| sample > 1)
 }
 
 /// Returns whether a caveat makes a verdict inconclusive. An automatically sampled case, such as a long drill, has no
 /// full-size run to fall back on, so it gets a notice instead.
-pub(crate) fn doubts_affect_verdict(loaded: &Loaded) -> bool {
+pub(crate) fn caveats_affect_verdict(loaded: &Loaded) -> bool {
     !loaded.base.has_cases() || loaded.base.sample.is_some()
 }
 
-fn property_of(metric: &Metric) -> Option<Property> {
+fn guaranteeing_property(metric: &Metric) -> Option<Property> {
     ruled_out_by(if metric.sampling_error() == SamplingError::OfStaleReads { &Metric::StaleReads } else { metric })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::bound_rule::{Clients, bounded};
+use super::bound_rule::{ClientRuns, bounded_query};
 use crate::campaign::runs::facts::RunsWithFacts;
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
@@ -11,12 +11,12 @@ use crate::measure::Metric;
 use crate::scenario::Loaded;
 
 /// Returns the equivalent query for the window `during`, if the bound is on the window of the scenario's only fault.
-pub(super) fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
+pub(super) fn query_including_in_flight(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     let spec = &loaded.base;
     let is_upper = bounds.iter().all(|bound| [BoundKind::Below, BoundKind::AtMost].contains(&bound.kind));
     let counts_harm = matches!(query.metric, Metric::Failures(..) | Metric::Unfinished(_) | Metric::StaleReads);
-    let limits_harm = bounded(expectation).is_some() || (counts_harm && is_upper);
+    let limits_harm = bounded_query(expectation).is_some() || (counts_harm && is_upper);
     if !limits_harm {
         return None;
     }
@@ -43,12 +43,12 @@ pub(crate) fn notices(
 ) -> Vec<Notice> {
     let notice = |(expectation, index): (&Expectation, u32)| {
         let Subject::Metric { query: overall, .. } = &expectation.subject else { return None };
-        let widened_query = &with_those_under_way(loaded, expectation)?;
+        let widened_query = &query_including_in_flight(loaded, expectation)?;
         let held =
             judgements.iter().filter(|judgement| judgement.expectation == index && judgement.verdict == Verdict::Held);
         let held = BTreeSet::from_iter(held.map(|judgement| judgement.setting));
         let mut widened_judgements =
-            Clients { runs, expectation, whole: overall, query: widened_query }.judge().into_iter();
+            ClientRuns { runs, expectation, overall, query: widened_query }.evaluate().into_iter();
         widened_judgements
             .find(|judgement| judgement.verdict == Verdict::Broken && held.contains(&judgement.setting))?;
         let metric = &overall.metric;

@@ -4,51 +4,51 @@
 //! scenario field `untested` decides, and the reason says that nothing was tested.
 
 use super::ruling::Decision;
-use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
+use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::opportunities::{Opportunities, UntestedReason};
 use crate::check::{Judgement, Property, Verdict};
 use crate::scenario::Loaded;
 use crate::scenario::spec::UntestedVerdict;
 
-pub(crate) fn names_a_property(expectation: &Expectation) -> bool {
+pub(crate) fn is_named_property(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. })
 }
 
 /// Returns the property that an expectation names, if it applies to this setting.
-pub(crate) fn property_in(expectation: &Expectation, setting: u32) -> Option<Property> {
+pub(crate) fn named_property(expectation: &Expectation, setting: u32) -> Option<Property> {
     let Subject::Property { properties, .. } = &expectation.subject else { return None };
-    let index = names_a_property(expectation).then(|| expectation.settings.binary_search(&setting).ok())??;
+    let index = is_named_property(expectation).then(|| expectation.settings.binary_search(&setting).ok())??;
     properties[index].first().copied()
 }
 
 /// Returns the union of the opportunities that a setting's runs had to violate properties.
 pub(crate) fn opportunities(runs: &dyn RunsWithFacts, setting: u32) -> Opportunities {
-    let per_run = (0..runs.seeds(setting)).map(|seed| JudgedRun { runs, setting, seed }.opportunities());
+    let per_run = (0..runs.seeds(setting)).map(|seed| RunRef { runs, setting, seed }.opportunities());
     per_run.fold(Opportunities::default(), Opportunities::union)
 }
 
 /// Checks judgements against the opportunities that each setting's runs had to violate their properties.
-pub(crate) struct Tested<'a> {
+pub(crate) struct OpportunityCheck<'a> {
     pub expectations: &'a [Expectation],
-    pub of_setting: &'a dyn Fn(u32) -> Opportunities,
+    pub opportunities: &'a dyn Fn(u32) -> Opportunities,
 }
 
-impl Tested<'_> {
+impl OpportunityCheck<'_> {
     /// Returns why the property of a passing judgement was not tested, or `None` if it was.
-    fn gap(&self, judgement: &Judgement) -> Option<UntestedReason> {
+    fn untested_reason(&self, judgement: &Judgement) -> Option<UntestedReason> {
         let expectation = self.expectations.get(judgement.expectation as usize);
         if judgement.verdict != Verdict::Held {
             return None;
         }
-        let property = property_in(expectation?, judgement.setting)?;
-        (self.of_setting)(judgement.setting).untested_reason(property)
+        let property = named_property(expectation?, judgement.setting)?;
+        (self.opportunities)(judgement.setting).untested_reason(property)
     }
 
     /// Sets the verdict and reason of each judgement whose property was not tested.
-    pub fn qualify(&self, loaded: &Loaded, judgements: &mut [Judgement]) {
+    pub fn apply(&self, loaded: &Loaded, judgements: &mut [Judgement]) {
         for judgement in judgements {
-            let Some(untested) = self.gap(judgement) else { continue };
+            let Some(untested) = self.untested_reason(judgement) else { continue };
             let (verdict, cause) = match loaded.settings[judgement.setting as usize].spec.untested {
                 _ if untested.is_due_to_failures => (Verdict::NotJudged, ", since the operations failed"),
                 UntestedVerdict::Inconclusive => (Verdict::NotJudged, ""),
@@ -61,6 +61,6 @@ impl Tested<'_> {
 
     /// Returns the decision for a judgement that has been through [`Self::apply`].
     pub fn decision(&self, judgement: &Judgement) -> Decision {
-        self.gap(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
+        self.untested_reason(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
     }
 }

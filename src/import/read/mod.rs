@@ -16,7 +16,7 @@ use schema::Statement;
 use settings::Settings;
 
 use crate::scenario::files::nodetool::{self, Histograms};
-use crate::scenario::files::paste::{Paste, Role, SourceLine};
+use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
@@ -24,13 +24,13 @@ pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keysp
                            status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator; \
                            workload files of YCSB";
 
-const CONFIGURATIONS_MAX: usize = 256;
+const MAX_CONFIGURATIONS: usize = 256;
 
 /// The maximum number of unused lines to inspect per file. Further ones count as not understood.
-const SEARCHED_MAX: usize = 100_000;
+const MAX_INSPECTED_LINES: usize = 100_000;
 
 /// The maximum number of lines per file to list as not understood.
-const UNREAD_MAX: usize = 1_000;
+const MAX_UNRECOGNISED_LINES: usize = 1_000;
 
 /// The parsed contents of the imported files, in the order of the files.
 #[derive(Clone, Debug, Default)]
@@ -46,17 +46,17 @@ pub struct Contents {
     /// The tables of `nodetool tablehistograms` and `proxyhistograms`.
     pub histograms: Vec<Histograms>,
     /// The nodes that manifests declare, with one table per data centre.
-    pub declared: Vec<NodeTable>,
+    pub manifest_nodes: Vec<NodeTable>,
     /// The properties of YCSB workloads.
     pub workload: Vec<ycsb::Property>,
     /// The release that a manifest declares.
     pub version: Option<(String, SourceLine)>,
     /// Items that were understood but not used, each with its subject, the reason and its location.
-    pub left_out: Vec<(&'static str, &'static str, SourceLine)>,
+    pub not_simulated: Vec<(&'static str, &'static str, SourceLine)>,
     /// Lines that seem to affect the model but were not understood.
-    pub unread: Vec<SourceLine>,
+    pub unrecognised_lines: Vec<SourceLine>,
     /// The files in which nothing was recognised.
-    pub skipped: Vec<String>,
+    pub skipped_files: Vec<String>,
 }
 
 impl Contents {
@@ -64,8 +64,8 @@ impl Contents {
     ///
     /// # Errors
     /// Returns an error if something in the file is malformed.
-    pub fn add(&mut self, file: &str, text: &str) -> Result<(), InputError> {
-        let previous_count = self.count();
+    pub fn add_file(&mut self, file: &str, text: &str) -> Result<(), InputError> {
+        let previous_count = self.item_count();
         // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
         let mut paste = Paste::new(file, text)?;
         manifests::read(&mut paste, self)?;
@@ -76,34 +76,35 @@ impl Contents {
         self.statements.extend(schema::read(&mut paste)?);
         self.workload.extend(ycsb::read(&mut paste));
         settings::read(&mut paste, self)?;
-        if self.count() == previous_count {
-            self.skipped.push(file.into());
+        if self.item_count() == previous_count {
+            self.skipped_files.push(file.into());
             return Ok(());
         }
-        let unused = (0..paste.lines.len()).filter(|line_index| paste.lines[*line_index].role != Role::Used);
+        let unused = (0..paste.lines.len()).filter(|line_index| paste.lines[*line_index].kind != LineKind::Used);
         let unread = unused.enumerate().filter(|(position, line_index)| {
-            *position >= SEARCHED_MAX || may_affect_model(&paste.lines[*line_index].text)
+            *position >= MAX_INSPECTED_LINES || may_affect_model(&paste.lines[*line_index].text)
         });
-        self.unread.extend(unread.take(UNREAD_MAX).map(|(_, index)| paste.place(index)));
-        if self.settings.len() > CONFIGURATIONS_MAX {
-            let reason = format!("more than {CONFIGURATIONS_MAX} configuration files");
+        self.unrecognised_lines.extend(unread.take(MAX_UNRECOGNISED_LINES).map(|(_, index)| paste.location(index)));
+        if self.settings.len() > MAX_CONFIGURATIONS {
+            let reason = format!("more than {MAX_CONFIGURATIONS} configuration files");
             return Err(InputError::new(reason).in_file(file).hint("that of one node is enough"));
         }
         Ok(())
     }
 
     /// Fails if none of the files was recognised.
-    pub fn check(&self) -> Result<(), InputError> {
-        let Some(file) = self.skipped.first() else { return Ok(()) };
-        if self.count() != 0 {
+    pub fn ensure_recognised(&self) -> Result<(), InputError> {
+        let Some(file) = self.skipped_files.first() else { return Ok(()) };
+        if self.item_count() != 0 {
             return Ok(());
         }
-        let reason = if self.skipped.len() == 1 { "nothing in it" } else { "nothing in it or in the other files" };
+        let reason =
+            if self.skipped_files.len() == 1 { "nothing in it" } else { "nothing in it or in the other files" };
         Err(InputError::new(format!("{reason} is recognised")).in_file(file).hint(format!("import reads {FORMATS}")))
     }
 
-    fn count(&self) -> usize {
-        let tables = self.status.len() + self.ring.len() + self.declared.len() + self.histograms.len();
+    fn item_count(&self) -> usize {
+        let tables = self.status.len() + self.ring.len() + self.manifest_nodes.len() + self.histograms.len();
         self.settings.len() + self.statements.len() + self.workload.len() + tables
     }
 }
@@ -122,7 +123,7 @@ fn may_affect_model(line: &str) -> bool {
         "create table",
     ];
     let words = || lower.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| word.len() > 8).take(20);
-    let is_percentile = lower.split_whitespace().count() > 2 && nodetool::is_row(&lower)
+    let is_percentile = lower.split_whitespace().count() > 2 && nodetool::is_numeric_row(&lower)
         || line.contains("Percentile") && line.contains("Read Latency");
     let is_data_centre = lower.split_once(':').is_some_and(|(key, _)| {
         key.len() < 20 && (key.contains("datacenter") || strsim::osa_distance(key, "datacenter") <= 1)

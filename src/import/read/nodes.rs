@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::scenario::files::nodetool::number;
-use crate::scenario::files::paste::{Paste, Role, SourceLine};
+use crate::scenario::files::nodetool::parse_localized_number;
+use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::parse_unambiguous_count;
 
@@ -59,7 +59,7 @@ pub struct NodeRow {
 #[derive(Clone, Debug)]
 pub struct NodeTable {
     /// The location of the header line.
-    pub place: SourceLine,
+    pub location: SourceLine,
     /// Whether the header says `Owns (effective)`, so that shares count all replicas.
     pub is_effective: bool,
     /// Whether rows were elided with dots.
@@ -100,37 +100,37 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     let mut stray = None;
     for index in 0..paste.lines.len() {
         let line = &paste.lines[index];
-        let words = words(&line.text);
+        let words = split_words(&line.text);
         let open = if is_open { tables.last_mut() } else { None };
         let not_a_row = |index: usize| {
-            paste.place(index).error("not a row of this table of nodes").hint("correct or remove the line")
+            paste.location(index).error("not a row of this table of nodes").hint("correct or remove the line")
         };
-        if line.role != Role::Unused {
+        if line.kind != LineKind::Unused {
             if is_open && stray.is_none() && resembles_row(&words) {
                 return Err(not_a_row(index));
             }
             is_open = false;
             data_centre.clear();
             continue;
-        } else if let Some(name) = heading(&line.text) {
-            data_centre = before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" ");
+        } else if let Some(name) = data_centre_heading(&line.text) {
+            data_centre = strip_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" ");
             is_open = false;
-        } else if let Some(columns) = header(&words) {
-            let location = paste.place(index);
+        } else if let Some(columns) = parse_header(&words) {
+            let location = paste.location(index);
             let is_effective = line.text.to_lowercase().contains("effective");
-            let table = NodeTable { place: location, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
+            let table = NodeTable { location, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
             tables.push((columns, table));
             is_open = true;
             stray = None;
         } else if let Some((columns, table)) = open {
             match words[..] {
                 ["..." | "…" | "[...]" | "(...)" | "."] => table.has_gap = true,
-                [word] if table.rows.is_empty() && token(word).is_some() => table.last_token = token(word),
+                [word] if table.rows.is_empty() && parse_token(word).is_some() => table.last_token = parse_token(word),
                 _ if is_row(&words, columns) => {
                     stray.map_or(Ok(()), |stray| Err(not_a_row(stray)))?;
                     let row = NodeRow { line: index + 1, data_centre: data_centre.clone(), ..NodeRow::default() };
-                    let row = parse(row, &line.text, &words, columns);
-                    table.rows.push(row.map_err(|error| paste.place(index).locate(error))?);
+                    let row = parse_row(row, &line.text, &words, columns);
+                    table.rows.push(row.map_err(|error| paste.location(index).locate(error))?);
                 }
                 _ if stray.is_none() && resembles_row(&words) => return Err(not_a_row(index)),
                 _ => {
@@ -138,15 +138,15 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
                     continue;
                 }
             }
-        } else if let Some(command) = command_of_row(&words) {
+        } else if let Some(command) = command_for_row(&words) {
             let reason = format!("a row of nodetool {command} without its header");
-            return Err(paste.place(index).error(reason).hint("paste all of it"));
+            return Err(paste.location(index).error(reason).hint("paste all of it"));
         } else {
             continue;
         }
-        paste.lines[index].role = Role::Used;
+        paste.lines[index].kind = LineKind::Used;
     }
-    tables.iter().try_for_each(|(_, table)| check(table))?;
+    tables.iter().try_for_each(|(_, table)| validate_table(table))?;
     let (status, ring): (Vec<_>, Vec<_>) =
         tables.into_iter().partition(|(columns, _)| columns.contains(&Column::Letters));
     let [status, ring] = [status, ring].map(|tables| tables.into_iter().map(|(_, table)| table).collect());
@@ -154,15 +154,15 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
 }
 
 /// Returns the text after `Datacenter:`. Rows are recognised after any prefix, so their heading must be too.
-fn heading(line: &str) -> Option<&str> {
+fn data_centre_heading(line: &str) -> Option<&str> {
     let (before, name) = line.split_once("Datacenter:")?;
     let is_comment = before.trim_start().starts_with('#');
     if before.chars().next_back().is_none_or(char::is_whitespace) && !is_comment { Some(name) } else { None }
 }
 
 /// Returns the `nodetool` command that prints rows like this line.
-fn command_of_row(words: &[&str]) -> Option<&'static str> {
-    match words.iter().position(|word| letters(word).is_some()) {
+fn command_for_row(words: &[&str]) -> Option<&'static str> {
+    match words.iter().position(|word| parse_status_letters(word).is_some()) {
         Some(0) if words.len() > 4 => Some("status"),
         _ if !resembles_row(words) => None,
         Some(_) => Some("status"),
@@ -171,13 +171,14 @@ fn command_of_row(words: &[&str]) -> Option<&'static str> {
 }
 
 /// Rejects a table without rows, and a rack name that may be truncated or contain a remark.
-fn check(table: &NodeTable) -> Result<(), InputError> {
+fn validate_table(table: &NodeTable) -> Result<(), InputError> {
     if table.rows.is_empty() {
-        return Err(table.place.error("no rows of nodes follow this header"));
+        return Err(table.location.error("no rows of nodes follow this header"));
     }
     let racks: BTreeSet<&str> = table.rows.iter().map(|row| row.rack.as_str()).collect();
     for NodeRow { line, rack, .. } in &table.rows {
-        let rack_error = |reason: &str| SourceLine { line: *line, ..table.place.clone() }.error(reason).field("Rack");
+        let rack_error =
+            |reason: &str| SourceLine { line: *line, ..table.location.clone() }.error(reason).field("Rack");
         if rack.is_empty() && racks.len() > 1 {
             return Err(rack_error("is missing").hint("is the row cut or wrapped?"));
         } else if rack.contains(' ') && racks.iter().any(|other| !other.contains(' ')) {
@@ -191,7 +192,7 @@ fn check(table: &NodeTable) -> Result<(), InputError> {
 fn resembles_row(words: &[&str]) -> bool {
     let matchers: [fn(&str) -> bool; 4] = [
         |word| word.contains(char::is_numeric) && word.matches(['.', ':']).count() > 1,
-        |word| bytes(word).is_some(),
+        |word| unit_bytes(word).is_some(),
         |word| word == "?" || word.ends_with('%'),
         |word| word.len() == 36 && word.matches('-').count() == 4,
     ];
@@ -199,7 +200,7 @@ fn resembles_row(words: &[&str]) -> bool {
 }
 
 /// Returns the number of bytes in a unit of `Load`. Older releases write KB for 1,024 bytes.
-fn bytes(unit: &str) -> Option<f64> {
+fn unit_bytes(unit: &str) -> Option<f64> {
     let prefix = if unit == "bytes" { "" } else { unit.strip_suffix('B')?.trim_end_matches('i') };
     ["", "K", "M", "G", "T", "P"]
         .iter()
@@ -208,9 +209,10 @@ fn bytes(unit: &str) -> Option<f64> {
 }
 
 /// Splits a line into words. `ring` prints no space between a long rack name and the status.
-fn words(line: &str) -> Vec<&str> {
+fn split_words(line: &str) -> Vec<&str> {
     let mut words: Vec<&str> = line.split_whitespace().collect();
-    if let Some(index) = words.iter().position(|word| state(word).is_some()).and_then(|index| index.checked_sub(1))
+    if let Some(index) =
+        words.iter().position(|word| parse_state(word).is_some()).and_then(|index| index.checked_sub(1))
         && let Some(rack) = ["Up", "Down"].iter().find_map(|status| words[index].strip_suffix(status))
         && !rack.is_empty()
     {
@@ -220,11 +222,11 @@ fn words(line: &str) -> Vec<&str> {
     words
 }
 
-fn header(words: &[&str]) -> Option<Vec<Column>> {
+fn parse_header(words: &[&str]) -> Option<Vec<Column>> {
     if !words.contains(&"Address") || words[0].starts_with('#') {
         return None;
     }
-    let mut columns: Vec<Column> = words.iter().filter_map(column_of).collect();
+    let mut columns: Vec<Column> = words.iter().filter_map(parse_column).collect();
     let has = |wanted: Column| columns.contains(&wanted);
     if has(Column::State) && has(Column::Token) {
         return Some(columns);
@@ -238,7 +240,7 @@ fn header(words: &[&str]) -> Option<Vec<Column>> {
 }
 
 /// Returns the column that a header word begins, or `None` if the word continues the previous one.
-fn column_of(word: &&str) -> Option<Column> {
+fn parse_column(word: &&str) -> Option<Column> {
     match *word {
         "--" | "-" => Some(Column::Letters),
         "Address" => Some(Column::Address),
@@ -258,24 +260,24 @@ fn column_of(word: &&str) -> Option<Column> {
 
 fn is_row(words: &[&str], columns: &[Column]) -> bool {
     match columns.iter().position(|column| *column == Column::Letters) {
-        Some(0) => words.first().is_some_and(|word| letters(word).is_some()),
-        Some(_) => words.iter().any(|word| letters(word).is_some()),
+        Some(0) => words.first().is_some_and(|word| parse_status_letters(word).is_some()),
+        Some(_) => words.iter().any(|word| parse_status_letters(word).is_some()),
         None => {
             words.iter().any(|word| ["Up", "Down", "?"].contains(word))
-                && words.iter().any(|word| state(word).is_some())
+                && words.iter().any(|word| parse_state(word).is_some())
         }
     }
 }
 
 /// Parses a row. A rack name may have any number of words, so the columns before it are read from the left and those
 /// after it from the right.
-fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
+fn parse_row(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
     let mut words: VecDeque<&str> = words.iter().copied().filter(|word| *word != "%").collect();
     let rack = columns.iter().position(|column| *column == Column::Rack).unwrap_or(columns.len());
     let from_left = columns[..rack].iter().map(|column| (*column, true));
     let from_right = columns[rack..].iter().skip(1).rev().map(|column| (*column, false));
     for (column, is_left) in from_left.chain(from_right) {
-        take(&mut row, column, &mut words, is_left).ok_or_else(|| {
+        parse_cell(&mut row, column, &mut words, is_left).ok_or_else(|| {
             let allowed = match column {
                 Column::Token => "an integer; only Murmur3Partitioner and RandomPartitioner are read",
                 Column::Tokens => "a count",
@@ -294,7 +296,7 @@ fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Re
     }
     if rack < columns.len() {
         let words = Vec::from(words);
-        let name = before_remark(line, &words);
+        let name = strip_remark(line, &words);
         row.rack = name.join(" ");
         row.has_remark = name.len() < words.len();
     }
@@ -302,7 +304,7 @@ fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Re
 }
 
 /// Returns the words of a name without a trailing remark. A remark begins with punctuation or follows a wide gap.
-fn before_remark<'a>(line: &str, words: &'a [&'a str]) -> &'a [&'a str] {
+fn strip_remark<'a>(line: &str, words: &'a [&'a str]) -> &'a [&'a str] {
     let is_remark = |index: &usize| {
         words[*index].starts_with(['<', '(', '[', '#', '*', '-', '/', '=', '!', '←'])
             || !line.contains(&format!("{} {}", words[index - 1], words[*index]))
@@ -311,16 +313,16 @@ fn before_remark<'a>(line: &str, words: &'a [&'a str]) -> &'a [&'a str] {
 }
 
 /// Moves the words of one cell into the row.
-fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: bool) -> Option<()> {
+fn parse_cell(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: bool) -> Option<()> {
     let is_last = words.len() == 1;
     let mut next = || if is_left { words.pop_front() } else { words.pop_back() };
     let word = next()?;
     match column {
-        Column::Letters => (row.is_down, row.state) = letters(word)?,
+        Column::Letters => (row.is_down, row.state) = parse_status_letters(word)?,
         Column::Address => row.address = word.into(),
         Column::DataCentre => row.data_centre = word.into(),
         Column::Status => row.is_down = ["Up", "Down", "?"].contains(&word).then_some(word == "Down")?,
-        Column::State => row.state = state(word)?,
+        Column::State => row.state = parse_state(word)?,
         Column::Load | Column::Tokens | Column::Owns if word == "?" => {}
         Column::Load => {
             let (amount, unit) = match word.find(char::is_alphabetic) {
@@ -328,13 +330,15 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
                 _ if is_left => (word, next()?),
                 _ => (next()?, word),
             };
-            row.load = Some(number(amount).filter(|amount| (0.0..1e6).contains(amount))? * bytes(unit)?);
+            row.load =
+                Some(parse_localized_number(amount).filter(|amount| (0.0..1e6).contains(amount))? * unit_bytes(unit)?);
         }
         Column::Tokens => row.token_count = Some(parse_unambiguous_count(word)?),
         Column::Owns => {
-            row.owns = Some(number(word.trim_end_matches('%')).filter(|share| (0.0..=100.0).contains(share))?)
+            row.owns =
+                Some(parse_localized_number(word.trim_end_matches('%')).filter(|share| (0.0..=100.0).contains(share))?)
         }
-        Column::Token => row.token = Some(token(word)?),
+        Column::Token => row.token = Some(parse_token(word)?),
         // The host id was redacted before the text was shared, so this word is the rack.
         Column::HostId if is_last && word.len() < 32 => words.push_front(word),
         Column::HostId | Column::Rack | Column::Unknown => {}
@@ -343,7 +347,7 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
 }
 
 /// Parses the two status letters, such as `UN`, into whether the node is down and its state.
-fn letters(word: &str) -> Option<(bool, State)> {
+fn parse_status_letters(word: &str) -> Option<(bool, State)> {
     let (status, letter) = word.split_at_checked(1)?;
     if word.len() != 2 {
         return None;
@@ -352,11 +356,11 @@ fn letters(word: &str) -> Option<(bool, State)> {
     "UDX?".contains(status).then_some(("DX".contains(status), *state))
 }
 
-fn state(word: &str) -> Option<State> {
+fn parse_state(word: &str) -> Option<State> {
     STATES.iter().find(|(name, _)| *name == word).map(|(_, state)| *state)
 }
 
-fn token(word: &str) -> Option<i128> {
+fn parse_token(word: &str) -> Option<i128> {
     // The greatest token of RandomPartitioner overflows `i128`. The next smaller token owns practically the same range.
     let greatest = || word.parse::<u128>().ok().filter(|token| *token == 1 << 127).map(|_| i128::MAX);
     word.parse().ok().filter(|token| *token >= i128::from(i64::MIN)).or_else(greatest)

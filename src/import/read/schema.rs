@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::files::paste::{Paste, Role, SourceLine};
+use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The target of a statement.
@@ -38,7 +38,7 @@ pub enum Verb {
 #[derive(Clone, Debug)]
 pub struct Statement {
     /// The location of the statement's first line.
-    pub place: SourceLine,
+    pub location: SourceLine,
     pub verb: Verb,
     pub object: Object,
     /// Whether a column is a counter.
@@ -53,7 +53,7 @@ enum Token {
     Word(String),
     /// A string literal, or a name in double quotes.
     Quoted(String),
-    Sign(char),
+    Symbol(char),
 }
 
 type NamedOption = (String, (SourceLine, OptionValue));
@@ -67,16 +67,17 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, InputError> 
     let mut index = 0;
     while index < paste.lines.len() {
         let line = &paste.lines[index];
-        if line.role != Role::Unused || !(begins_statement(&line.text) || line.text.trim_start().starts_with("/*")) {
+        if line.kind != LineKind::Unused || !(begins_statement(&line.text) || line.text.trim_start().starts_with("/*"))
+        {
             index += 1;
             continue;
         }
-        let (statement_tokens, end) = tokens(paste, index)?;
+        let (statement_tokens, end) = tokenize(paste, index)?;
         for line in &mut paste.lines[index..end] {
-            line.role = Role::Used;
+            line.kind = LineKind::Used;
         }
-        for tokens in statement_tokens.split(|(token, _)| *token == Token::Sign(';')) {
-            statements.extend(Parser { paste, tokens }.statement(&mut current_keyspace)?);
+        for tokens in statement_tokens.split(|(token, _)| *token == Token::Symbol(';')) {
+            statements.extend(Parser { paste, tokens }.parse_statement(&mut current_keyspace)?);
         }
         index = end;
     }
@@ -101,7 +102,7 @@ fn is_yaml_key(line: &str) -> bool {
 }
 
 /// Splits lines into tokens, up to a line that ends a statement. Returns them with the index of the next line.
-fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError> {
+fn tokenize(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError> {
     let mut lexer = Lexer::default();
     let mut index = first;
     let is_in_yaml = paste.lines[..first]
@@ -111,11 +112,11 @@ fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError
         .is_some_and(|line| is_yaml_key(&line.text));
     while let Some(line) = paste.lines.get(index) {
         let is_open = lexer.closer.is_some();
-        let has_ended = !is_open && lexer.tokens.last().is_none_or(|(token, _)| *token == Token::Sign(';'));
+        let has_ended = !is_open && lexer.tokens.last().is_none_or(|(token, _)| *token == Token::Symbol(';'));
         // The last semicolon is often lost in copying.
         if index > first
             && (has_ended
-                || line.role != Role::Unused
+                || line.kind != LineKind::Unused
                 || !is_open
                     && (begins_statement(&line.text)
                         || is_in_yaml && (is_yaml_key(&line.text) || line.text.starts_with('#'))))
@@ -123,12 +124,12 @@ fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError
             break;
         }
         // cqlsh prints dots before the continuation lines of a statement.
-        lexer.add(line.text.trim_start().strip_prefix("...").unwrap_or(&line.text), index);
+        lexer.push_line(line.text.trim_start().strip_prefix("...").unwrap_or(&line.text), index);
         index += 1;
     }
     match lexer.closer {
         Some(closer) => {
-            Err(paste.place(lexer.opened_at).error(format!("a text or comment is not closed with {closer}")))
+            Err(paste.location(lexer.opened_at).error(format!("a text or comment is not closed with {closer}")))
         }
         None => Ok((lexer.tokens, index)),
     }
@@ -144,7 +145,7 @@ struct Lexer {
 }
 
 impl Lexer {
-    fn add(&mut self, mut rest: &str, index: usize) {
+    fn push_line(&mut self, mut rest: &str, index: usize) {
         const PAIRS: [(&str, &str); 4] = [("'", "'"), ("\"", "\""), ("$$", "$$"), ("/*", "*/")];
         while let Some(first) = rest.chars().next() {
             if let Some(closer) = self.closer {
@@ -175,7 +176,7 @@ impl Lexer {
                 rest = after;
             } else {
                 if !first.is_whitespace() {
-                    self.tokens.push((Token::Sign(first), index));
+                    self.tokens.push((Token::Symbol(first), index));
                 }
                 rest = &rest[first.len_utf8()..];
             }
@@ -189,51 +190,55 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn statement(mut self, current_keyspace: &mut String) -> Result<Option<Statement>, InputError> {
+    fn parse_statement(mut self, current_keyspace: &mut String) -> Result<Option<Statement>, InputError> {
         let Some((_, first)) = self.tokens.first() else { return Ok(None) };
-        let location = self.paste.place(*first);
-        if self.skip("use") {
-            *current_keyspace = self.value().unwrap_or_default();
+        let location = self.paste.location(*first);
+        if self.eat_keyword("use") {
+            *current_keyspace = self.parse_value().unwrap_or_default();
             return Ok(None);
         }
         let verbs = [("create", Verb::Create), ("alter", Verb::Alter), ("drop", Verb::Drop)];
-        let Some((_, mut verb)) = verbs.into_iter().find(|(word, _)| self.skip(word)) else { return Ok(None) };
-        let is_keyspace = self.skip("keyspace") || self.skip("schema");
-        if !is_keyspace && !self.skip("table") && !self.skip("columnfamily") {
+        let Some((_, mut verb)) = verbs.into_iter().find(|(word, _)| self.eat_keyword(word)) else { return Ok(None) };
+        let is_keyspace = self.eat_keyword("keyspace") || self.eat_keyword("schema");
+        if !is_keyspace && !self.eat_keyword("table") && !self.eat_keyword("columnfamily") {
             return Ok(None);
         }
-        if self.skip("if") {
-            verb = if self.skip("not") { Verb::CreateIfNotExists } else { verb };
-            self.skip("exists");
+        if self.eat_keyword("if") {
+            verb = if self.eat_keyword("not") { Verb::CreateIfNotExists } else { verb };
+            self.eat_keyword("exists");
         }
-        let mut name = || self.value().ok_or_else(|| location.error("a name is missing"));
+        let mut name = || self.parse_value().ok_or_else(|| location.error("a name is missing"));
         let first_name = name()?;
         let object = if is_keyspace {
             Object::Keyspace(first_name)
-        } else if self.skip_sign('.') {
-            Object::Table { keyspace: first_name, name: self.value().unwrap_or_default() }
+        } else if self.eat_symbol('.') {
+            Object::Table { keyspace: first_name, name: self.parse_value().unwrap_or_default() }
         } else {
             Object::Table { keyspace: current_keyspace.clone(), name: first_name }
         };
-        let has_counter = self.columns().ok_or_else(|| location.error("the list of columns is not closed"))?;
+        let has_counter = self.skip_columns().ok_or_else(|| location.error("the list of columns is not closed"))?;
         let mut options = BTreeMap::new();
-        let mut has_more = self.skip("with");
+        let mut has_more = self.eat_keyword("with");
         while has_more {
-            options.extend(self.option(&location)?);
-            has_more = self.skip("and");
+            options.extend(self.parse_option(&location)?);
+            has_more = self.eat_keyword("and");
         }
         // Prose may follow a statement that has lost its semicolon.
         if let Some((_, index)) = self.tokens.first()
-            && self.tokens.iter().any(|token| token.0 == Token::Sign('='))
+            && self.tokens.iter().any(|token| token.0 == Token::Symbol('='))
         {
-            return Err(self.paste.place(*index).error("an option is not understood").hint("is WITH or AND missing?"));
+            return Err(self
+                .paste
+                .location(*index)
+                .error("an option is not understood")
+                .hint("is WITH or AND missing?"));
         }
-        Ok(Some(Statement { place: location, verb, object, has_counter, options }))
+        Ok(Some(Statement { location, verb, object, has_counter, options }))
     }
 
     /// Skips the columns, if there are any. Returns whether one is a counter, or `None` if the list has no end.
-    fn columns(&mut self) -> Option<bool> {
-        if !self.skip_sign('(') {
+    fn skip_columns(&mut self) -> Option<bool> {
+        if !self.eat_symbol('(') {
             return Some(false);
         }
         let mut depth = 1;
@@ -242,33 +247,36 @@ impl Parser<'_> {
             // The type follows the name, and a column may be called `counter`.
             has_counter |= matches!(self.tokens, [(Token::Word(_) | Token::Quoted(_), _), (Token::Word(kind), _), ..] if kind == "counter");
             let ((token, _), rest) = self.tokens.split_first()?;
-            depth += i32::from(*token == Token::Sign('(')) - i32::from(*token == Token::Sign(')'));
+            depth += i32::from(*token == Token::Symbol('(')) - i32::from(*token == Token::Symbol(')'));
             self.tokens = rest;
         }
         Some(has_counter)
     }
 
     /// Parses one option. Returns `None` for a clause without a value, such as `CLUSTERING ORDER BY (…)`.
-    fn option(&mut self, statement: &SourceLine) -> Result<Option<NamedOption>, InputError> {
-        let [(Token::Word(name), index), (Token::Sign('='), _), rest @ ..] = self.tokens else {
+    fn parse_option(&mut self, statement: &SourceLine) -> Result<Option<NamedOption>, InputError> {
+        let [(Token::Word(name), index), (Token::Symbol('='), _), rest @ ..] = self.tokens else {
             if self.tokens.is_empty() {
                 return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));
             }
-            let location = self.paste.place(self.tokens[0].1);
-            if !self.skip("clustering") && !self.skip("compact") {
+            let location = self.paste.location(self.tokens[0].1);
+            if !self.eat_keyword("clustering") && !self.eat_keyword("compact") {
                 return Err(location.error("an option is not understood").allowed("name = value"));
             }
             // The clause also ends at `=`, so that a missing AND is reported.
             let is_end =
-                |token: &Token| matches!(token, Token::Word(word) if word == "and") || *token == Token::Sign('=');
+                |token: &Token| matches!(token, Token::Word(word) if word == "and") || *token == Token::Symbol('=');
             let end = self.tokens.iter().position(|(token, _)| is_end(token));
             self.tokens = &self.tokens[end.unwrap_or(self.tokens.len())..];
             return Ok(None);
         };
         self.tokens = rest;
-        let location = self.paste.place(*index);
-        let value =
-            if self.skip_sign('{') { self.map().map(OptionValue::Map) } else { self.value().map(OptionValue::Plain) };
+        let location = self.paste.location(*index);
+        let value = if self.eat_symbol('{') {
+            self.parse_map().map(OptionValue::Map)
+        } else {
+            self.parse_value().map(OptionValue::Plain)
+        };
         match value {
             Some(value) => Ok(Some((name.clone(), (location, value)))),
             None => {
@@ -277,41 +285,42 @@ impl Parser<'_> {
         }
     }
 
-    fn map(&mut self) -> Option<Vec<(String, String)>> {
+    fn parse_map(&mut self) -> Option<Vec<(String, String)>> {
         let mut entries = Vec::new();
-        while !self.skip_sign('}') {
-            let key = self.value()?;
-            if !self.skip_sign(':') {
+        while !self.eat_symbol('}') {
+            let key = self.parse_value()?;
+            if !self.eat_symbol(':') {
                 return None;
             }
             // ScyllaDB accepts a list of racks in place of a replication factor.
-            let value = if self.skip_sign('[') {
-                let racks = Vec::from_iter(std::iter::from_fn(|| self.value().inspect(|_| _ = self.skip_sign(','))));
-                self.skip_sign(']').then(|| format!("[{}]", racks.join(",")))?
+            let value = if self.eat_symbol('[') {
+                let racks =
+                    Vec::from_iter(std::iter::from_fn(|| self.parse_value().inspect(|_| _ = self.eat_symbol(','))));
+                self.eat_symbol(']').then(|| format!("[{}]", racks.join(",")))?
             } else {
-                self.value()?
+                self.parse_value()?
             };
             entries.push((key, value));
-            self.skip_sign(',');
+            self.eat_symbol(',');
         }
         Some(entries)
     }
 
-    fn value(&mut self) -> Option<String> {
+    fn parse_value(&mut self) -> Option<String> {
         let [(Token::Word(text) | Token::Quoted(text), _), rest @ ..] = self.tokens else { return None };
         self.tokens = rest;
         Some(text.clone())
     }
 
-    fn skip(&mut self, word: &str) -> bool {
-        self.skip_token(&Token::Word(word.into()))
+    fn eat_keyword(&mut self, word: &str) -> bool {
+        self.eat(&Token::Word(word.into()))
     }
 
-    fn skip_sign(&mut self, symbol: char) -> bool {
-        self.skip_token(&Token::Sign(symbol))
+    fn eat_symbol(&mut self, symbol: char) -> bool {
+        self.eat(&Token::Symbol(symbol))
     }
 
-    fn skip_token(&mut self, wanted: &Token) -> bool {
+    fn eat(&mut self, wanted: &Token) -> bool {
         let is_next = self.tokens.first().is_some_and(|(token, _)| token == wanted);
         self.tokens = &self.tokens[usize::from(is_next)..];
         is_next

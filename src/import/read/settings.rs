@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::Contents;
 use super::yaml::{self, Entry};
 use crate::kernel::time::Span;
-use crate::scenario::files::paste::{Paste, Role, SourceLine};
+use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::parse_unambiguous_count;
 
@@ -15,13 +15,13 @@ use crate::scenario::quantity::parse_unambiguous_count;
 #[derive(Clone, Debug, PartialEq)]
 pub enum SettingValue {
     /// A duration.
-    Time(Span),
+    Duration(Span),
     /// A count, or bytes per second.
     Count(u64),
     /// A floating-point number.
     Number(f64),
     /// A boolean.
-    Switch(bool),
+    Bool(bool),
     /// A word, or a class without its package.
     Word(String),
 }
@@ -32,7 +32,7 @@ pub struct Setting {
     /// The setting's name in the file, which may be its name before Cassandra 4.1.
     pub key: String,
     /// The location of the setting's line.
-    pub place: SourceLine,
+    pub location: SourceLine,
     pub value: SettingValue,
 }
 
@@ -40,13 +40,13 @@ pub struct Setting {
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The location of the configuration's first line.
-    pub place: SourceLine,
+    pub location: SourceLine,
     /// The settings by their names in Cassandra 4.1.
     pub values: BTreeMap<&'static str, Setting>,
     /// The keys that would affect behaviour but are not simulated.
     pub unsimulated: Vec<(String, SourceLine)>,
     /// Whether the file is complete rather than an excerpt, so that an omitted setting has Cassandra's own default.
-    pub is_whole: bool,
+    pub is_complete: bool,
     /// The line of a setting that only ScyllaDB has.
     pub scylladb: Option<SourceLine>,
     /// The line of a setting that was added in Cassandra 5.0.
@@ -55,7 +55,7 @@ pub struct Settings {
 
 /// The format of a setting's value.
 #[derive(Clone, Copy)]
-enum Kind {
+enum ValueFormat {
     /// A duration with a unit.
     Duration,
     Milliseconds,
@@ -67,61 +67,69 @@ enum Kind {
     /// A list of tokens, of which only the count is kept.
     Tokens,
     Number,
-    Switch,
+    Bool,
     Word,
     /// How the commit log is flushed.
-    Sync,
+    SyncMode,
 }
 
 /// A setting's name and value format in Cassandra 4.1, and its older name and format, if any.
-type Known = (&'static str, Kind, Option<(&'static str, Kind)>);
+type KnownSetting = (&'static str, ValueFormat, Option<(&'static str, ValueFormat)>);
 
-const KNOWN: [Known; 29] = [
-    ("native_transport_max_threads", Kind::Count, None),
-    ("native_transport_timeout", Kind::Duration, None),
-    ("auto_bootstrap", Kind::Switch, None),
-    ("read_request_timeout", Kind::Duration, Some(("read_request_timeout_in_ms", Kind::Milliseconds))),
-    ("write_request_timeout", Kind::Duration, Some(("write_request_timeout_in_ms", Kind::Milliseconds))),
-    ("internode_timeout", Kind::Switch, Some(("cross_node_timeout", Kind::Switch))),
-    ("hinted_handoff_enabled", Kind::Word, None),
-    ("max_hint_window", Kind::Duration, Some(("max_hint_window_in_ms", Kind::Milliseconds))),
-    ("hinted_handoff_throttle", Kind::Rate, Some(("hinted_handoff_throttle_in_kb", Kind::RateIn(1 << 10)))),
-    ("endpoint_snitch", Kind::Word, None),
-    ("dynamic_snitch", Kind::Switch, None),
+const KNOWN_SETTINGS: [KnownSetting; 29] = [
+    ("native_transport_max_threads", ValueFormat::Count, None),
+    ("native_transport_timeout", ValueFormat::Duration, None),
+    ("auto_bootstrap", ValueFormat::Bool, None),
+    ("read_request_timeout", ValueFormat::Duration, Some(("read_request_timeout_in_ms", ValueFormat::Milliseconds))),
+    ("write_request_timeout", ValueFormat::Duration, Some(("write_request_timeout_in_ms", ValueFormat::Milliseconds))),
+    ("internode_timeout", ValueFormat::Bool, Some(("cross_node_timeout", ValueFormat::Bool))),
+    ("hinted_handoff_enabled", ValueFormat::Word, None),
+    ("max_hint_window", ValueFormat::Duration, Some(("max_hint_window_in_ms", ValueFormat::Milliseconds))),
+    (
+        "hinted_handoff_throttle",
+        ValueFormat::Rate,
+        Some(("hinted_handoff_throttle_in_kb", ValueFormat::RateIn(1 << 10))),
+    ),
+    ("endpoint_snitch", ValueFormat::Word, None),
+    ("dynamic_snitch", ValueFormat::Bool, None),
     (
         "dynamic_snitch_update_interval",
-        Kind::Duration,
-        Some(("dynamic_snitch_update_interval_in_ms", Kind::Milliseconds)),
+        ValueFormat::Duration,
+        Some(("dynamic_snitch_update_interval_in_ms", ValueFormat::Milliseconds)),
     ),
     (
         "dynamic_snitch_reset_interval",
-        Kind::Duration,
-        Some(("dynamic_snitch_reset_interval_in_ms", Kind::Milliseconds)),
+        ValueFormat::Duration,
+        Some(("dynamic_snitch_reset_interval_in_ms", ValueFormat::Milliseconds)),
     ),
-    ("dynamic_snitch_badness_threshold", Kind::Number, None),
-    ("phi_convict_threshold", Kind::Number, None),
-    ("partitioner", Kind::Word, None),
-    ("num_tokens", Kind::Count, None),
-    ("initial_token", Kind::Tokens, None),
-    ("allocate_tokens_for_local_replication_factor", Kind::Count, None),
-    ("allocate_tokens_for_keyspace", Kind::Word, None),
-    ("concurrent_reads", Kind::Count, None),
-    ("concurrent_writes", Kind::Count, None),
-    ("commitlog_sync", Kind::Sync, None),
-    ("commitlog_sync_period", Kind::Duration, Some(("commitlog_sync_period_in_ms", Kind::Milliseconds))),
+    ("dynamic_snitch_badness_threshold", ValueFormat::Number, None),
+    ("phi_convict_threshold", ValueFormat::Number, None),
+    ("partitioner", ValueFormat::Word, None),
+    ("num_tokens", ValueFormat::Count, None),
+    ("initial_token", ValueFormat::Tokens, None),
+    ("allocate_tokens_for_local_replication_factor", ValueFormat::Count, None),
+    ("allocate_tokens_for_keyspace", ValueFormat::Word, None),
+    ("concurrent_reads", ValueFormat::Count, None),
+    ("concurrent_writes", ValueFormat::Count, None),
+    ("commitlog_sync", ValueFormat::SyncMode, None),
+    ("commitlog_sync_period", ValueFormat::Duration, Some(("commitlog_sync_period_in_ms", ValueFormat::Milliseconds))),
     (
         "stream_throughput_outbound",
-        Kind::Rate,
-        Some(("stream_throughput_outbound_megabits_per_sec", Kind::RateIn(125_000))),
+        ValueFormat::Rate,
+        Some(("stream_throughput_outbound_megabits_per_sec", ValueFormat::RateIn(125_000))),
     ),
-    ("disk_failure_policy", Kind::Word, None),
-    ("enable_tablets", Kind::Switch, None),
-    ("tablets_mode_for_new_keyspaces", Kind::Word, None),
-    ("commitlog_sync_group_window", Kind::Duration, Some(("commitlog_sync_group_window_in_ms", Kind::Milliseconds))),
+    ("disk_failure_policy", ValueFormat::Word, None),
+    ("enable_tablets", ValueFormat::Bool, None),
+    ("tablets_mode_for_new_keyspaces", ValueFormat::Word, None),
+    (
+        "commitlog_sync_group_window",
+        ValueFormat::Duration,
+        Some(("commitlog_sync_group_window_in_ms", ValueFormat::Milliseconds)),
+    ),
 ];
 
 /// Name prefixes of settings that would affect behaviour but are not simulated.
-const UNSIMULATED: &str = "auto_hints_cleanup auto_repair back_pressure_enabled cache_hit_rate_read_balancing \
+const UNSIMULATED_PREFIXES: &str = "auto_hints_cleanup auto_repair back_pressure_enabled cache_hit_rate_read_balancing \
     commit_failure_policy compaction_throughput enable_repair_based_node_ops entire_sstable_ \
     failure_detector_timeout hint_window_persistent hinted_handoff_disabled_datacenters hints_flush_period \
     inter_dc_stream_throughput inter_dc_tcp_nodelay internode_compression join_ring max_concurrent_requests_per_shard \
@@ -155,20 +163,20 @@ const COMPLETE_FILE_KEYS: [&str; 3] = ["seed_provider", "partitioner", "commitlo
 
 /// Reads the YAML that the other readers have left.
 pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
-    for (lines, documents) in yaml::find(paste, &is_setting)? {
-        let locate = |line: usize| paste.place(lines.start + line);
+    for (lines, documents) in yaml::find_blocks(paste, &is_setting)? {
+        let locate = |line: usize| paste.location(lines.start + line);
         for document in documents {
-            let found = settings(document.entries(), locate(document.line), &locate)?;
+            let found = parse_settings(document.entries(), locate(document.line), &locate)?;
             contents.settings.push(found);
             // Cassandra would refuse a key that is misspelled, or indented by mistake.
             let is_inner = |entry: &&Entry| !entry.key.ends_with("_options");
             let inner = document.entries().iter().filter(is_inner).flat_map(|entry| entry.node.entries());
-            let misplaced = inner.filter(|entry| known(&entry.key).is_some());
+            let misplaced = inner.filter(|entry| lookup(&entry.key).is_some());
             let misspelled = document.entries().iter().filter(|entry| is_misspelled(&entry.key));
-            contents.unread.extend(misplaced.chain(misspelled).map(|entry| locate(entry.line)));
+            contents.unrecognised_lines.extend(misplaced.chain(misspelled).map(|entry| locate(entry.line)));
         }
         for line in &mut paste.lines[lines] {
-            line.role = Role::Used;
+            line.kind = LineKind::Used;
         }
     }
     Ok(())
@@ -180,28 +188,28 @@ pub(super) fn is_setting(key: &str) -> bool {
 }
 
 fn is_unsimulated(key: &str) -> bool {
-    UNSIMULATED.split(' ').any(|prefix| key.starts_with(prefix))
+    UNSIMULATED_PREFIXES.split(' ').any(|prefix| key.starts_with(prefix))
 }
 
 /// Returns whether a setting is relevant to the model.
 pub(super) fn affects_model(key: &str) -> bool {
-    known(key).is_some() || is_unsimulated(key)
+    lookup(key).is_some() || is_unsimulated(key)
 }
 
 /// Returns whether a setting accepts true or false.
-pub(super) fn is_switch(key: &str) -> bool {
-    matches!(known(key), Some((_, Kind::Switch) | ("hinted_handoff_enabled", _)))
+pub(super) fn is_boolean(key: &str) -> bool {
+    matches!(lookup(key), Some((_, ValueFormat::Bool) | ("hinted_handoff_enabled", _)))
 }
 
 /// Returns whether an unknown key is one edit away from a known one, or contains one among other words.
 pub(super) fn is_misspelled(key: &str) -> bool {
-    let names = || KNOWN.iter().flat_map(|(name, _, old)| old.map(|(old, _)| old).into_iter().chain([*name]));
+    let names = || KNOWN_SETTINGS.iter().flat_map(|(name, _, old)| old.map(|(old, _)| old).into_iter().chain([*name]));
     let is_near = |name: &str| name.len().abs_diff(key.len()) <= 1 && strsim::osa_distance(name, key) <= 1;
-    known(key).is_none() && (names().any(is_near) || key.split_whitespace().any(|word| known(word).is_some()))
+    lookup(key).is_none() && (names().any(is_near) || key.split_whitespace().any(|word| lookup(word).is_some()))
 }
 
-fn known(key: &str) -> Option<(&'static str, Kind)> {
-    KNOWN.iter().find_map(|&(name, kind, old)| match old {
+fn lookup(key: &str) -> Option<(&'static str, ValueFormat)> {
+    KNOWN_SETTINGS.iter().find_map(|&(name, kind, old)| match old {
         _ if name == key => Some((name, kind)),
         Some((old, kind)) if old == key => Some((name, kind)),
         _ => None,
@@ -209,7 +217,7 @@ fn known(key: &str) -> Option<(&'static str, Kind)> {
 }
 
 /// Extracts the settings from the YAML entries of a configuration that begins at `start`.
-pub(super) fn settings(
+pub(super) fn parse_settings(
     entries: &[Entry],
     start: SourceLine,
     locate: &dyn Fn(usize) -> SourceLine,
@@ -217,35 +225,35 @@ pub(super) fn settings(
     let mut values: BTreeMap<&'static str, Setting> = BTreeMap::new();
     let given = || entries.iter().filter(|entry| !entry.node.is_null());
     for Entry { key, line, node } in given() {
-        let Some((name, kind)) = known(key) else { continue };
-        let text = node.text().unwrap_or("[…]");
+        let Some((name, kind)) = lookup(key) else { continue };
+        let text = node.as_text().unwrap_or("[…]");
         let location = locate(*line);
-        let value =
-            value(kind, text.trim()).map_err(|allowed| location.error("wrong value").field(key).allowed(allowed))?;
+        let value = parse_value(kind, text.trim())
+            .map_err(|allowed| location.error("wrong value").field(key).allowed(allowed))?;
         // If a key is repeated, its last value wins, as in Cassandra.
-        if let Some(other) = values.insert(name, Setting { key: key.clone(), place: location.clone(), value })
+        if let Some(other) = values.insert(name, Setting { key: key.clone(), location: location.clone(), value })
             && other.key != *key
         {
-            let reason = format!("{key} and {} in line {} are one setting", other.key, other.place.line);
+            let reason = format!("{key} and {} in line {} are one setting", other.key, other.location.line);
             return Err(location.error(reason).hint("keep one"));
         }
     }
     let line_of = |wanted: &str| entries.iter().find(|entry| entry.key == wanted).map(|entry| entry.line);
     Ok(Settings {
-        place: start,
+        location: start,
         values,
         unsimulated: given()
             .filter(|entry| is_unsimulated(&entry.key))
             .map(|entry| (entry.key.clone(), locate(entry.line)))
             .collect(),
-        is_whole: COMPLETE_FILE_KEYS.iter().all(|key| line_of(key).is_some()),
+        is_complete: COMPLETE_FILE_KEYS.iter().all(|key| line_of(key).is_some()),
         scylladb: SCYLLADB_ONLY.iter().find_map(|key| line_of(key)).map(locate),
         cassandra_5: CASSANDRA_5_ONLY.iter().find_map(|key| line_of(key)).map(locate),
     })
 }
 
 /// Parses a setting's value. The error describes the values that are allowed.
-fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
+fn parse_value(kind: ValueFormat, text: &str) -> Result<SettingValue, &'static str> {
     const S: u64 = 1_000_000_000;
     const TIMES: [(&str, u64); 8] = [
         ("d", 86_400 * S),
@@ -258,38 +266,40 @@ fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
         ("ns", 1),
     ];
     const SIZES: [(&str, u64); 4] = [("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)];
-    let time = |ns: Option<u64>| ns.filter(|ns| *ns <= Span::MAX.0).map(|ns| SettingValue::Time(Span(ns)));
+    let time = |ns: Option<u64>| ns.filter(|ns| *ns <= Span::MAX.0).map(|ns| SettingValue::Duration(Span(ns)));
     match kind {
-        Kind::Duration => time(amount(text, &TIMES)).ok_or("a whole number and d, h, m, s, ms, us or ns, like 5000ms"),
-        Kind::Milliseconds => {
-            time(amount(text, &[("", 1_000_000)])).ok_or("a whole number of milliseconds, without a unit")
+        ValueFormat::Duration => {
+            time(parse_amount(text, &TIMES)).ok_or("a whole number and d, h, m, s, ms, us or ns, like 5000ms")
         }
-        Kind::Rate => amount(text.trim_end_matches("/s"), &SIZES)
+        ValueFormat::Milliseconds => {
+            time(parse_amount(text, &[("", 1_000_000)])).ok_or("a whole number of milliseconds, without a unit")
+        }
+        ValueFormat::Rate => parse_amount(text.trim_end_matches("/s"), &SIZES)
             .map(SettingValue::Count)
             .ok_or("a whole number and B, KiB, MiB or GiB"),
-        Kind::RateIn(bytes) => {
-            amount(text, &[("", bytes)]).map(SettingValue::Count).ok_or("a whole number, without a unit")
+        ValueFormat::RateIn(bytes) => {
+            parse_amount(text, &[("", bytes)]).map(SettingValue::Count).ok_or("a whole number, without a unit")
         }
-        Kind::Count => {
+        ValueFormat::Count => {
             parse_unambiguous_count::<u32>(text).map(|count| SettingValue::Count(count.into())).ok_or("a whole number")
         }
-        Kind::Tokens => Ok(SettingValue::Count(text.split(',').count() as u64)),
-        Kind::Number => {
+        ValueFormat::Tokens => Ok(SettingValue::Count(text.split(',').count() as u64)),
+        ValueFormat::Number => {
             let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
             number.map(SettingValue::Number).ok_or("a number of at least 0")
         }
-        Kind::Switch => switch(text).map(SettingValue::Switch).ok_or("true or false"),
-        Kind::Sync if !["periodic", "batch", "group"].contains(&text) => Err("periodic, batch or group"),
-        Kind::Word if text.contains(' ') && !text.contains(',') => Err("one word"),
-        Kind::Word | Kind::Sync => {
+        ValueFormat::Bool => parse_bool(text).map(SettingValue::Bool).ok_or("true or false"),
+        ValueFormat::SyncMode if !["periodic", "batch", "group"].contains(&text) => Err("periodic, batch or group"),
+        ValueFormat::Word if text.contains(' ') && !text.contains(',') => Err("one word"),
+        ValueFormat::Word | ValueFormat::SyncMode => {
             let word = || SettingValue::Word(text.rsplit('.').next().unwrap_or(text).into());
-            Ok(switch(text).map_or_else(word, SettingValue::Switch))
+            Ok(parse_bool(text).map_or_else(word, SettingValue::Bool))
         }
     }
 }
 
 /// Parses a boolean. Cassandra reads YAML 1.1, which has more words for true and false.
-fn switch(text: &str) -> Option<bool> {
+fn parse_bool(text: &str) -> Option<bool> {
     match text.to_lowercase().as_str() {
         "true" | "yes" | "on" => Some(true),
         "false" | "no" | "off" => Some(false),
@@ -299,7 +309,7 @@ fn switch(text: &str) -> Option<bool> {
 
 /// Parses a whole number and multiplies it by its unit. Cassandra's units differ from a scenario's: its `m` is a
 /// minute.
-fn amount(text: &str, units: &[(&str, u64)]) -> Option<u64> {
+fn parse_amount(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let (digits, unit) = text.split_at(text.find(|next: char| !next.is_ascii_digit()).unwrap_or(text.len()));
     let (_, factor) = units.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()))?;
     digits.parse::<u64>().ok()?.checked_mul(*factor)

@@ -8,13 +8,13 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
-use crate::scenario::files::paste::{Line, Paste, Role, SourceLine};
+use crate::scenario::files::paste::{Line, LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
-const DEPTH_MAX: usize = 100;
+const MAX_DEPTH: usize = 100;
 
 /// The maximum total number of entries that the merge keys (`<<`) of a text may copy.
-const MERGED_MAX: usize = 1 << 16;
+const MAX_MERGED_ENTRIES: usize = 1 << 16;
 
 #[derive(Default)]
 pub(super) struct Node {
@@ -41,7 +41,7 @@ pub(super) struct Entry {
 }
 
 impl Node {
-    pub fn of_text(text: &str, line: usize) -> Rc<Node> {
+    pub fn from_text(text: &str, line: usize) -> Rc<Node> {
         Rc::new(Node { line, value: Value::Text(text.into()), depth: 0 })
     }
 
@@ -49,7 +49,7 @@ impl Node {
         matches!(self.value, Value::Null)
     }
 
-    pub fn text(&self) -> Option<&str> {
+    pub fn as_text(&self) -> Option<&str> {
         if let Value::Text(text) = &self.value { Some(text) } else { None }
     }
 
@@ -65,7 +65,7 @@ impl Node {
 
     /// Returns the value at a slash-separated path of keys, unless it is null. If a key is repeated, its last value
     /// wins.
-    pub fn at(&self, path: &str) -> Option<&Node> {
+    pub fn get(&self, path: &str) -> Option<&Node> {
         let node = path.split('/').try_fold(self, |node, key| {
             node.entries().iter().rfind(|entry| entry.key == key).map(|entry| &*entry.node)
         });
@@ -73,21 +73,21 @@ impl Node {
     }
 
     pub fn text_at(&self, path: &str) -> Option<&str> {
-        self.at(path)?.text()
+        self.get(path)?.as_text()
     }
 }
 
 /// A range of lines of a paste, and the documents parsed from it.
-pub(super) type Found = (Range<usize>, Vec<Rc<Node>>);
+pub(super) type Block = (Range<usize>, Vec<Rc<Node>>);
 
 /// Parses the YAML blocks among the unused lines that have a wanted top-level key, ignoring the text around them.
-pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<Found>, InputError> {
+pub(super) fn find_blocks(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<Block>, InputError> {
     let mut found = Vec::new();
     let mut first = 0;
-    for block in paste.lines.split(|line| line.role != Role::Unused) {
-        if let Some((lines, text)) = extent(block, is_wanted) {
+    for block in paste.lines.split(|line| line.kind != LineKind::Unused) {
+        if let Some((lines, text)) = extract_block(block, is_wanted) {
             let lines = first + lines.start..first + lines.end;
-            found.push((lines.clone(), parse(&text, &|line| paste.place(lines.start + line))?));
+            found.push((lines.clone(), parse(&text, &|line| paste.location(lines.start + line))?));
         }
         first += block.len() + 1;
     }
@@ -95,7 +95,7 @@ pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Resul
 }
 
 /// Returns the key that a line begins with, and its indentation.
-fn key(line: &Line) -> Option<(&str, usize)> {
+fn leading_key(line: &Line) -> Option<(&str, usize)> {
     let content = line.text.trim_start();
     let key = content.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
     let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
@@ -103,9 +103,10 @@ fn key(line: &Line) -> Option<(&str, usize)> {
 }
 
 /// Returns the lines from the first top-level key to the end of the last, and their dedented text.
-fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usize>, String)> {
-    let indent = block.iter().filter_map(key).filter(|(key, _)| is_wanted(key)).map(|(_, indent)| indent).min()?;
-    let is_top = |line: &Line| key(line).is_some_and(|(_, depth)| depth == indent);
+fn extract_block(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usize>, String)> {
+    let indent =
+        block.iter().filter_map(leading_key).filter(|(key, _)| is_wanted(key)).map(|(_, indent)| indent).min()?;
+    let is_top = |line: &Line| leading_key(line).is_some_and(|(_, depth)| depth == indent);
     let first = block.iter().position(is_top)?;
     let last = block.iter().rposition(is_top)?;
     let end = last + 1 + block[last + 1..].iter().take_while(|line| continues_block(indent, line)).count();
@@ -141,7 +142,7 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
             Event::Scalar(text, style, anchor, _) => {
                 let is_null =
                     text.is_empty() || style == ScalarStyle::Plain && ["~", "null", "Null", "NULL"].contains(&&*text);
-                (anchor, if is_null { Rc::new(Node { line, ..Node::default() }) } else { Node::of_text(&text, line) })
+                (anchor, if is_null { Rc::new(Node { line, ..Node::default() }) } else { Node::from_text(&text, line) })
             }
             Event::Alias(anchor) => (0, anchors.get(&anchor).cloned().unwrap_or_default()),
             Event::MappingStart(anchor, ..) | Event::SequenceStart(anchor, ..) => {
@@ -152,14 +153,13 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
                 let (line, anchor, nodes) = open.pop().unwrap_or_default();
                 let depth = 1 + nodes.iter().map(|node| node.depth).max().unwrap_or(0);
                 let value = if event == Event::MappingEnd {
-                    Value::Map(entries(&nodes, &mut merged))
+                    Value::Map(map_entries(&nodes, &mut merged))
                 } else {
                     Value::List(nodes)
                 };
-                if depth > DEPTH_MAX || merged > MERGED_MAX {
-                    return Err(
-                        locate(line).error(format!("more than {DEPTH_MAX} levels, or {MERGED_MAX} merged keys"))
-                    );
+                if depth > MAX_DEPTH || merged > MAX_MERGED_ENTRIES {
+                    return Err(locate(line)
+                        .error(format!("more than {MAX_DEPTH} levels, or {MAX_MERGED_ENTRIES} merged keys")));
                 }
                 (anchor, Rc::new(Node { line, value, depth }))
             }
@@ -172,15 +172,15 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
 }
 
 /// Pairs the keys and values of a map. Merged entries come first, so that the map's own entries override them.
-fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
+fn map_entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
     let mut entries = Vec::new();
     let mut own_entries = Vec::new();
     for pair in nodes.chunks_exact(2) {
-        match pair[0].text().unwrap_or("") {
+        match pair[0].as_text().unwrap_or("") {
             "<<" => {
                 for map in pair[1].items().iter().rev().chain([&pair[1]]) {
                     *merged += 1 + map.entries().len();
-                    if *merged > MERGED_MAX {
+                    if *merged > MAX_MERGED_ENTRIES {
                         return entries;
                     }
                     entries.extend_from_slice(map.entries());

@@ -5,13 +5,13 @@ use std::ops::Range;
 use dynamo_sim_data::files::ycsb_workload::{is_workload_property, split_property};
 
 use super::settings::is_setting;
-use crate::scenario::files::paste::{Paste, Role, SourceLine};
+use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 
 #[derive(Clone, Debug)]
 pub struct Property {
     pub name: String,
     pub value: String,
-    pub place: SourceLine,
+    pub location: SourceLine,
 }
 
 /// Reads the properties in the order of their lines. Only an output that has a YCSB marker between its shell prompts is
@@ -21,7 +21,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
     let mut found = Vec::new();
     let mut start = 0;
     while start < paste.lines.len() {
-        let end = start + paste.lines[start..].iter().take_while(|line| line.role != Role::Prompt).count();
+        let end = start + paste.lines[start..].iter().take_while(|line| line.kind != LineKind::Prompt).count();
         found.extend(read_output(paste, start..end));
         start = end + 1;
     }
@@ -29,20 +29,20 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
 }
 
 fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
-    let lines = joined_lines(paste, output.clone());
+    let lines = logical_lines(paste, output.clone());
     let mut found = Vec::new();
     if !lines.iter().any(|(_, text)| is_workload_property(text)) {
         return found;
     }
-    let is_alone = paste.lines[output].iter().all(|line| line.role == Role::Unused)
+    let is_alone = paste.lines[output].iter().all(|line| line.kind == LineKind::Unused)
         && !lines.iter().filter_map(|(_, text)| split_property(text)).any(|(name, ..)| is_setting(name));
     for (indices, text) in lines {
         if let Some((name, separator, value)) = split_property(&text)
             && (is_alone || separator == '=' || is_workload_property(&text))
         {
-            found.push(Property { name: name.into(), value: unescaped(value), place: paste.place(indices.start) });
+            found.push(Property { name: name.into(), value: unescape(value), location: paste.location(indices.start) });
             for line in &mut paste.lines[indices] {
-                line.role = Role::Used;
+                line.kind = LineKind::Used;
             }
         }
     }
@@ -51,10 +51,10 @@ fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
 
 /// Returns the unused lines with continuations joined, and their index ranges. An odd number of trailing backslashes
 /// continues a line, unless it is a comment.
-fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, String)> {
+fn logical_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, String)> {
     let mut lines = Vec::<(Range<usize>, String)>::new();
     let mut continued = None;
-    for index in output.filter(|index| paste.lines[*index].role == Role::Unused) {
+    for index in output.filter(|index| paste.lines[*index].kind == LineKind::Unused) {
         let text = paste.lines[index].text.as_str();
         let is_continued = (text.len() - text.trim_end_matches('\\').len()) % 2 == 1;
         let text = &text[..text.len() - usize::from(is_continued)];
@@ -73,7 +73,7 @@ fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, S
 }
 
 /// Resolves Java's escapes. A malformed one becomes U+FFFD, which no valid number or name contains.
-fn unescaped(value: &str) -> String {
+fn unescape(value: &str) -> String {
     let mut text = String::new();
     let mut chars = value.chars();
     while let Some(next) = chars.next() {

@@ -18,7 +18,7 @@ use crate::scenario::{Loaded, load};
 impl Campaign {
     pub fn new(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let campaign = Campaign::from_scenario(loaded, seeds)?;
-        Ok(Campaign::with_wanted(Wanted::from_today(&campaign.checks), campaign))
+        Ok(Campaign::with_wanted(Wanted::from_current(&campaign.checks), campaign))
     }
 
     pub fn with_unasserted(self) -> Campaign {
@@ -26,13 +26,13 @@ impl Campaign {
     }
 
     fn with_wanted(wanted: Wanted, mut campaign: Campaign) -> Campaign {
-        (campaign.checks, campaign.wanted) = (wanted.today(), wanted);
+        (campaign.checks, campaign.wanted) = (wanted.to_current(), wanted);
         campaign
     }
 
     /// Returns the campaign with the caller's changes to `wanted` applied.
-    pub(super) fn as_wanted(&self) -> Cow<'_, Campaign> {
-        if self.wanted.today() == self.checks {
+    pub(super) fn with_wanted_applied(&self) -> Cow<'_, Campaign> {
+        if self.wanted.to_current() == self.checks {
             Cow::Borrowed(self)
         } else {
             Cow::Owned(Campaign::with_wanted(self.wanted.clone(), self.clone()))
@@ -41,8 +41,8 @@ impl Campaign {
 
     pub fn simulate_one(&self, setting: usize, seed: u64) -> Result<KeptRecord, String> {
         let (config, _) = self.config(setting, seed)?;
-        let run = simulate(&config, self.loaded.settings[setting].number, &self.wanted.today(), true);
-        Ok(KeptRecord::from_today(Record::of(&config, &run)))
+        let run = simulate(&config, self.loaded.settings[setting].number, &self.wanted.to_current(), true);
+        Ok(KeptRecord::from_current(Record::from_run(&config, &run)))
     }
 
     pub fn play_one(&self, setting: usize, seed: u64) -> Result<KeptRecord, String> {
@@ -50,11 +50,11 @@ impl Campaign {
     }
 
     pub fn judge(&self, aggregate: Aggregate) -> Result<Results, String> {
-        self.as_wanted().conclude(aggregate.asked(&self.wanted))
+        self.with_wanted_applied().conclude(aggregate.attach_checks(&self.wanted))
     }
 
     pub fn evidence(&self, aggregate: &Aggregate) -> io::Result<Evidence> {
-        self.evidence_in(&aggregate.clone().asked(&self.wanted))
+        self.collect_evidence(&aggregate.clone().attach_checks(&self.wanted))
     }
 
     pub fn explain_steps(&self, run: &mut Played) {
@@ -62,52 +62,52 @@ impl Campaign {
     }
 }
 
-fn all_kept<'a>(runs: impl Iterator<Item = &'a RunSummary>) -> Vec<Arc<Kept>> {
-    runs.map(|run| Arc::new(Kept::from_today(run))).collect()
+fn to_kept_runs<'a>(runs: impl Iterator<Item = &'a RunSummary>) -> Vec<Arc<Kept>> {
+    runs.map(|run| Arc::new(Kept::from_current(run))).collect()
 }
 
 impl Aggregate {
     pub fn add(&mut self, record: KeptRecord) -> bool {
-        self.insert(record.unasked())
+        self.insert(record.into_current_without_checks())
     }
 
     pub fn add_stored(&mut self, record: KeptRecord, rows: Arc<dyn Rows>, position: u64) -> bool {
-        self.insert_stored(record.unasked(), rows, position)
+        self.insert_stored(record.into_current_without_checks(), rows, position)
     }
 
     pub fn runs(&self) -> impl Iterator<Item = &Kept> {
-        self.released.get_or_init(|| all_kept(self.summaries())).iter().map(|run| &**run)
+        self.released.get_or_init(|| to_kept_runs(self.summaries())).iter().map(|run| &**run)
     }
 
     pub fn each(&self, mut visit: impl FnMut(&Kept, &Row)) -> Result<(), String> {
-        self.visit(|run, row| visit(&Kept::from_today(run), row)).map_err(|error| error.to_string())
+        self.for_each_run(|run, row| visit(&Kept::from_current(run), row)).map_err(|error| error.to_string())
     }
 
     pub fn kept(&self, wanted: &Wanted) -> RunSummaries {
-        self.clone().asked(wanted).for_verdicts(&wanted.today())
+        self.clone().attach_checks(wanted).summaries_for_verdicts(&wanted.to_current())
     }
 
     /// Attaches the requested checks to each run, since `add` does not receive them.
-    fn asked(mut self, wanted: &Wanted) -> Aggregate {
-        let checks = wanted.today();
-        self.revise(&|run| Kept::from_today(run).today(wanted, &checks));
+    fn attach_checks(mut self, wanted: &Wanted) -> Aggregate {
+        let checks = wanted.to_current();
+        self.map_summaries(&|run| Kept::from_current(run).to_current(wanted, &checks));
         self
     }
 }
 
 impl RunSummaries {
     pub fn new(wanted: &Wanted, runs: impl IntoIterator<Item = impl Into<Arc<Kept>>>) -> RunSummaries {
-        let checks = wanted.today();
-        RunSummaries::collect(&checks, runs.into_iter().map(|run| run.into().today(wanted, &checks)))
+        let checks = wanted.to_current();
+        RunSummaries::from_runs(&checks, runs.into_iter().map(|run| run.into().to_current(wanted, &checks)))
     }
 
     pub fn runs(&self) -> &[Arc<Kept>] {
-        self.released.get_or_init(|| all_kept(self.all().iter().map(|run| &**run)))
+        self.released.get_or_init(|| to_kept_runs(self.as_slice().iter().map(|run| &**run)))
     }
 
     pub fn of(&self, setting: u32) -> &[Arc<Kept>] {
-        let start = self.all().partition_point(|run| run.setting < setting);
-        &self.runs()[start..][..self.of_setting(setting).len()]
+        let start = self.as_slice().partition_point(|run| run.setting < setting);
+        &self.runs()[start..][..self.for_setting(setting).len()]
     }
 
     pub fn failed(&self) -> impl Iterator<Item = &Kept> {
@@ -115,7 +115,7 @@ impl RunSummaries {
     }
 
     pub fn status(&self, run: &Kept, judgements: &[Judgement]) -> &'static str {
-        self.verdict(&run.clone().unasked(), judgements).key()
+        self.run_status(&run.clone().into_current_without_checks(), judgements).key()
     }
 }
 

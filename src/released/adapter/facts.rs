@@ -15,7 +15,7 @@ const ROUGH_NODE: &str = "is:rough";
 const READS_NODE: &str = "its:reads";
 
 /// The whole-run facts, each with the metric that encodes it.
-const CARRIERS: [(Fact, Metric); 3] = [
+const FACT_METRICS: [(Fact, Metric); 3] = [
     (Fact::Opportunities, Metric::SiblingsFalse),
     (Fact::LateWrite, Metric::PhantomWrites),
     (Fact::Backlog, Metric::Unfinished(MetricOp::Ops)),
@@ -24,13 +24,14 @@ const CARRIERS: [(Fact, Metric); 3] = [
 const LATE_WRITES: [LateWrite; 3] = [LateWrite::None, LateWrite::Some, LateWrite::WithVectorClocks];
 
 /// Returns the query that encodes a fact. The step and nodes of the fact's own query follow the synthetic ones.
-pub(super) fn carrier(fact: &Fact) -> Query {
+pub(super) fn encode_fact(fact: &Fact) -> Query {
     let (mut query, node) = match fact {
-        Fact::ForBound(query) => (query.clone(), None),
-        Fact::IsRough(query) => (query.clone(), Some(ROUGH_NODE)),
+        Fact::ValueForBound(query) => (query.clone(), None),
+        Fact::IsImprecise(query) => (query.clone(), Some(ROUGH_NODE)),
         Fact::Reads(query) => (query.clone(), Some(READS_NODE)),
         Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
-            let (_, metric) = CARRIERS.into_iter().find(|(candidate, _)| candidate == fact).expect("it has a carrier");
+            let (_, metric) =
+                FACT_METRICS.into_iter().find(|(candidate, _)| candidate == fact).expect("it has a carrier");
             (Query { metric, narrow: Narrow::default() }, None)
         }
     };
@@ -42,27 +43,27 @@ pub(super) fn carrier(fact: &Fact) -> Query {
 }
 
 /// Returns the query as stored in journals up to format 13, without the fact's own step and nodes.
-pub(crate) fn stored_carrier(fact: &Fact) -> Query {
-    let mut query = carrier(fact);
+pub(crate) fn encode_legacy_fact(fact: &Fact) -> Query {
+    let mut query = encode_fact(fact);
     query.narrow.step = Some(STEP.into());
-    if let (Fact::IsRough(_) | Fact::Reads(_), Some(nodes)) = (fact, &mut query.narrow.nodes) {
+    if let (Fact::IsImprecise(_) | Fact::Reads(_), Some(nodes)) = (fact, &mut query.narrow.nodes) {
         nodes.truncate(1);
     }
     query
 }
 
 /// Returns the fact that a query encodes, or `None` for an ordinary metric query.
-pub(crate) fn carried_by(query: &Query) -> Option<Fact> {
+pub(crate) fn decode_fact(query: &Query) -> Option<Fact> {
     let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
     let with_nodes =
         |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
     let non_empty = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
     Some(match query.narrow.nodes.as_deref() {
-        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(with_nodes(non_empty(nodes))),
+        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsImprecise(with_nodes(non_empty(nodes))),
         Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(with_nodes(non_empty(nodes))),
-        _ => match CARRIERS.into_iter().find(|(_, metric)| *metric == query.metric) {
+        _ => match FACT_METRICS.into_iter().find(|(_, metric)| *metric == query.metric) {
             Some((fact, _)) => fact,
-            None => Fact::ForBound(with_nodes(query.narrow.nodes.clone())),
+            None => Fact::ValueForBound(with_nodes(query.narrow.nodes.clone())),
         },
     })
 }
@@ -74,10 +75,10 @@ pub(super) fn to_answer(value: FactValue) -> MetricValue {
             MetricValue::Number(LATE_WRITES.iter().take_while(|candidate| **candidate != late).count() as f64)
         }
         FactValue::Backlog(Backlog::Grew(requests)) => MetricValue::Number(requests),
-        FactValue::Backlog(Backlog::ClosedClients) | FactValue::Absent => MetricValue::NothingToMeasure,
+        FactValue::Backlog(Backlog::ClosedLoop) | FactValue::Absent => MetricValue::NothingToMeasure,
         FactValue::Backlog(Backlog::Unknown) => MetricValue::TooFewSamples,
-        FactValue::IsRough(is_rough) => MetricValue::Number(is_rough.into()),
-        FactValue::ForBound(value) => value,
+        FactValue::IsImprecise(is_rough) => MetricValue::Number(is_rough.into()),
+        FactValue::ValueForBound(value) => value,
         FactValue::Reads(reads) => MetricValue::Number(reads as f64),
         FactValue::NotStored => MetricValue::NotJudged,
     }
@@ -86,9 +87,9 @@ pub(super) fn to_answer(value: FactValue) -> MetricValue {
 pub(crate) fn from_answer(fact: &Fact, answer: MetricValue) -> FactValue {
     match (fact, answer) {
         (_, MetricValue::NotJudged) => FactValue::NotStored,
-        (Fact::ForBound(_), value) => FactValue::ForBound(value),
+        (Fact::ValueForBound(_), value) => FactValue::ValueForBound(value),
         (Fact::Backlog, MetricValue::Number(requests)) => FactValue::Backlog(Backlog::Grew(requests)),
-        (Fact::Backlog, MetricValue::NothingToMeasure) => FactValue::Backlog(Backlog::ClosedClients),
+        (Fact::Backlog, MetricValue::NothingToMeasure) => FactValue::Backlog(Backlog::ClosedLoop),
         (Fact::Backlog, _) => FactValue::Backlog(Backlog::Unknown),
         (Fact::Opportunities, MetricValue::Number(bits)) => {
             FactValue::Opportunities(Opportunities::from_bits(bits as u32))
@@ -96,7 +97,7 @@ pub(crate) fn from_answer(fact: &Fact, answer: MetricValue) -> FactValue {
         (Fact::LateWrite, MetricValue::Number(code)) => {
             FactValue::LateWrite(LATE_WRITES.get(code as usize).copied().unwrap_or(LateWrite::None))
         }
-        (Fact::IsRough(_), MetricValue::Number(flag)) => FactValue::IsRough(flag == 1.0),
+        (Fact::IsImprecise(_), MetricValue::Number(flag)) => FactValue::IsImprecise(flag == 1.0),
         (Fact::Reads(_), MetricValue::Number(reads)) => FactValue::Reads(reads as u64),
         _ => FactValue::Absent,
     }

@@ -8,13 +8,13 @@ use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
 use crate::encoding::{Encoded, Json};
 use crate::results::files::OutputError;
-use crate::results::journal::{self, Codec, Damage, Journal, Lines};
+use crate::results::journal::{self, Codec, DamagePolicy, Journal, Lines};
 use crate::results::legacy_text::decision_from_legacy_text;
-use crate::results::ongoing::{OpenSweep, Refusal, Resumption};
+use crate::results::ongoing::{OpenSweep, Refusal, ResumeOptions};
 use crate::results::provenance::Header;
 use crate::results::run_dir::OverwritePolicy;
 use crate::results::single_run::SingleRun;
-use crate::results::summary::of_run::{RunDescription, of_run};
+use crate::results::summary::of_run::{RunDescription, build_base_summary};
 
 /// The released form of `SingleRun`, which holds a [`Played`].
 #[derive(Debug)]
@@ -33,32 +33,32 @@ impl<'a> Single<'a> {
         Single { campaign, notices, config, run, judgements: campaign.evaluate(&kept), kept }
     }
 
-    fn with_today<T>(&self, f: impl FnOnce(SingleRun<'_>) -> T) -> T {
+    fn with_current<T>(&self, f: impl FnOnce(SingleRun<'_>) -> T) -> T {
         let Single { campaign, notices, config, .. } = *self;
-        let run = &self.run.today();
+        let run = &self.run.to_current();
         let judgements = self.judgements.clone();
         f(SingleRun { campaign, notices, config, run, kept: self.kept.clone(), judgements })
     }
 
     pub fn exit_status(&self) -> u8 {
-        Status::of(&self.judgements, self.run.has_broken_step()).exit_code()
+        Status::from_judgements(&self.judgements, self.run.has_broken_step()).exit_code()
     }
 
     pub fn status(&self) -> &'static str {
-        Status::of(&self.judgements, self.run.has_broken_step()).key()
+        Status::from_judgements(&self.judgements, self.run.has_broken_step()).key()
     }
 
     pub fn summary(&self) -> String {
-        self.with_today(|single| single.summary())
+        self.with_current(|single| single.summary())
     }
 
     pub fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
-        self.with_today(|single| single.files())
+        self.with_current(|single| single.files())
     }
 }
 
 pub fn summary(description: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
-    let mut summary = of_run(description, config, &run.today());
+    let mut summary = build_base_summary(description, config, &run.to_current());
     // Without the expectations, only the reason text shows that a property was not tested.
     for expectation in &mut summary.expect {
         expectation.decision = Some(decision_from_legacy_text(expectation.held, &expectation.because));
@@ -70,15 +70,15 @@ pub fn summary(description: &RunDescription<'_>, config: &RunConfig, run: &Playe
 
 impl Codec {
     pub fn new(campaign: &Campaign) -> Codec {
-        Codec::for_campaign(&campaign.as_wanted())
+        Codec::for_campaign(&campaign.with_wanted_applied())
     }
 
     pub fn text(&self, record: &KeptRecord) -> String {
-        self.encode(&record.clone().into_today(&self.checks))
+        self.encode(&record.clone().into_current(&self.checks))
     }
 
     pub fn record(&mut self, text: &[u8]) -> Option<KeptRecord> {
-        self.decode_own(text).map(KeptRecord::from_today)
+        self.decode_current(text).map(KeptRecord::from_current)
     }
 }
 
@@ -94,8 +94,8 @@ pub fn read(
     codec: &mut Codec,
     mut on_record: impl FnMut(KeptRecord, u64) -> bool,
 ) -> Result<Option<Lines>, String> {
-    let on_record = |record, offset| on_record(KeptRecord::from_today(record), offset);
-    Ok(journal::read_with(path, |provenance| check(&provenance.header).err(), Damage::Refuse, codec, on_record)?)
+    let on_record = |record, offset| on_record(KeptRecord::from_current(record), offset);
+    Ok(journal::read_with(path, |provenance| check(&provenance.header).err(), DamagePolicy::Reject, codec, on_record)?)
 }
 
 impl OpenSweep {
@@ -105,16 +105,16 @@ impl OpenSweep {
         header: &Header,
         policy: OverwritePolicy,
     ) -> Result<OpenSweep, OutputError> {
-        OpenSweep::create(path, &campaign.as_wanted(), header, policy.permission())
+        OpenSweep::create(path, &campaign.with_wanted_applied(), header, policy.permission())
     }
 
     pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
         let permission = OverwritePolicy::Begin.permission();
-        let options = Resumption { damage: Damage::Refuse, permission, file: "SCENARIO", set: &[] };
-        OpenSweep::resume_with(path, &campaign.as_wanted(), header, &options)
+        let options = ResumeOptions { damage: DamagePolicy::Reject, permission, file: "SCENARIO", set: &[] };
+        OpenSweep::resume_with(path, &campaign.with_wanted_applied(), header, &options)
     }
 
     pub fn add(&mut self, record: KeptRecord) -> Result<(), OutputError> {
-        self.record(record.into_today(&self.codec.checks))
+        self.record(record.into_current(&self.codec.checks))
     }
 }

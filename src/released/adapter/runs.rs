@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::facts::{carried_by, carrier, from_answer, to_answer};
+use super::facts::{decode_fact, encode_fact, from_answer, to_answer};
 use crate::campaign::aggregate::{self, Distributions, Row};
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
@@ -22,46 +22,46 @@ use crate::scenario::Loaded;
 
 impl Wanted {
     pub fn of(expectations: &[Expectation]) -> Wanted {
-        Wanted::from_today(&Checks::of(expectations))
+        Wanted::from_current(&Checks::from_expectations(expectations))
     }
 
     pub fn with_unasserted(self, expectations: &[Expectation]) -> Wanted {
-        let mut checks = self.today();
+        let mut checks = self.to_current();
         Arc::make_mut(&mut checks).add_unasserted(expectations);
-        Wanted::from_today(&checks)
+        Wanted::from_current(&checks)
     }
 
-    pub(super) fn from_today(checks: &Checks) -> Wanted {
-        let queries = checks.queries.iter().cloned().chain(checks.facts.iter().map(carrier)).collect();
-        Wanted { queries, properties: checks.properties.clone(), marks: checks.marks }
+    pub(super) fn from_current(checks: &Checks) -> Wanted {
+        let queries = checks.queries.iter().cloned().chain(checks.facts.iter().map(encode_fact)).collect();
+        Wanted { queries, properties: checks.properties.clone(), marks: checks.counts_coverage }
     }
 
-    pub(super) fn today(&self) -> Arc<Checks> {
+    pub(super) fn to_current(&self) -> Arc<Checks> {
         Arc::new(Checks {
-            queries: self.queries.iter().filter(|query| carried_by(query).is_none()).cloned().collect(),
-            facts: self.queries.iter().filter_map(carried_by).collect(),
+            queries: self.queries.iter().filter(|query| decode_fact(query).is_none()).cloned().collect(),
+            facts: self.queries.iter().filter_map(decode_fact).collect(),
             properties: self.properties.clone(),
-            marks: self.marks,
+            counts_coverage: self.marks,
             ..Checks::default()
         })
     }
 }
 
-fn joined<'a>(
+fn merge_facts<'a>(
     answers: impl Iterator<Item = (&'a Query, &'a MetricValue)>,
     facts: impl Iterator<Item = (&'a Fact, &'a FactValue)>,
 ) -> BTreeMap<Query, MetricValue> {
-    let facts = facts.map(|(fact, value)| (carrier(fact), to_answer(*value)));
+    let facts = facts.map(|(fact, value)| (encode_fact(fact), to_answer(*value)));
     answers.map(|(query, value)| (query.clone(), *value)).chain(facts).collect()
 }
 
-fn separated<'a>(
+fn split_facts<'a>(
     entries: impl Iterator<Item = (&'a Query, &'a MetricValue)>,
 ) -> (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>) {
     let mut answers = BTreeMap::new();
     let mut facts = BTreeMap::new();
     for (query, value) in entries {
-        match carried_by(query) {
+        match decode_fact(query) {
             Some(fact) => _ = facts.insert(fact.clone(), from_answer(&fact, *value)),
             None => _ = answers.insert(query.clone(), *value),
         }
@@ -99,18 +99,29 @@ impl Played {
         self.broken_step.is_some()
     }
 
-    fn from_today(run: RunResult) -> Played {
-        let RunResult { setting, seed, end, answers, facts, findings, marks, measured, broken_step, .. } = run;
-        let answers = joined(answers.iter(), facts.iter());
+    fn from_current(run: RunResult) -> Played {
+        let RunResult {
+            setting,
+            seed,
+            end,
+            values: answers,
+            facts,
+            findings,
+            coverage: marks,
+            measured,
+            violated_step: broken_step,
+            ..
+        } = run;
+        let answers = merge_facts(answers.iter(), facts.iter());
         Played { setting, seed, end, answers, findings, marks, measured, broken_step }
     }
 
-    pub(super) fn into_today(self) -> RunResult {
+    pub(super) fn into_current(self) -> RunResult {
         let Played { setting, seed, end, answers, findings, marks, measured, broken_step } = self;
         let queries = answers.keys().cloned().collect();
         let properties = findings.keys().copied().collect();
-        let checks = Wanted { queries, properties, marks: marks.is_some() }.today();
-        let (answers, facts) = separated(answers.iter());
+        let checks = Wanted { queries, properties, marks: marks.is_some() }.to_current();
+        let (answers, facts) = split_facts(answers.iter());
         RunResult {
             freshness: Default::default(),
             tail: Default::default(),
@@ -118,45 +129,55 @@ impl Played {
             seed,
             end,
             checks,
-            answers,
+            values: answers,
             facts,
             findings,
-            marks,
+            coverage: marks,
             measured,
-            broken_step,
+            violated_step: broken_step,
         }
     }
 
-    pub(super) fn today(&self) -> RunResult {
-        self.clone().into_today()
+    pub(super) fn to_current(&self) -> RunResult {
+        self.clone().into_current()
     }
 }
 
 impl Kept {
     pub fn failed(setting: u32, seed: u64, wanted: &Wanted, reason: String) -> Kept {
-        Kept::from_today(&RunSummary::failed(setting, seed, &wanted.today(), reason))
+        Kept::from_current(&RunSummary::failed(setting, seed, &wanted.to_current(), reason))
     }
 
-    pub(super) fn from_today(run: &RunSummary) -> Kept {
-        let RunSummary { setting, seed, digest, broken_step, checks, mut answers, facts, findings, failed } =
-            run.clone();
+    pub(super) fn from_current(run: &RunSummary) -> Kept {
+        let RunSummary {
+            setting,
+            seed,
+            digest,
+            violated_step: broken_step,
+            checks,
+            values: mut answers,
+            facts,
+            findings,
+            failed,
+        } = run.clone();
         if !facts.is_empty() {
-            answers =
-                joined(checks.queries.iter().zip(&answers), checks.facts.iter().zip(&facts)).into_values().collect();
+            answers = merge_facts(checks.queries.iter().zip(&answers), checks.facts.iter().zip(&facts))
+                .into_values()
+                .collect();
         }
         Kept { setting, seed, digest, broken_step, answers, findings, failed }
     }
 
     /// Converts to a summary with no checks attached yet. `from_today` reverses this conversion.
-    pub(super) fn unasked(self) -> RunSummary {
+    pub(super) fn into_current_without_checks(self) -> RunSummary {
         let Kept { setting, seed, digest, broken_step, answers, findings, failed } = self;
         RunSummary {
             setting,
             seed,
             digest,
-            broken_step,
+            violated_step: broken_step,
             checks: Arc::default(),
-            answers,
+            values: answers,
             facts: Vec::new(),
             findings,
             failed,
@@ -164,11 +185,11 @@ impl Kept {
     }
 
     /// Converts to the current type. `checks` must be the current form of `wanted`.
-    pub(super) fn today(&self, wanted: &Wanted, checks: &Arc<Checks>) -> RunSummary {
-        let (answers, facts) = separated(wanted.queries.iter().zip(&self.answers));
+    pub(super) fn to_current(&self, wanted: &Wanted, checks: &Arc<Checks>) -> RunSummary {
+        let (answers, facts) = split_facts(wanted.queries.iter().zip(&self.answers));
         let answers = answers.into_values().collect();
         let facts = facts.into_values().collect();
-        RunSummary { checks: Arc::clone(checks), answers, facts, ..self.clone().unasked() }
+        RunSummary { checks: Arc::clone(checks), values: answers, facts, ..self.clone().into_current_without_checks() }
     }
 }
 
@@ -186,19 +207,28 @@ impl KeptRecord {
     }
 
     pub fn of(config: &RunConfig, result: &Played) -> KeptRecord {
-        KeptRecord::from_today(aggregate::Record::of(config, &result.today()))
+        KeptRecord::from_current(aggregate::Record::from_run(config, &result.to_current()))
     }
 
-    pub(super) fn from_today(aggregate::Record { kept, row, distributions }: aggregate::Record) -> KeptRecord {
-        KeptRecord { kept: Kept::from_today(&kept), row, distributions }
+    pub(super) fn from_current(
+        aggregate::Record { summary: kept, row, distributions }: aggregate::Record,
+    ) -> KeptRecord {
+        KeptRecord { kept: Kept::from_current(&kept), row, distributions }
     }
 
-    pub(super) fn unasked(self) -> aggregate::Record {
-        aggregate::Record { kept: self.kept.unasked(), row: self.row, distributions: self.distributions }
+    pub(super) fn into_current_without_checks(self) -> aggregate::Record {
+        aggregate::Record {
+            summary: self.kept.into_current_without_checks(),
+            row: self.row,
+            distributions: self.distributions,
+        }
     }
 
-    pub(super) fn into_today(self, checks: &Arc<Checks>) -> aggregate::Record {
-        aggregate::Record { kept: self.kept.today(&Wanted::from_today(checks), checks), ..self.unasked() }
+    pub(super) fn into_current(self, checks: &Arc<Checks>) -> aggregate::Record {
+        aggregate::Record {
+            summary: self.kept.to_current(&Wanted::from_current(checks), checks),
+            ..self.into_current_without_checks()
+        }
     }
 }
 
@@ -213,13 +243,13 @@ pub fn play_watched(
     keeps_all: bool,
     observers: Vec<&mut dyn Observer>,
 ) -> Played {
-    Played::from_today(simulate::simulate_observed(config, setting, &wanted.today(), keeps_all, observers))
+    Played::from_current(simulate::simulate_observed(config, setting, &wanted.to_current(), keeps_all, observers))
 }
 
 pub fn rehearse(config: &RunConfig, wanted: &Wanted, should_stop: impl FnMut(SimTime) -> bool) -> SimTime {
-    simulate::rehearse(config, &wanted.today(), should_stop)
+    simulate::simulate_prefix(config, &wanted.to_current(), should_stop)
 }
 
 pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &Played) -> Vec<Inspection> {
-    inspections(loaded, expectations, &run.today())
+    inspections(loaded, expectations, &run.to_current())
 }

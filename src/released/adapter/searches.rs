@@ -20,7 +20,7 @@ pub type Play<'a> = dyn Fn(&RunConfig, u32, &Wanted) -> Result<Played, String> +
 impl<'a> Check<'a> {
     pub fn new(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let mut check = Check::from_swarm(swarm, loaded, seeds)?;
-        check.campaign.wanted = Wanted::from_today(&check.campaign.checks);
+        check.campaign.wanted = Wanted::from_current(&check.campaign.checks);
         Ok(check)
     }
 
@@ -31,9 +31,9 @@ impl<'a> Check<'a> {
         on_progress: &mut dyn FnMut(&Seeds, bool) -> bool,
     ) -> Result<Seeds, String> {
         let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
-            play(config, setting, &Wanted::from_today(checks)).map(Played::into_today)
+            play(config, setting, &Wanted::from_current(checks)).map(Played::into_current)
         };
-        self.judge_seeds(&simulate, run_parallel, on_progress)
+        self.check_seeds(&simulate, run_parallel, on_progress)
     }
 
     pub fn play(
@@ -56,21 +56,21 @@ pub fn predictions(
     play: &PlayEach<'_>,
 ) -> Result<Vec<Row>, String> {
     predict_settings(source, campaign, options, comparison, &|configs, checks| {
-        Ok(play(configs, &Wanted::from_today(checks))?.into_iter().map(Played::into_today).collect())
+        Ok(play(configs, &Wanted::from_current(checks))?.into_iter().map(Played::into_current).collect())
     })
 }
 
-fn todays(runs: &[&Played]) -> Vec<RunResult> {
-    runs.iter().map(|run| run.today()).collect()
+fn to_current_runs(runs: &[&Played]) -> Vec<RunResult> {
+    runs.iter().map(|run| run.to_current()).collect()
 }
 
 impl Row {
     pub fn compare(&mut self, runs: &[&Played], options: &PredictionOptions) {
-        self.set_simulated(&Vec::from_iter(&todays(runs)), options);
+        self.set_simulated(&Vec::from_iter(&to_current_runs(runs)), options);
     }
 
     pub fn climb(&mut self, brings: &str, runs: &[&Played], options: &PredictionOptions) {
-        self.add_rung(brings, &Vec::from_iter(&todays(runs)), options);
+        self.add_rung(brings, &Vec::from_iter(&to_current_runs(runs)), options);
     }
 }
 
@@ -84,7 +84,11 @@ pub struct Ran {
 impl Case<'_> {
     pub fn words(&self, Ran { ready, played, judgements }: &Ran) -> (String, String) {
         let ready = Candidate { loaded: ready.loaded.clone(), built: ready.built.clone() };
-        self.describe(&CandidateResult { ready, played: played.today(), judgements: judgements.clone() })
+        self.describe(&CandidateResult {
+            candidate: ready,
+            outcome: played.to_current(),
+            judgements: judgements.clone(),
+        })
     }
 }
 

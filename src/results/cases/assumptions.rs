@@ -4,7 +4,7 @@
 
 use std::io;
 
-use super::greatest;
+use super::max_over_runs;
 use crate::campaign::aggregate::Aggregate;
 use crate::encoding::record;
 use crate::measure::Metric;
@@ -39,13 +39,13 @@ impl CaseAssumptions {
     /// Collects the assumptions behind the cases of one candidate configuration.
     pub(super) fn from_cases(cases: &[&Setting], aggregate: &Aggregate) -> io::Result<CaseAssumptions> {
         let spec = &cases[0].spec;
-        let mut keys: Vec<String> = spec.clients.iter().map(keys).collect();
+        let mut keys: Vec<String> = spec.clients.iter().map(describe_keys).collect();
         keys.dedup();
         let fault_free = cases.iter().find(|case| case.spec.script.is_empty());
         let mut utilization = None;
         if let Some(fault_free) = fault_free {
             let utilizations =
-                greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])?;
+                max_over_runs(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])?;
             utilization = Some(utilizations.into_iter().flatten().fold(0.0, f64::max));
         }
 
@@ -64,13 +64,13 @@ impl CaseAssumptions {
             utilization,
             closed_clients: spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Closed(_))),
             free_streams: changes_membership && spec.cluster.storage.throughput.0.is_none(),
-            failures_known_at_once: loses_nodes && spec.clients.iter().any(ClientGroup::knows_failures_at_once),
+            failures_known_at_once: loses_nodes && spec.clients.iter().any(ClientGroup::detects_failures_immediately),
             loses_unflushed_writes,
         })
     }
 }
 
-fn keys(group: &ClientGroup) -> String {
+fn describe_keys(group: &ClientGroup) -> String {
     let keys = || pluralize(group.keys.count().unwrap_or(0), "key");
     match (&group.arrival, &group.keys) {
         (Arrival::Trace(_), _) => "the keys of a trace".into(),

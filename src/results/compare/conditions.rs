@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
-use super::groups::{differ_only_in_name, matched_groups, offer_same_load, offers_more_load};
-use super::guarantees::background_repairs;
-use super::rule::{Measurement, Subject};
-use super::side::{Side, StoredSetting};
+use super::groups::{differ_only_in_name, match_groups, offer_same_load, offers_more_load};
+use super::guarantees::count_background_repairs;
+use super::rule::{MeasureKind, Measurement};
+use super::side::{ComparisonSide, StoredSetting};
 use super::{Change, edits};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::verdicts::sampled::{Doubt, is_sample};
+use crate::campaign::verdicts::sampled::{SamplingCaveat, is_sampled};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::scenario::effects::Fingerprint;
@@ -18,17 +18,17 @@ use crate::scenario::spec::Spec;
 
 /// The ways in which the test conditions of two settings differ.
 #[derive(Default)]
-pub(super) struct Conditions {
-    pub duration: bool,
-    pub faults: bool,
-    pub load: bool,
+pub(super) struct TestConditions {
+    pub duration_differs: bool,
+    pub faults_differ: bool,
+    pub load_differs: bool,
     /// Whether the load differs only in that some client groups send more.
     pub has_more_load: bool,
     /// Whether the new runs leave more time for random faults, and so have more and longer ones.
     pub has_more_random_faults: bool,
     pub has_fewer_repairs: bool,
     /// Whether the scenarios differ only in `settle`.
-    pub is_only_settle: bool,
+    pub only_settle_differs: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
     /// Two regions that are swapped between the old and new drills, as `region:NAME`.
@@ -37,27 +37,28 @@ pub(super) struct Conditions {
     pub settle: Option<[Span; 2]>,
 }
 
-impl Conditions {
-    pub fn between(old: &Spec, new: &Spec) -> Conditions {
-        let groups = matched_groups(old, new);
+impl TestConditions {
+    pub fn between(old: &Spec, new: &Spec) -> TestConditions {
+        let groups = match_groups(old, new);
         let names: Vec<_> = groups.iter().map(|pair| pair.map(|group| group.name.to_string())).collect();
         let old_names = BTreeMap::from_iter(names.into_iter().map(|[old, new]| (new, old)));
         let old_name = |name: &str| old_names.get(name).map_or(name, String::as_str).to_string();
-        let scripts = [Fingerprint::of(old, &str::to_string), Fingerprint::of(new, &old_name)];
+        let scripts = [Fingerprint::new(old, &str::to_string), Fingerprint::new(new, &old_name)];
         let has_same_senders = scripts[0].has_same_other_steps(&scripts[1])
             && [old, new].iter().all(|spec| spec.clients.len() == groups.len());
         let changed: Vec<_> = groups.iter().filter(|[old, new]| !offer_same_load(old, new)).collect();
-        Conditions {
-            duration: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
+        TestConditions {
+            duration_differs: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
                 || old.after_recovery.is_none() && old.duration != new.duration,
-            faults: old.faults_by_chance() != new.faults_by_chance() || !scripts[0].has_same_faults(&scripts[1]),
-            load: !has_same_senders || !changed.is_empty(),
+            faults_differ: old.random_faults_key() != new.random_faults_key()
+                || !scripts[0].has_same_faults(&scripts[1]),
+            load_differs: !has_same_senders || !changed.is_empty(),
             has_more_load: has_same_senders
                 && !changed.is_empty()
                 && changed.iter().all(|[old, new]| offers_more_load(old, new)),
             has_more_random_faults: has_random_faults(new) && new.duration > old.duration,
-            has_fewer_repairs: background_repairs(new) < background_repairs(old),
-            is_only_settle: Spec { settle: new.settle, ..old.single(0) } == new.single(0),
+            has_fewer_repairs: count_background_repairs(new) < count_background_repairs(old),
+            only_settle_differs: Spec { settle: new.settle, ..old.single(0) } == new.single(0),
             old_names,
             swapped_regions: None,
             settle: Some([old.settle, new.settle]),
@@ -65,13 +66,14 @@ impl Conditions {
     }
 
     /// Lists the conditions that differ, such as `duration and faults`.
-    pub fn differences(&self) -> Option<String> {
-        let conditions = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
+    pub fn describe_differences(&self) -> Option<String> {
+        let conditions =
+            [(self.duration_differs, "duration"), (self.faults_differ, "faults"), (self.load_differs, "load")];
         let names: Vec<_> = conditions.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
         (!names.is_empty()).then(|| names.join(" and "))
     }
 
-    pub fn old_name_of<'a>(&'a self, group: &'a str) -> &'a str {
+    pub fn old_group_name<'a>(&'a self, group: &'a str) -> &'a str {
         match &self.swapped_regions {
             Some([old, new]) if group == new => old,
             Some([old, new]) if group == old => new,
@@ -81,14 +83,14 @@ impl Conditions {
 
     /// Returns whether both sides settled long enough for their last writes to reach all replicas.
     pub fn have_settled(&self) -> bool {
-        self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_judged_after(*settle))
+        self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_measurable_after(*settle))
     }
 
     /// Names a difference in test conditions that could have made this metric worse. For example, siblings and ages
     /// grow with the length of a run.
-    pub fn confounder_of(&self, metric: &Metric) -> Option<&'static str> {
+    pub fn find_confounder(&self, metric: &Metric) -> Option<&'static str> {
         match self.settle {
-            _ if self.duration => Some("other duration"),
+            _ if self.duration_differs => Some("other duration"),
             Some([old, new]) if new != old && metric.is_of_the_whole_run() => Some("other `settle`"),
             _ => None,
         }
@@ -98,15 +100,18 @@ impl Conditions {
     pub fn mark_confounded(&self, rows: &mut [Measurement]) {
         let [old_settle, new_settle] = self.settle.unwrap_or_default();
         let is_repair_row = |measurement: &&Measurement| {
-            measurement.subject.needs_settle() || measurement.subject == Subject::CopiesBack
+            measurement.subject.needs_settle() || measurement.subject == MeasureKind::ReplicaRestoreTime
         };
         let repairs_less = self.has_fewer_repairs
             || rows.iter().filter(is_repair_row).any(|measurement| measurement.row.verdict <= Undecided);
         for measurement in rows.iter_mut().filter(|measurement| measurement.row.lost_guarantee.is_none()) {
-            let confounder = match (measurement.row.verdict, self.differences()) {
+            let confounder = match (measurement.row.verdict, self.describe_differences()) {
                 // A fault often harms a fixed number of operations, which more load dilutes.
                 (Better, _)
-                    if self.has_more_load && !self.duration && !self.faults && measurement.has_no_more_events =>
+                    if self.has_more_load
+                        && !self.duration_differs
+                        && !self.faults_differ
+                        && measurement.has_no_more_events =>
                 {
                     measurement.row.verdict = NoChangeSeen;
                     measurement.row.reason = "lower under more load".into();
@@ -114,18 +119,22 @@ impl Conditions {
                     continue;
                 }
                 (Better, Some(differences)) => format!("other {differences}"),
-                (Worse, _) if measurement.subject == Subject::Throughput && self.load => "other load".into(),
+                (Worse, _) if measurement.subject == MeasureKind::Throughput && self.load_differs => {
+                    "other load".into()
+                }
                 // In a shorter run, the same number of harmed operations is a larger share.
-                (Worse, _) if self.duration && (measurement.has_same_events || measurement.has_only_higher_share) => {
+                (Worse, _)
+                    if self.duration_differs && (measurement.has_same_events || measurement.has_only_higher_rate) =>
+                {
                     "other duration".into()
                 }
-                (Worse, _) if self.duration && self.has_more_random_faults => "other duration".into(),
-                (Worse, _) if self.load && measurement.has_only_higher_share => "other load".into(),
+                (Worse, _) if self.duration_differs && self.has_more_random_faults => "other duration".into(),
+                (Worse, _) if self.load_differs && measurement.has_only_higher_rate => "other load".into(),
                 (Worse, _) if measurement.subject.needs_settle() && new_settle < old_settle => {
                     "new had a shorter `settle`".into()
                 }
                 (Better, _) if measurement.subject.needs_settle() && new_settle > old_settle => {
-                    if self.is_only_settle {
+                    if self.only_settle_differs {
                         measurement.row.verdict = NoChangeSeen;
                         measurement.row.reason = "new only had a longer `settle`".into();
                         measurement.row.reason_is_size = false;
@@ -134,7 +143,7 @@ impl Conditions {
                     "new had a longer `settle`".into()
                 }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
-                (Better, _) if measurement.subject == Subject::Recovered && repairs_less => {
+                (Better, _) if measurement.subject == MeasureKind::RecoveryTime && repairs_less => {
                     "less is repaired by then".into()
                 }
                 _ => continue,
@@ -148,27 +157,31 @@ impl Conditions {
 }
 
 pub(super) fn has_random_faults(spec: &Spec) -> bool {
-    let has_chaos = spec.chaos.as_ref().is_some_and(|chaos| !chaos.classes_on().is_empty());
+    let has_chaos = spec.chaos.as_ref().is_some_and(|chaos| !chaos.enabled_class_names().is_empty());
     has_chaos || spec.failures.is_some()
 }
 
 /// Returns an undecided row if the user made either side a scaled-down sample and the simulated scenario changed. No
 /// change is known to be harmless: even a throttle or timeout can fill a queue that a sample does not have.
-pub(super) fn undecided_if_sampled(sides: [&Side<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
+pub(super) fn undecided_if_sampled(sides: [&ComparisonSide<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
     let specs @ [old, new] = [settings[0].spec.as_ref()?, settings[1].spec.as_ref()?];
-    if !sides.into_iter().zip(specs).any(|(side, spec)| is_sample(spec) && is_sample_chosen_by_user(side)) {
+    if !sides.into_iter().zip(specs).any(|(side, spec)| is_sampled(spec) && is_sample_chosen_by_user(side)) {
         return None;
     }
 
-    let Conditions { faults, load, .. } = Conditions::between(old, new);
+    let TestConditions { faults_differ: faults, load_differs: load, .. } = TestConditions::between(old, new);
     let differs = faults
         || load
         || (&old.cluster, &old.network, &old.keys) != (&new.cluster, &new.network, &new.keys)
-        || !matched_groups(old, new).into_iter().all(|[old, new]| differ_only_in_name(old, new))
+        || !match_groups(old, new).into_iter().all(|[old, new]| differ_only_in_name(old, new))
         || !edits::changed_files(sides).is_empty();
-    differs.then(|| Change { measure: "full load".into(), reason: Doubt::NoQueues.with_advice(), ..Change::default() })
+    differs.then(|| Change {
+        measure: "full load".into(),
+        reason: SamplingCaveat::NoQueues.message_with_advice(),
+        ..Change::default()
+    })
 }
 
-fn is_sample_chosen_by_user(side: &Side<'_>) -> bool {
-    !side.has_cases() || edits::scenario(side).is_some_and(|scenario| !scenario["sample"].is_null())
+fn is_sample_chosen_by_user(side: &ComparisonSide<'_>) -> bool {
+    !side.has_cases() || edits::scenario_json(side).is_some_and(|scenario| !scenario["sample"].is_null())
 }

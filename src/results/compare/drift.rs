@@ -16,37 +16,37 @@ const MAIN_METRICS: [&str; 9] = [
     "lost.writes",
 ];
 
-const MAIN_WORDS: &str = "latency percentiles, success, stale reads and lost writes";
+const MAIN_METRICS_LABEL: &str = "latency percentiles, success, stale reads and lost writes";
 
 pub(crate) fn main_metrics() -> Vec<Metric> {
     MAIN_METRICS.iter().map(|path| Metric::from_path(path).expect("it is in the table of metrics")).collect()
 }
 
 /// A metric whose stored and replayed values differ.
-struct Shift {
+struct MetricDrift {
     metric: Metric,
     /// Empty if there is only one setting.
     setting: String,
     stored: f64,
-    now: f64,
+    replayed: f64,
 }
 
-impl Shift {
+impl MetricDrift {
     /// Returns the difference relative to the larger value, so that rises and falls are symmetric.
-    fn size(&self) -> f64 {
-        1.0 - self.stored.min(self.now) / self.stored.max(self.now)
+    fn relative_size(&self) -> f64 {
+        1.0 - self.stored.min(self.replayed) / self.stored.max(self.replayed)
     }
 
-    fn words(&self) -> String {
+    fn describe(&self) -> String {
         let mut text = self.metric.to_string();
         if !self.setting.is_empty() {
             text += &format!(" with {}", self.setting);
         }
         let unit = self.metric.unit();
-        text += &format!(", from {} to {}", with_unit(self.stored, unit), with_unit(self.now, unit));
+        text += &format!(", from {} to {}", with_unit(self.stored, unit), with_unit(self.replayed, unit));
 
         // The rounded values may not show a small change.
-        let growth = self.now / self.stored - 1.0;
+        let growth = self.replayed / self.stored - 1.0;
         if growth.abs() < 1.0 {
             text += &format!(" ({} {})", percent(growth.abs()), if growth > 0.0 { "more" } else { "less" });
         }
@@ -56,7 +56,7 @@ impl Shift {
 
 /// The metrics that differ between stored results and their replay.
 #[derive(Default)]
-pub(crate) struct Drift(Vec<Shift>);
+pub(crate) struct Drift(Vec<MetricDrift>);
 
 impl Drift {
     /// Records a metric if its values differ. Does nothing if either is missing.
@@ -64,24 +64,24 @@ impl Drift {
         if let (Some(stored), Some(now)) = (stored, now)
             && stored != now
         {
-            self.0.push(Shift { metric: metric.clone(), setting: setting.into(), stored, now });
+            self.0.push(MetricDrift { metric: metric.clone(), setting: setting.into(), stored, replayed: now });
         }
     }
 
-    pub fn sentence(&self) -> String {
+    pub fn summary(&self) -> String {
         let main_metrics = main_metrics();
-        if let Some(shift) = self.largest(|metric| main_metrics.contains(metric)) {
-            return format!("The largest change among {MAIN_WORDS}: {}.", shift.words());
+        if let Some(shift) = self.largest_change(|metric| main_metrics.contains(metric)) {
+            return format!("The largest change among {MAIN_METRICS_LABEL}: {}.", shift.describe());
         }
-        let unchanged = format!("The {MAIN_WORDS} that both have are the same.");
-        match self.largest(|_| true) {
-            Some(shift) => format!("{unchanged} The largest change of another metric: {}.", shift.words()),
+        let unchanged = format!("The {MAIN_METRICS_LABEL} that both have are the same.");
+        match self.largest_change(|_| true) {
+            Some(shift) => format!("{unchanged} The largest change of another metric: {}.", shift.describe()),
             None => unchanged,
         }
     }
 
-    fn largest(&self, include: impl Fn(&Metric) -> bool) -> Option<&Shift> {
+    fn largest_change(&self, include: impl Fn(&Metric) -> bool) -> Option<&MetricDrift> {
         let shifts = self.0.iter().filter(|shift| include(&shift.metric));
-        shifts.max_by(|a, b| a.size().total_cmp(&b.size()))
+        shifts.max_by(|a, b| a.relative_size().total_cmp(&b.relative_size()))
     }
 }

@@ -4,59 +4,59 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::Side;
+use super::ComparisonSide;
 use crate::scenario::Draft;
 use crate::scenario::quantity::same_label;
 
 /// Fields that hold text, even if it looks like a quantity.
-const TEXTS: [&str; 9] = ["name", "key", "key_prefix", "only", "value", "add", "remove", "file", "tag"];
+const TEXT_FIELDS: [&str; 9] = ["name", "key", "key_prefix", "only", "value", "add", "remove", "file", "tag"];
 
 /// Describes each difference, such as `clients.users.retries 0 → 3`.
-pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
-    let [old, new] = sides.map(|side| side.files);
+pub(super) fn diff_inputs(sides: [&ComparisonSide<'_>; 2]) -> Vec<String> {
+    let [old, new] = sides.map(|side| side.results);
     let mut edits = Vec::new();
     if old.build() != new.build() {
         edits.push(format!("{} → {}", old.build(), new.build()));
     }
-    if let [Some(old), Some(new)] = sides.map(scenario) {
-        differences("", &old, &new, &mut edits);
+    if let [Some(old), Some(new)] = sides.map(scenario_json) {
+        diff_json("", &old, &new, &mut edits);
     }
     edits.extend(changed_files(sides).iter().map(|name| format!("{name} changed")));
     edits
 }
 
 /// Returns the data files and policies that both sides have but whose contents differ.
-pub(super) fn changed_files(sides: [&Side<'_>; 2]) -> Vec<String> {
-    let [Some(old), Some(new)] = sides.map(|side| side.files.manifest().provenance().data) else { return Vec::new() };
+pub(super) fn changed_files(sides: [&ComparisonSide<'_>; 2]) -> Vec<String> {
+    let [Some(old), Some(new)] = sides.map(|side| side.results.manifest().provenance().data) else { return Vec::new() };
     let changed = new.iter().filter(|(name, hash)| old.get(*name).is_some_and(|old| old != *hash));
     changed.map(|(name, _)| name.clone()).collect()
 }
 
 /// Returns the stored scenario with its overrides applied.
-pub(super) fn scenario(side: &Side<'_>) -> Option<Json> {
-    let manifest = side.files.manifest();
-    let source = manifest.provenance().build().scenario_source(side.scenario());
+pub(super) fn scenario_json(side: &ComparisonSide<'_>) -> Option<Json> {
+    let manifest = side.results.manifest();
+    let source = manifest.provenance().build().scenario_source(side.scenario_text());
     Some(Draft::read(&*source, manifest.overrides()).ok()?.to_json())
 }
 
-fn differences(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {
-    let is_text = path.rsplit('.').next().is_some_and(|field| TEXTS.contains(&field));
+fn diff_json(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {
+    let is_text = path.rsplit('.').next().is_some_and(|field| TEXT_FIELDS.contains(&field));
     if old == new || path == "about" || !is_text && are_equal_quantities(old, new) {
         return;
     }
-    if let Some(new) = in_the_order_of(old, new) {
+    if let Some(new) = reorder_like(old, new) {
         edits.push(format!("{path} in another order"));
-        return differences(path, old, &new, edits);
+        return diff_json(path, old, &new, edits);
     }
-    let (Some(old), Some(new)) = (members(old), members(new)) else {
-        return edits.push(format!("{path} {} → {}", shown(old), shown(new)));
+    let (Some(old), Some(new)) = (children(old), children(new)) else {
+        return edits.push(format!("{path} {} → {}", format_value(old), format_value(new)));
     };
     for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
         let [old, new] = [&old, &new].map(|side| side.get(name).copied().unwrap_or(&Json::Null));
         // Label a list item with its old name, so that renaming it counts as one difference.
         let member_name = [old, new].into_iter().find_map(|side| side["name"].as_str().or(side["label"].as_str()));
         let label = name.parse::<usize>().ok().and(member_name).unwrap_or(name);
-        differences(format!("{path}.{label}").trim_start_matches('.'), old, new, edits);
+        diff_json(format!("{path}.{label}").trim_start_matches('.'), old, new, edits);
     }
 }
 
@@ -73,7 +73,7 @@ fn are_equal_quantities(old: &Json, new: &Json) -> bool {
 
 /// Sorts a new list of named objects into the order of the old list. Renamed objects take their old position, and added
 /// ones go last. Returns `None` if the order already matches.
-fn in_the_order_of(old: &Json, new: &Json) -> Option<Json> {
+fn reorder_like(old: &Json, new: &Json) -> Option<Json> {
     let old = old.as_array()?;
     let mut list = new.as_array()?.clone();
     if list.iter().filter_map(|item| old_index(old, item)).is_sorted() {
@@ -89,15 +89,15 @@ fn old_index(old: &[Json], item: &Json) -> Option<usize> {
         return None;
     }
     let by_name = old.iter().position(|old_item| old_item["name"] == item["name"]);
-    by_name.or_else(|| old.iter().position(|old_item| fields_but_name(old_item) == fields_but_name(item)))
+    by_name.or_else(|| old.iter().position(|old_item| fields_except_name(old_item) == fields_except_name(item)))
 }
 
-fn fields_but_name(item: &Json) -> Option<Vec<(&String, &Json)>> {
+fn fields_except_name(item: &Json) -> Option<Vec<(&String, &Json)>> {
     Some(item.as_object()?.iter().filter(|(field, _)| *field != "name").collect())
 }
 
 /// Returns the fields of an object, or the items of a list of objects keyed by index.
-fn members(json: &Json) -> Option<BTreeMap<String, &Json>> {
+fn children(json: &Json) -> Option<BTreeMap<String, &Json>> {
     match json {
         Json::Null => Some(BTreeMap::new()),
         Json::Object(fields) if !fields.is_empty() => {
@@ -110,7 +110,7 @@ fn members(json: &Json) -> Option<BTreeMap<String, &Json>> {
     }
 }
 
-fn shown(json: &Json) -> String {
+fn format_value(json: &Json) -> String {
     let text = match json {
         Json::Null => "not set".into(),
         Json::String(text) => text.clone(),

@@ -4,15 +4,15 @@ use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(super) struct Family {
+pub(super) struct RowFamily {
     topic: String,
     /// `None` unless this is the latency of a single kind of operation.
     op: Option<&'static str>,
 }
 
-impl Family {
+impl RowFamily {
     /// Derives the family from the metric's path, so that a newly added metric needs no entry here.
-    pub fn from_metric(metric: &Metric) -> Family {
+    pub fn from_metric(metric: &Metric) -> RowFamily {
         let path = metric.to_string();
         let mut segments = path.split(['.', '(']).peekable();
         let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| segments.next_if_eq(op).is_some());
@@ -24,11 +24,11 @@ impl Family {
             ("session", Some(guarantee)) => guarantee,
             (first, _) => first,
         };
-        Family { topic: topic.into(), op: op.filter(|op| topic == "latency" && !["ops", "update"].contains(op)) }
+        RowFamily { topic: topic.into(), op: op.filter(|op| topic == "latency" && !["ops", "update"].contains(op)) }
     }
 
     /// Returns whether a row for `other` makes a row for this family redundant.
-    pub fn is_subsumed_by(&self, other: &Family) -> bool {
+    pub fn is_subsumed_by(&self, other: &RowFamily) -> bool {
         self.topic == other.topic && (self.op == other.op || self.op.is_none())
     }
 }

@@ -9,54 +9,58 @@ use crate::results::reader::Table;
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The keys of messages that depend on how results were produced, such as from shards, or on the scenario's location.
-const CIRCUMSTANCES: [&str; 2] = ["notices", "replay"];
+const CONTEXT_DEPENDENT_KEYS: [&str; 2] = ["notices", "replay"];
 
 /// The key of a journal line's checksum. It covers all preceding lines, so it would repeat any difference in them.
-const CHECKSUM: &str = "xxh3";
+const CHECKSUM_KEY: &str = "xxh3";
 
 /// The maximum number of characters of a value that a difference keeps.
-const VALUE_MAX: usize = 40;
+const MAX_VALUE_CHARS: usize = 40;
 
 /// A stored value that a replay does not reproduce.
-pub(crate) struct Difference {
+pub(crate) struct ValueMismatch {
     /// The file name and the position within it.
-    pub place: String,
+    pub location: String,
     pub stored: String,
-    pub now: String,
+    pub replayed: String,
 }
 
 /// The accumulated result of comparing files.
-pub(crate) struct Differences {
+pub(crate) struct FileDiff {
     /// Whether both sides come from the same build. Otherwise only numbers present in both are compared.
     is_exact: bool,
     /// The count of numbers compared.
-    pub numbers: u64,
-    pub list: Vec<Difference>,
+    pub numbers_compared: u64,
+    pub differences: Vec<ValueMismatch>,
 }
 
-impl Differences {
-    pub fn new(is_exact: bool) -> Differences {
-        Differences { is_exact, numbers: 0, list: Vec::new() }
+impl FileDiff {
+    pub fn new(is_exact: bool) -> FileDiff {
+        FileDiff { is_exact, numbers_compared: 0, differences: Vec::new() }
     }
 
     pub fn compare(&mut self, name: &str, stored: &[u8], replayed: &[u8]) -> Result<(), StoredError> {
         let parse_json = |bytes: &[u8]| serde_json::from_slice(bytes).unwrap_or(Json::Null);
         match name.rsplit('.').next() {
-            Some("csv") => self.tables(name, [stored, replayed])?,
-            Some("json") => self.json(&mut format!("{name}, "), &parse_json(stored), &parse_json(replayed)),
+            Some("csv") => self.compare_tables(name, [stored, replayed])?,
+            Some("json") => self.compare_json(&mut format!("{name}, "), &parse_json(stored), &parse_json(replayed)),
             // Lines written by another build have different columns in different positions.
             _ if !self.is_exact => {}
             extension => {
                 let [stored, replayed] =
                     [stored, replayed].map(|bytes| bytes.split(|byte| *byte == b'\n').collect::<Vec<_>>());
-                self.count(name, "lines", [stored.len(), replayed.len()]);
+                self.compare_counts(name, "lines", [stored.len(), replayed.len()]);
                 for (index, (stored, replayed)) in stored.into_iter().zip(replayed).enumerate() {
                     let location = format!("{name}, line {}", index + 1);
                     match extension {
-                        Some("jsonl") => self.json(&mut (location + ", "), &parse_json(stored), &parse_json(replayed)),
-                        _ => {
-                            self.text(|| location, &String::from_utf8_lossy(stored), &String::from_utf8_lossy(replayed))
+                        Some("jsonl") => {
+                            self.compare_json(&mut (location + ", "), &parse_json(stored), &parse_json(replayed))
                         }
+                        _ => self.compare_values(
+                            || location,
+                            &String::from_utf8_lossy(stored),
+                            &String::from_utf8_lossy(replayed),
+                        ),
                     }
                 }
             }
@@ -64,16 +68,16 @@ impl Differences {
         Ok(())
     }
 
-    fn tables(&mut self, name: &str, texts: [&[u8]; 2]) -> Result<(), StoredError> {
+    fn compare_tables(&mut self, name: &str, texts: [&[u8]; 2]) -> Result<(), StoredError> {
         let [stored, replayed] = texts.map(|text| Table::parse(Path::new(name), text, |_| true));
         let stored = stored?;
         let replayed = replayed?;
-        self.count(name, "columns", [stored.header().len(), replayed.header().len()]);
-        self.count(name, "rows", [stored.rows().count(), replayed.rows().count()]);
+        self.compare_counts(name, "columns", [stored.header().len(), replayed.header().len()]);
+        self.compare_counts(name, "rows", [stored.rows().count(), replayed.rows().count()]);
         let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || replayed.has(column)).collect();
         for (index, (stored, replayed)) in stored.rows().zip(replayed.rows()).enumerate() {
             for column in &columns {
-                self.text(
+                self.compare_values(
                     || format!("{name}, row {}, {column}", index + 1),
                     stored.text(column),
                     replayed.text(column),
@@ -83,17 +87,17 @@ impl Differences {
         Ok(())
     }
 
-    fn json(&mut self, location: &mut String, stored: &Json, replayed: &Json) {
+    fn compare_json(&mut self, location: &mut String, stored: &Json, replayed: &Json) {
         let length = location.len();
-        let mut compare_child = |this: &mut Differences, key: &str, stored: &Json, replayed: &Json| {
+        let mut compare_child = |this: &mut FileDiff, key: &str, stored: &Json, replayed: &Json| {
             location.truncate(length);
             location.extend([if location.ends_with(", ") { "" } else { "." }, key]);
-            this.json(location, stored, replayed);
+            this.compare_json(location, stored, replayed);
         };
         match (stored, replayed) {
             (Json::Object(stored), Json::Object(replayed)) => {
                 let keys = stored.keys().chain(replayed.keys().filter(|key| !stored.contains_key(*key)));
-                for key in keys.filter(|key| is_outcome(key, stored.get(*key).unwrap_or(&Json::Null))) {
+                for key in keys.filter(|key| is_outcome_field(key, stored.get(*key).unwrap_or(&Json::Null))) {
                     if self.is_exact || stored.contains_key(key) && replayed.contains_key(key) && key != "columns" {
                         compare_child(
                             self,
@@ -108,38 +112,38 @@ impl Differences {
                 for (index, (stored, replayed)) in stored.iter().zip(replayed).enumerate() {
                     compare_child(self, &index.to_string(), stored, replayed);
                 }
-                self.count(&location[..length], "items", [stored.len(), replayed.len()]);
+                self.compare_counts(&location[..length], "items", [stored.len(), replayed.len()]);
             }
-            _ => self.text(|| location.clone(), &stored.to_string(), &replayed.to_string()),
+            _ => self.compare_values(|| location.clone(), &stored.to_string(), &replayed.to_string()),
         }
     }
 
-    fn count(&mut self, location: &str, noun: &str, [stored, replayed]: [usize; 2]) {
+    fn compare_counts(&mut self, location: &str, noun: &str, [stored, replayed]: [usize; 2]) {
         if self.is_exact && stored != replayed {
-            self.add(format!("{location}, the number of {noun}"), &stored.to_string(), &replayed.to_string());
+            self.record(format!("{location}, the number of {noun}"), &stored.to_string(), &replayed.to_string());
         }
     }
 
-    fn text(&mut self, location: impl FnOnce() -> String, stored: &str, replayed: &str) {
+    fn compare_values(&mut self, location: impl FnOnce() -> String, stored: &str, replayed: &str) {
         let [stored_number, replayed_number] = [stored, replayed].map(|text| text.parse::<f64>().ok());
-        self.numbers += u64::from(stored_number.is_some());
+        self.numbers_compared += u64::from(stored_number.is_some());
         let is_same = stored == replayed || stored_number.is_some() && stored_number == replayed_number;
         if !is_same && (self.is_exact || stored_number.is_some() || replayed_number.is_some()) {
-            self.add(location(), stored, replayed);
+            self.record(location(), stored, replayed);
         }
     }
 
-    fn add(&mut self, location: String, stored: &str, replayed: &str) {
+    fn record(&mut self, location: String, stored: &str, replayed: &str) {
         let [stored, replayed] = [stored, replayed].map(|text| match text {
             "" | "null" => "nothing".into(),
-            _ => text.chars().take(VALUE_MAX).collect(),
+            _ => text.chars().take(MAX_VALUE_CHARS).collect(),
         });
-        self.list.push(Difference { place: location, stored, now: replayed });
+        self.differences.push(ValueMismatch { location, stored, replayed });
     }
 }
 
 /// Returns whether a field describes what happened in the runs. A policy's hash does not: even a comment changes it.
-fn is_outcome(key: &str, value: &Json) -> bool {
+fn is_outcome_field(key: &str, value: &Json) -> bool {
     let is_policy_hash = key.starts_with(HASH_PREFIX) && value.is_string();
-    !CIRCUMSTANCES.contains(&key) && key != CHECKSUM && !is_policy_hash
+    !CONTEXT_DEPENDENT_KEYS.contains(&key) && key != CHECKSUM_KEY && !is_policy_hash
 }

@@ -7,7 +7,7 @@ use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 /// Returns whether two groups send the same operations at the same times.
 pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {
     (old.count, old.start, old.stop, &old.operations) == (new.count, new.start, new.stop, &new.operations)
-        && (&old.arrival, &old.keys, old.shares()) == (&new.arrival, &new.keys, new.shares())
+        && (&old.arrival, &old.keys, old.normalized_mix()) == (&new.arrival, &new.keys, new.normalized_mix())
         && (&old.value_size, &old.read_after) == (&new.value_size, &new.read_after)
         && (old.fan_out, old.scrambled) == (new.fan_out, new.scrambled)
 }
@@ -29,34 +29,34 @@ pub(super) fn differ_only_in_name(old: &ClientGroup, new: &ClientGroup) -> bool 
     *old == ClientGroup { name: old.name.clone(), ..new.clone() }
 }
 
-fn have_the_same_work(old: &ClientGroup, new: &ClientGroup) -> bool {
+fn have_same_workload(old: &ClientGroup, new: &ClientGroup) -> bool {
     old.key_prefix == new.key_prefix && offer_same_load(old, new)
 }
 
-type Likeness = fn(&ClientGroup, &ClientGroup) -> bool;
+type GroupMatcher = fn(&ClientGroup, &ClientGroup) -> bool;
 
 /// Predicates for matching two groups, the most reliable first. The flag says whether any match is acceptable when
 /// several old groups qualify.
-const SIGNS: [(Likeness, bool); 4] = [
+const MATCHERS: [(GroupMatcher, bool); 4] = [
     (differ_only_in_name, true),
-    (|old, new| have_the_same_work(old, new) && old.location == new.location, false),
-    (have_the_same_work, false),
+    (|old, new| have_same_workload(old, new) && old.location == new.location, false),
+    (have_same_workload, false),
     (|old, new| old.name == new.name, true),
 ];
 
 /// Returns the matched `[old, new]` groups in the order of the new scenario, omitting those without a certain match.
-pub(super) fn matched_groups<'a>(old: &'a Spec, new: &'a Spec) -> Vec<[&'a ClientGroup; 2]> {
+pub(super) fn match_groups<'a>(old: &'a Spec, new: &'a Spec) -> Vec<[&'a ClientGroup; 2]> {
     if let ([old], [new]) = (&old.clients[..], &new.clients[..]) {
         return vec![[old, new]];
     }
     let mut unmatched = BTreeMap::from_iter(old.clients.iter().map(|group| (&*group.name, group)));
     let mut matches = Vec::new();
     for group in &new.clients {
-        let is_unchanged = unmatched.get(&*group.name).is_some_and(|old| have_the_same_work(old, group));
+        let is_unchanged = unmatched.get(&*group.name).is_some_and(|old| have_same_workload(old, group));
         matches.push(if is_unchanged { unmatched.remove(&*group.name) } else { None });
     }
 
-    for (is_same, are_interchangeable) in SIGNS {
+    for (is_same, are_interchangeable) in MATCHERS {
         for (index, group) in new.clients.iter().enumerate() {
             if matches[index].is_some() {
                 continue;

@@ -3,21 +3,21 @@
 
 use std::collections::BTreeMap;
 
-use super::groups::matched_groups;
-use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_of};
+use super::groups::match_groups;
+use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
 use crate::protocol::config::Deletes;
-use crate::scenario::levels::Replicas;
-use crate::scenario::levels::copies_at_ack;
+use crate::scenario::levels::ReplicationFactors;
+use crate::scenario::levels::min_replicas_at_ack;
 use crate::scenario::levels::overlap::{GroupQuorums, Overlap, Quorums};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
 /// Threats whose appearance counts as a lost guarantee even if the property was not guaranteed before. For example,
 /// with timestamps no read is sure to be fresh, but going from QUORUM to ONE is still a loss.
-const RELIED_ON: [(Property, &[Threat]); 2] = [
+const CRITICAL_THREATS: [(Property, &[Threat]); 2] = [
     (Property::Regular, &[Threat::PartialQuorums, Threat::LevelsMiss, Threat::SloppyQuorums]),
     (Property::AcksAreHonest, &[Threat::EarlyAcks]),
 ];
@@ -31,7 +31,7 @@ pub(super) enum Weakening<'a> {
 }
 
 impl Weakening<'_> {
-    pub fn loss(self) -> Option<String> {
+    pub fn into_loss_reason(self) -> Option<String> {
         if let Weakening::Lost(reason) = self { Some(reason.into()) } else { None }
     }
 }
@@ -40,18 +40,20 @@ impl Weakening<'_> {
 ///
 /// Queues are unbounded, so even a very fast CPU invalidates any timing argument. That is not a protocol change, and it
 /// must not hide one either.
-pub(super) fn given_up(
+pub(super) fn lost_guarantees(
     specs @ [old, new]: [&Spec; 2],
     clients: &[Vec<Option<&str>>; 2],
     faults_differ: bool,
 ) -> BTreeMap<(usize, Property), String> {
     let mut lost = BTreeMap::new();
-    for speeds in [old, new, &old.with_harmless_speeds()] {
+    for speeds in [old, new, &old.with_ideal_timing()] {
         let [old_lists, new_lists] =
-            [0, 1].map(|side| guarantees_of(&specs[side].with_speeds_of(speeds), &clients[side]));
+            [0, 1].map(|side| guarantees_by_group(&specs[side].with_timing_from(speeds), &clients[side]));
         for (index, (old_list, new_list)) in old_lists.iter().zip(&new_lists).enumerate() {
-            for (property, before, after) in by_property([old_list, new_list]) {
-                if let Some(reason) = weakening(property, before, after, faults_differ).and_then(Weakening::loss) {
+            for (property, before, after) in zip_by_property([old_list, new_list]) {
+                if let Some(reason) =
+                    find_weakening(property, before, after, faults_differ).and_then(Weakening::into_loss_reason)
+                {
                     lost.entry((index, property)).or_insert(reason);
                 }
             }
@@ -61,7 +63,7 @@ pub(super) fn given_up(
 }
 
 /// Pairs the old and new guarantees of each property.
-pub(super) fn by_property(
+pub(super) fn zip_by_property(
     [old, new]: [&[PropertyGuarantee]; 2],
 ) -> impl Iterator<Item = (Property, &PropertyGuarantee, &PropertyGuarantee)> {
     old.iter().filter_map(move |old| {
@@ -69,7 +71,7 @@ pub(super) fn by_property(
     })
 }
 
-pub(super) fn weakening<'a>(
+pub(super) fn find_weakening<'a>(
     property: Property,
     old: &PropertyGuarantee,
     new: &'a PropertyGuarantee,
@@ -81,21 +83,21 @@ pub(super) fn weakening<'a>(
     }
     let old_kinds: Vec<_> = old.reasons.iter().map(threat_kind).collect();
     let added: Vec<_> = new.reasons.iter().filter(|reason| !old_kinds.contains(&threat_kind(reason))).collect();
-    if let Some(reason) = added.iter().find(|reason| is_relied_on(property, reason)) {
+    if let Some(reason) = added.iter().find(|reason| is_critical_threat(property, reason)) {
         return Some(Weakening::Lost(&reason.text));
     }
 
     // Ignore the threat of late writes here: it is nearly always present, and would hide the loss of other guarantees.
-    let other_reasons: Vec<_> = old.reasons.iter().filter(|reason| !is_about_late_writes(reason)).collect();
+    let other_reasons: Vec<_> = old.reasons.iter().filter(|reason| !is_late_write_threat(reason)).collect();
     // The other threats to honest acknowledgements only prevent the checker from verifying them.
     if property == Property::AcksAreHonest || other_reasons.iter().any(|reason| reason.origin == Origin::Configuration)
     {
         return None;
     }
 
-    let had_late_writes = old.reasons.iter().any(is_about_late_writes);
+    let had_late_writes = old.reasons.iter().any(is_late_write_threat);
     for reason in added {
-        if had_late_writes && is_about_late_writes(reason) {
+        if had_late_writes && is_late_write_threat(reason) {
             continue;
         }
         let is_caused_by_change = match reason.origin {
@@ -118,12 +120,12 @@ fn threat_kind(reason: &Reason) -> String {
     reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name())
 }
 
-fn is_relied_on(property: Property, reason: &Reason) -> bool {
-    let entries = RELIED_ON.iter().filter(|(threatened, _)| *threatened == property);
+fn is_critical_threat(property: Property, reason: &Reason) -> bool {
+    let entries = CRITICAL_THREATS.iter().filter(|(threatened, _)| *threatened == property);
     entries.flat_map(|(_, threats)| *threats).any(|threat| threat.name() == reason.kind)
 }
 
-fn is_about_late_writes(reason: &Reason) -> bool {
+fn is_late_write_threat(reason: &Reason) -> bool {
     Threat::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
 }
 
@@ -135,7 +137,7 @@ pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Prope
     let after = Quorums::new(new);
     // Merge groups with equal quorums, because every pair is examined.
     let mut classes: Vec<([GroupQuorums; 2], Vec<&str>)> = Vec::new();
-    for [old_group, new_group] in matched_groups(old, new) {
+    for [old_group, new_group] in match_groups(old, new) {
         let quorums = [before.for_group(old_group), after.for_group(new_group)];
         match classes.iter_mut().find(|(class_quorums, _)| *class_quorums == quorums) {
             Some((_, names)) => names.push(&new_group.name),
@@ -173,10 +175,10 @@ pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
 
 /// Returns the hint window if clients delete and the tombstone lifetime was reduced below it. An outage that hints used
 /// to cover can then undo a delete.
-pub(super) fn undercut_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
+pub(super) fn newly_unsafe_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
     let window = hint_window_beyond_tombstones(new)?;
     let is_new = hint_window_beyond_tombstones(old).is_none() && has_lower_limit(Threat::TombstonesExpire, [old, new]);
-    if is_new && new.threats().in_the_long_run().has(Threat::TombstonesExpire) { Some(window) } else { None }
+    if is_new && new.threats().including_long_term().has(Threat::TombstonesExpire) { Some(window) } else { None }
 }
 
 fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
@@ -185,9 +187,9 @@ fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
 }
 
 /// Returns a note for each new or earlier-acting threat that the runs are too short to trigger.
-pub(super) fn long_run_threats(old: &Spec, new: &Spec) -> Vec<String> {
+pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     let within_runs = new.threats();
-    let [old_long_run, new_long_run] = [old, new].map(|spec| spec.threats().in_the_long_run());
+    let [old_long_run, new_long_run] = [old, new].map(|spec| spec.threats().including_long_term());
     let is_new = |threat: &Threat| {
         new_long_run.has(*threat)
             && !within_runs.has(*threat)
@@ -204,11 +206,11 @@ pub(super) fn long_run_threats(old: &Spec, new: &Spec) -> Vec<String> {
 
 /// Returns whether the new scenario lowers a lifetime or count at which this threat takes effect.
 fn has_lower_limit(threat: Threat, specs: [&Spec; 2]) -> bool {
-    let [old, new] = specs.map(|spec| limits_against(threat, spec).map(|limit| limit.unwrap_or(u64::MAX)));
+    let [old, new] = specs.map(|spec| threat_limits(threat, spec).map(|limit| limit.unwrap_or(u64::MAX)));
     old.iter().zip(&new).any(|(old, new)| new < old)
 }
 
-fn limits_against(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
+fn threat_limits(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
     match (threat, spec.cluster.deletes, spec.cluster.hints.as_on()) {
         (Threat::TombstonesExpire, Deletes::Tombstone { keep, .. }, _) => [keep.map(|keep| keep.0), None],
         (Threat::HintsLimited, _, Some(hints)) => [hints.ttl.map(|ttl| ttl.0), hints.max_per_node],
@@ -218,26 +220,26 @@ fn limits_against(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
 
 /// Returns the old and new W of the client group with the lowest W among those whose W fell. Only a run that loses a
 /// disk would show the cost of that change.
-pub(super) fn fewer_copies(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
+pub(super) fn reduced_write_quorum(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
     let [old_names, new_names] = [old, new].map(NameTable::of);
-    let clients = matched_groups(old, new).into_iter().map(|pair| pair.map(Some)).chain([[None; 2]]);
+    let clients = match_groups(old, new).into_iter().map(|pair| pair.map(Some)).chain([[None; 2]]);
     let copies = clients.filter_map(|[old_group, new_group]| {
-        Some([copies_at_ack(old, &old_names, old_group)?, copies_at_ack(new, &new_names, new_group)?])
+        Some([min_replicas_at_ack(old, &old_names, old_group)?, min_replicas_at_ack(new, &new_names, new_group)?])
     });
     copies.filter(|[old, new]| new < old).min_by_key(|[_, new]| *new)
 }
 
 /// Returns the label and the old and new counts if keys have fewer replicas, or else fewer regions with replicas. Fewer
 /// replicas need less repair, so runs that lose neither several disks nor a region would show only gains.
-pub(super) fn fewer_kept(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 2])> {
-    let replicas = [old, new].map(|spec| Replicas::of(spec, &NameTable::of(spec)));
-    let copies = replicas.each_ref().map(|replicas| replicas.copies(None).n);
+pub(super) fn reduced_replication(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 2])> {
+    let replicas = [old, new].map(|spec| ReplicationFactors::new(spec, &NameTable::of(spec)));
+    let copies = replicas.each_ref().map(|replicas| replicas.replica_counts(None).n);
     let regions = replicas.map(|replicas| replicas.per_region.iter().filter(|copies| **copies > 0).count() as u32);
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
 
 /// Counts the mechanisms that deliver missed writes to a replica without a request for their keys.
-pub(super) fn background_repairs(spec: &Spec) -> u32 {
+pub(super) fn count_background_repairs(spec: &Spec) -> u32 {
     let has_hints = spec.cluster.hints.as_on().is_some();
     let has_anti_entropy = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
     u32::from(has_hints) + u32::from(has_anti_entropy)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::side::{DRILL, StoredSetting};
+use super::side::{DRILL_AXIS, StoredSetting};
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::scenario::drills::target_region;
 use crate::scenario::name_table::NameTable;
@@ -24,26 +24,26 @@ impl<'a> SettingPair<'a> {
 
 /// The matched settings, and the names of the unmatched ones.
 #[derive(Default)]
-pub(super) struct Matching<'a> {
+pub(super) struct SettingMatches<'a> {
     pub matched: Vec<SettingPair<'a>>,
     pub only_old: Vec<&'a str>,
     pub only_new: Vec<&'a str>,
 }
 
-impl<'a> Matching<'a> {
-    pub fn new([old_settings, new_settings]: &'a [Vec<StoredSetting>; 2]) -> Matching<'a> {
-        let old_index = Index::new(old_settings);
-        let new_index = Index::new(new_settings);
-        let mut matching = Matching::default();
+impl<'a> SettingMatches<'a> {
+    pub fn new([old_settings, new_settings]: &'a [Vec<StoredSetting>; 2]) -> SettingMatches<'a> {
+        let old_index = SettingIndex::new(old_settings);
+        let new_index = SettingIndex::new(new_settings);
+        let mut matching = SettingMatches::default();
         let mut paired_new = BTreeSet::new();
         for old in old_settings {
-            let Some(new) = new_index.partner(old) else {
+            let Some(new) = new_index.find_match(old) else {
                 matching.only_old.push(&old.name);
                 continue;
             };
-            let is_mutual = old_index.partner(new).is_some_and(|partner| partner.number == old.number);
+            let is_mutual = old_index.find_match(new).is_some_and(|partner| partner.index == old.index);
             let name = if is_mutual {
-                paired_new.insert(new.number);
+                paired_new.insert(new.index);
                 // If the same values are spelled in two ways, show the longer name.
                 let is_respelled = old.values == new.values && old.name.len() > new.name.len();
                 if is_respelled { old.name.clone() } else { new.name.clone() }
@@ -54,8 +54,8 @@ impl<'a> Matching<'a> {
             };
             matching.matched.push(SettingPair::new([old, new], name));
         }
-        for new in new_settings.iter().filter(|new| !paired_new.contains(&new.number)) {
-            match old_index.partner(new) {
+        for new in new_settings.iter().filter(|new| !paired_new.contains(&new.index)) {
+            match old_index.find_match(new) {
                 Some(old) => matching.matched.push(SettingPair::new([old, new], new.name.clone())),
                 None => matching.only_new.push(&new.name),
             }
@@ -65,21 +65,21 @@ impl<'a> Matching<'a> {
 }
 
 /// The settings of one side, keyed by `normalized_values`.
-struct Index<'a>(BTreeMap<BTreeMap<String, String>, Vec<&'a StoredSetting>>);
+struct SettingIndex<'a>(BTreeMap<BTreeMap<String, String>, Vec<&'a StoredSetting>>);
 
-impl<'a> Index<'a> {
-    fn new(settings: &'a [StoredSetting]) -> Index<'a> {
-        let mut index = Index(BTreeMap::new());
+impl<'a> SettingIndex<'a> {
+    fn new(settings: &'a [StoredSetting]) -> SettingIndex<'a> {
+        let mut index = SettingIndex(BTreeMap::new());
         for setting in settings {
-            index.0.entry(values_without_place(setting)).or_default().push(setting);
+            index.0.entry(normalized_values(setting)).or_default().push(setting);
         }
         index
     }
 
     /// Finds the match for a setting of the other side. A drill's label depends on the ring, so its region is tried
     /// first. A place without its own drill falls back to the plain `NAME`.
-    fn partner(&self, setting: &StoredSetting) -> Option<&'a StoredSetting> {
-        let plain = values_without_place(setting);
+    fn find_match(&self, setting: &StoredSetting) -> Option<&'a StoredSetting> {
+        let plain = normalized_values(setting);
         let candidates = self.0.get(&plain)?;
         let region = drill_region(setting);
         if region.is_some() {
@@ -94,9 +94,9 @@ impl<'a> Index<'a> {
 }
 
 /// Returns the axis values, with a drill's `NAME:PLACE` shortened to `NAME`.
-fn values_without_place(setting: &StoredSetting) -> BTreeMap<String, String> {
+fn normalized_values(setting: &StoredSetting) -> BTreeMap<String, String> {
     let mut values = setting.values.clone();
-    if let Some(label) = values.get_mut(DRILL)
+    if let Some(label) = values.get_mut(DRILL_AXIS)
         && let Some(colon) = label.find(':')
     {
         label.truncate(colon);
@@ -105,7 +105,7 @@ fn values_without_place(setting: &StoredSetting) -> BTreeMap<String, String> {
 }
 
 fn drill_region(setting: &StoredSetting) -> Option<String> {
-    if setting.values.contains_key(DRILL) { target_region(setting.spec.as_ref()?) } else { None }
+    if setting.values.contains_key(DRILL_AXIS) { target_region(setting.spec.as_ref()?) } else { None }
 }
 
 /// Returns the target regions if they differ. Only one of several equivalent regions is drilled, depending on the ring.

@@ -26,23 +26,23 @@ mod stranded;
 #[cfg(test)]
 mod tests;
 
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Cause, StoredError};
 use super::settings_table::StoredCell;
 use crate::campaign::Status;
-use crate::campaign::harms::total::few_seeds;
+use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::{keyed, record};
 use crate::measure::humanize::{pluralize, truncated_list};
-use matching::{Matching, unify_axis_spellings};
-use setting::Comparison;
-pub(crate) use side::Side;
+use matching::{SettingMatches, unify_axis_spellings};
+use setting::SettingComparison;
+pub(crate) use side::ComparisonSide;
 use side::StoredSetting;
 
-const SIDES: [&str; 2] = ["old", "new"];
+const SIDE_NAMES: [&str; 2] = ["old", "new"];
 const QUANTILES: [f64; 3] = [0.5, 0.99, 0.999];
 
 /// The verdict on one compared measure. Variants are ordered from most to least urgent.
@@ -146,7 +146,7 @@ record! {
 
 impl Change {
     /// Sets the displayed values from each side's table cell. The test may have used others, such as per-run means.
-    fn show(&mut self, cells: [Cell; 2]) {
+    fn set_display_values(&mut self, cells: [Cell; 2]) {
         let sides = [(&mut self.old, &mut self.old_cell), (&mut self.new, &mut self.new_cell)];
         for ((value, stored), cell) in sides.into_iter().zip(cells) {
             let pooled = cell.value.ok();
@@ -192,7 +192,7 @@ record! {
 }
 
 /// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.
-type Notes = BTreeMap<String, (usize, BTreeSet<String>)>;
+type NoteIndex = BTreeMap<String, (usize, BTreeSet<String>)>;
 
 const DRILLS_NOTE: &str = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
 
@@ -200,12 +200,12 @@ impl Changes {
     /// Returns violated if any row is worse, and otherwise inconclusive if any is undecided.
     pub fn status(&self) -> Status {
         let row_status = self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive);
-        row_status.max(if self.unfinished().is_some() { Status::Inconclusive } else { Status::Passed })
+        row_status.max(if self.unfinished_sweep().is_some() { Status::Inconclusive } else { Status::Passed })
     }
 
     /// Returns the omission for a directory whose results a later, unfinished sweep was about to replace.
-    pub(crate) fn unfinished(&self) -> Option<&Omission> {
-        self.left_out.iter().find(|omission| omission.excuse == Excuse::None)
+    pub(crate) fn unfinished_sweep(&self) -> Option<&Omission> {
+        self.left_out.iter().find(|omission| omission.excuse == OmissionKind::Unexcused)
     }
 
     /// Returns a summary of the verdicts, such as `1 worse, 2 better`.
@@ -216,13 +216,13 @@ impl Changes {
             tally.map(|verdict| format!("{} {}", count(*verdict), verdict.words())).collect::<Vec<_>>().join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
-            Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {
+            Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished_sweep().is_some() => {
                 "Undecided: a sweep has not finished".into()
             }
-            _ if self.are_identical() && self.recounted => {
+            _ if self.is_identical() && self.recounted => {
                 "The same events, which the two builds count differently".into()
             }
-            _ if self.are_identical() => "Identical: the same events and the same values".into(),
+            _ if self.is_identical() => "Identical: the same events and the same values".into(),
             Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical | ChangeVerdict::Changed) => {
                 if self.also_changed.is_empty() { "No change seen" } else { "Nothing got worse for clients" }.into()
             }
@@ -233,7 +233,7 @@ impl Changes {
 
     /// Returns whether all measures present on both sides are identical. A harm that only the new side measures is
     /// ignored if its count is zero.
-    fn are_identical(&self) -> bool {
+    fn is_identical(&self) -> bool {
         let mut shared = self.rows.iter().filter(|row| row.old.is_some()).peekable();
         self.status() == Status::Passed
             && self.also_changed.is_empty()
@@ -246,11 +246,11 @@ impl Changes {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
         let more_seeds_hint = if has_outlier { " More seeds may decide." } else { "" };
         let caveat = match self.seeds.0 {
-            _ if self.are_identical() => "With other seeds the runs may differ.".into(),
-            ..SEEDS_MIN => {
-                format!("A verdict on numbers needs {SEEDS_MIN} seeds on both sides, and rare harms need 80.")
+            _ if self.is_identical() => "With other seeds the runs may differ.".into(),
+            ..MIN_SEEDS => {
+                format!("A verdict on numbers needs {MIN_SEEDS} seeds on both sides, and rare harms need 80.")
             }
-            seeds => few_seeds(seeds)
+            seeds => few_seeds_warning(seeds)
                 .map_or(more_seeds_hint.trim_start().into(), |warning| format!("{warning}.{more_seeds_hint}")),
         };
         if !self.rows.is_empty() && !caveat.is_empty() { Some(caveat) } else { None }
@@ -260,51 +260,52 @@ impl Changes {
     ///
     /// # Errors
     /// Fails if the sides have no setting in common, or their runs cannot be read.
-    pub(crate) fn of(sides: [&Side<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
-        let names = [0, 1].map(|index| match sides[index].files.path().display().to_string() {
-            path if path.is_empty() => SIDES[index].into(),
+    pub(crate) fn from_sides(sides: [&ComparisonSide<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
+        let names = [0, 1].map(|index| match sides[index].results.path().display().to_string() {
+            path if path.is_empty() => SIDE_NAMES[index].into(),
             path => path,
         });
         if let Some(index) = sides.iter().position(|side| side.has_cases() && side.journal.is_none()) {
             return Err(Cause::DrillsWithoutJournal.at(&names[index]));
         }
-        let mut settings = sides.map(|side| side.settings(true));
+        let mut settings = sides.map(|side| side.load_settings(true));
         // A trace that only one side can read would look like a change, so ignore traces on both sides.
-        if settings.iter().flatten().any(StoredSetting::lacks_a_trace) {
-            settings = sides.map(|side| side.settings(false));
+        if settings.iter().flatten().any(StoredSetting::is_missing_trace) {
+            settings = sides.map(|side| side.load_settings(false));
         }
         unify_axis_spellings(&mut settings);
-        let Matching { matched, only_old, only_new } = Matching::new(&settings);
-        let comparisons = matched.into_iter().map(|pair| Comparison::new(sides, pair, tolerance));
-        let mut comparisons: Vec<Comparison<'_>> = comparisons.collect::<Result<_, _>>()?;
-        let seeds = comparisons.iter().map(|comparison| comparison.seeds);
+        let SettingMatches { matched, only_old, only_new } = SettingMatches::new(&settings);
+        let comparisons = matched.into_iter().map(|pair| SettingComparison::new(sides, pair, tolerance));
+        let mut comparisons: Vec<SettingComparison<'_>> = comparisons.collect::<Result<_, _>>()?;
+        let seeds = comparisons.iter().map(|comparison| comparison.pair_count);
         let (Some(min_seeds), Some(max_seeds)) = (seeds.clone().min(), seeds.max()) else {
             return Err(no_common_setting_error(&names, &settings));
         };
-        rule::judge(comparisons.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
+        rule::assign_verdicts(comparisons.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
 
         let [old, new] = names;
         let warnings = BTreeSet::from_iter(comparisons.iter().flat_map(|comparison| comparison.warnings.clone()));
-        let left_out = only_new.into_iter().map(|name| Omission::new(name, "it is only in new", Excuse::User));
+        let left_out =
+            only_new.into_iter().map(|name| Omission::new(name, "it is only in new", OmissionKind::ExcludedByUser));
         let mut changes = Changes {
             old,
             new,
-            edits: edits::edits(sides),
+            edits: edits::diff_inputs(sides),
             seeds: (min_seeds, max_seeds),
             tolerance,
             rows: Vec::new(),
             also_changed: Vec::new(),
-            notes: merged_notes(&comparisons),
+            notes: merge_notes(&comparisons),
             warnings: Vec::from_iter(warnings),
             left_out: left_out.collect(),
-            recounted: comparisons.iter().any(|comparison| comparison.is_recounted),
+            recounted: comparisons.iter().any(|comparison| comparison.is_counted_differently),
         };
         if sides[1].has_cases() {
             changes.notes.push(DRILLS_NOTE.into());
         }
 
         let test_counts = [0, 1].map(|client_visible| {
-            comparisons.iter().map(|comparison| comparison.second_tier.tests[client_visible]).sum()
+            comparisons.iter().map(|comparison| comparison.second_tier.test_counts[client_visible]).sum()
         });
         for comparison in comparisons {
             changes.add_rows(comparison, sides, test_counts);
@@ -312,7 +313,7 @@ impl Changes {
         for name in only_old {
             changes.rows.push(missing_runs_row(name, "missing in new".into()));
         }
-        if let failed @ 1.. = sides[1].failed_runs() {
+        if let failed @ 1.. = sides[1].failed_run_count() {
             let reason = format!("the program or a policy failed in {} of new", pluralize(failed, "run"));
             changes.rows.push(missing_runs_row("", reason));
         }
@@ -320,17 +321,22 @@ impl Changes {
     }
 
     /// Adds the rows of one setting. `test_counts` holds the numbers of second-tier tests across all settings.
-    fn add_rows(&mut self, mut comparison: Comparison<'_>, sides: [&Side<'_>; 2], test_counts: [usize; 2]) {
+    fn add_rows(
+        &mut self,
+        mut comparison: SettingComparison<'_>,
+        sides: [&ComparisonSide<'_>; 2],
+        test_counts: [usize; 2],
+    ) {
         let name = comparison.name.clone();
-        let setting_index = comparison.settings[1].number;
+        let setting_index = comparison.settings[1].index;
         let with_setting = |row: Change| Change {
             setting: name.clone(),
-            replay: row.worst_seed.map(|seed| sides[1].replay(setting_index, seed)),
+            replay: row.worst_seed.map(|seed| sides[1].replay_command(setting_index, seed)),
             ..row
         };
 
         comparison.conditions.mark_confounded(&mut comparison.rows);
-        if comparison.conditions.differences().is_none() {
+        if comparison.conditions.describe_differences().is_none() {
             for measurement in &mut comparison.rows {
                 measurement.credit_gained_guarantee();
             }
@@ -365,12 +371,12 @@ fn no_common_setting_error(names: &[String; 2], settings: &[Vec<StoredSetting>; 
 }
 
 /// Deduplicates the notes, and appends the setting names to those that do not apply to all settings.
-fn merged_notes(comparisons: &[Comparison<'_>]) -> Vec<String> {
-    let mut notes = Notes::new();
+fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
+    let mut notes = NoteIndex::new();
     for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
-            texts.extend(crate::scenario::peer_timeout::change([old, new]));
+            texts.extend(crate::scenario::peer_timeout::describe_change([old, new]));
         }
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {

@@ -2,25 +2,25 @@
 //! See `docs/methods/compare.md` for the error rates.
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
-use super::family::Family;
-use super::pairs::FAR_SLOWER;
+use super::family::RowFamily;
+use super::pairs::MUCH_SLOWER_FACTOR;
 use super::{Change, ChangeVerdict};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
-use crate::campaign::statistics::latencies::{Pool, RankedLatencies};
+use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95, mean_and_error};
+use crate::campaign::statistics::latencies::{LatencyPool, RankedLatencies};
 use crate::measure::humanize::{pluralize, precise_percent, with_unit};
 use crate::measure::metrics::Unit;
 use crate::measure::share::student_t_critical;
 
 /// The quantity that a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Subject {
+pub(super) enum MeasureKind {
     Harm(CheckHarmKind),
     /// The fraction of runs that ended before the cluster recovered, or before all replicas were restored.
-    Unrepaired,
-    CopiesBack,
-    Recovered,
+    Unrecovered,
+    ReplicaRestoreTime,
+    RecoveryTime,
     Throughput,
     #[default]
     Latency,
@@ -28,19 +28,19 @@ pub(super) enum Subject {
     Guarantee,
 }
 
-impl Subject {
+impl MeasureKind {
     /// Returns whether the row describes the end of a run, and so depends on the length of `settle`.
     pub fn needs_settle(self) -> bool {
-        self == Subject::Unrepaired || matches!(self, Subject::Harm(kind) if kind.declaration().needs_settle)
+        self == MeasureKind::Unrecovered || matches!(self, MeasureKind::Harm(kind) if kind.declaration().needs_settle)
     }
 }
 
 /// A row with the evidence for its verdict.
 #[derive(Default)]
 pub(super) struct Measurement {
-    pub subject: Subject,
+    pub subject: MeasureKind,
     /// The metric family that this row represents.
-    pub family: Family,
+    pub family: RowFamily,
     pub row: Change,
     /// For each pair, how much worse the new run is than the old.
     pub differences: Vec<f64>,
@@ -50,44 +50,44 @@ pub(super) struct Measurement {
     pub has_unfinished: [bool; 2],
     pub has_same_events: bool,
     /// The seed of the worst new run, and a description of that run.
-    pub worst: Option<(u64, String)>,
+    pub worst_run: Option<(u64, String)>,
     pub has_outlier: bool,
     /// For a harm, whether the new side has seeds that the old one lacks.
     pub has_other_seeds: bool,
     /// The values that make the worst run an outlier, if the row does not show them.
-    pub outlier_numbers: Option<String>,
+    pub outlier_details: Option<String>,
     /// For a harm, the probability that at least this many harmed runs fall on the new side by chance.
     pub harmed_runs_p_value: Option<f64>,
     /// Whether a drill's lower count is due only to its shorter runs.
-    pub is_only_shorter: bool,
+    pub is_due_to_shorter_runs: bool,
     /// Whether the new runs have fewer operations and not significantly more harmed or slow ones, whatever the rate.
-    pub has_only_higher_share: bool,
+    pub has_only_higher_rate: bool,
     /// For a rate of harmed or slow operations, whether their count per run has not risen significantly.
     pub has_no_more_events: bool,
     /// For a harm, whether the change rules it out.
     pub gains_guarantee: bool,
     /// For a percentile, its quantile (such as 0.99) and the new latencies.
-    pub percentile: Option<(f64, Pool)>,
+    pub percentile: Option<(f64, LatencyPool)>,
     /// The table cells to display, if they may differ from the values in `row`.
     pub cells: Option<[Cell; 2]>,
 }
 
 /// Assigns a verdict to every row of a table.
-pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
-    let alpha = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
+pub(super) fn assign_verdicts(table: Vec<&mut Measurement>, tolerance: f64) {
+    let alpha = TAIL_95 / table.iter().filter(|row| row.has_differences()).count().max(1) as f64;
     for measurement in table {
-        (measurement.row.verdict, measurement.row.reason) = measurement.verdict(alpha, tolerance);
+        (measurement.row.verdict, measurement.row.reason) = measurement.compute_verdict(alpha, tolerance);
         measurement.row.is_permanent_harm =
-            matches!(measurement.subject, Subject::Harm(kind) if kind.declaration().is_permanent);
-        measurement.show_unfinished();
+            matches!(measurement.subject, MeasureKind::Harm(kind) if kind.declaration().is_permanent);
+        measurement.mark_unfinished();
         if let Some(cells) = measurement.cells {
-            measurement.row.show(cells);
+            measurement.row.set_display_values(cells);
         }
     }
 }
 
 /// Formats a relative change to follow "worse" or "better", such as `by 99%`.
-pub(super) fn by_share(old: f64, new: f64) -> String {
+pub(super) fn format_relative_change(old: f64, new: f64) -> String {
     if new >= 10.0 * old {
         return format!(
             "by a factor of {}",
@@ -102,7 +102,7 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
 
 /// Returns the values of `cells` if they changed in the same direction as the per-run `means`.
 pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64; 2]> {
-    let [old, new] = cells.map(|cell| cell.size().filter(|size| size.is_finite()));
+    let [old, new] = cells.map(|cell| cell.magnitude().filter(|size| size.is_finite()));
     let values = [old?, new?];
     if values[0].total_cmp(&values[1]) != means[0].total_cmp(&means[1]) {
         return None;
@@ -112,7 +112,7 @@ pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64;
 
 /// Returns the values whose change a reason reports, and a qualifier to append. The test used the per-run `means`, so
 /// the cells replace them only if they show at least half of that change.
-pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
+pub(super) fn reported_values(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
     let Some(cells) = cells else { return (means, "") };
     let change = |[old, new]: [f64; 2]| if old == new { 0.0 } else { (new - old).abs() / (new + old) };
     match agreeing_values(means, cells) {
@@ -122,7 +122,7 @@ pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'s
 }
 
 impl Measurement {
-    fn differs(&self) -> bool {
+    fn has_differences(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
     }
 
@@ -136,7 +136,7 @@ impl Measurement {
     }
 
     /// Shows a side with unfinished durations as infinite, since the mean of only the finished ones would look fast.
-    fn show_unfinished(&mut self) {
+    fn mark_unfinished(&mut self) {
         let row = &mut self.row;
         for (value, has_unfinished) in [&mut row.old, &mut row.new].into_iter().zip(self.has_unfinished) {
             *value = value.map(|mean| if has_unfinished { f64::INFINITY } else { mean });
@@ -146,28 +146,28 @@ impl Measurement {
         }
     }
 
-    fn verdict(&mut self, alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
+    fn compute_verdict(&mut self, alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
         if self.row.lost_guarantee.is_some() {
-            self.row.worst_seed = self.worst.as_ref().map(|(seed, _)| *seed);
+            self.row.worst_seed = self.worst_run.as_ref().map(|(seed, _)| *seed);
             return (Worse, "a guarantee is lost".into());
         }
         match (self.row.old, self.row.new) {
             (_, None) => (Undecided, "not measured in new".into()),
             // A new value of zero cannot be a regression.
-            (None, Some(0.0)) if self.worst.is_none() => (NoChangeSeen, "not measured in old".into()),
+            (None, Some(0.0)) if self.worst_run.is_none() => (NoChangeSeen, "not measured in old".into()),
             (None, _) => (Undecided, "not measured in old".into()),
-            (old, new) if old == new && self.has_same_events && !self.differs() && !self.has_outlier => {
+            (old, new) if old == new && self.has_same_events && !self.has_differences() && !self.has_outlier => {
                 (Identical, String::new())
             }
-            _ if self.row.seeds < SEEDS_MIN => (Undecided, format!("only {}", pluralize(self.row.seeds, "seed"))),
+            _ if self.row.seeds < MIN_SEEDS => (Undecided, format!("only {}", pluralize(self.row.seeds, "seed"))),
             (Some(old), Some(new)) if self.differences.is_empty() => {
                 (if new > old * (1.0 + tolerance) { Undecided } else { NoChangeSeen }, "no histograms to test".into())
             }
-            (Some(old), Some(new)) => self.test([old, new], alpha, tolerance),
+            (Some(old), Some(new)) => self.run_t_test([old, new], alpha, tolerance),
         }
     }
 
-    fn test(&mut self, [old, new]: [f64; 2], alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
+    fn run_t_test(&mut self, [old, new]: [f64; 2], alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
         let (mean, error) = mean_and_error(&self.differences);
         let degrees_of_freedom = self.differences.len() - 1;
         let critical = student_t_critical(alpha, degrees_of_freedom);
@@ -175,37 +175,37 @@ impl Measurement {
         self.row.t = if error > 0.0 { Some(mean / error) } else { None };
         self.row.t_critical = Some(critical);
 
-        let mut trend = self.trend_of_values([old, new], tolerance);
-        let failing_cells = self.cells.filter(|cells| cells.iter().any(|cell| cell.failures().is_some()));
+        let mut trend = self.compute_trend([old, new], tolerance);
+        let failing_cells = self.cells.filter(|cells| cells.iter().any(|cell| cell.dominant_failure_rate().is_some()));
         if let Some(cells) = failing_cells {
             self.rank_failures_last(&mut trend, cells, [old, new], mean, tolerance);
         }
 
         if trend.is_worse && (mean > margin || self.harms_more_runs(alpha)) {
             self.row.reason_is_size = trend.is_relative;
-            return (Worse, self.reason_for_worse(trend));
+            return (Worse, self.worse_reason(trend));
         }
         // A percentile at the edge of a slow mode can double by chance.
         let has_doubled = self.percentile.is_some()
-            && new > FAR_SLOWER * old
-            && mean > student_t_critical(TAIL, degrees_of_freedom) * error;
-        if self.has_outlier || has_doubled || trend.is_worse && self.harms_more_runs(TAIL) {
-            return (Undecided, self.reason_for_doubt(trend));
+            && new > MUCH_SLOWER_FACTOR * old
+            && mean > student_t_critical(TAIL_95, degrees_of_freedom) * error;
+        if self.has_outlier || has_doubled || trend.is_worse && self.harms_more_runs(TAIL_95) {
+            return (Undecided, self.undecided_reason(trend));
         }
         if self.row.old_runs_with == Some(0)
-            && let Some((_, worst)) = &self.worst
+            && let Some((_, worst)) = &self.worst_run
         {
             let reason = if self.has_other_seeds { "use the same seeds on both sides" } else { worst };
             return (TooRare, reason.into());
         }
-        if -mean > margin && trend.is_better && !self.is_only_shorter {
+        if -mean > margin && trend.is_better && !self.is_due_to_shorter_runs {
             self.row.reason_is_size = trend.is_relative;
             return (Better, trend.size.unwrap_or_default());
         }
         if failing_cells.is_some() {
             return (NoChangeSeen, String::new());
         }
-        (NoChangeSeen, self.bound_on_growth(old, trend.baseline, margin))
+        (NoChangeSeen, self.record_growth_bound(old, trend.baseline, margin))
     }
 
     fn exceeds(&self, value: f64, other: f64, tolerance: f64) -> bool {
@@ -216,19 +216,19 @@ impl Measurement {
         self.harmed_runs_p_value.is_some_and(|p_value| p_value < alpha)
     }
 
-    fn trend_of_values(&self, [old, new]: [f64; 2], tolerance: f64) -> Trend {
+    fn compute_trend(&self, [old, new]: [f64; 2], tolerance: f64) -> Trend {
         let rose = self.exceeds(new, old, tolerance);
         let fell = self.exceeds(old, new, tolerance);
-        let (is_worse, is_better) = if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
+        let (is_worse, is_better) = if self.subject == MeasureKind::Throughput { (fell, rose) } else { (rose, fell) };
 
         let cells = if self.has_unfinished.contains(&true) { None } else { self.cells };
-        let ([from, to], qualifier) = moved([old, new], cells);
+        let ([from, to], qualifier) = reported_values([old, new], cells);
         let mut trend =
             Trend { is_worse, is_better, baseline: from, size: None, is_relative: false, signed_size: None };
         if self.row.old_runs_with.is_none() && from > 0.0 {
             trend.is_relative = true;
-            trend.size = Some(by_share(from, to) + qualifier);
-            trend.signed_size = Some(signed_percent(from, to) + qualifier);
+            trend.size = Some(format_relative_change(from, to) + qualifier);
+            trend.signed_size = Some(format_signed_percent(from, to) + qualifier);
         }
         trend
     }
@@ -236,13 +236,14 @@ impl Measurement {
     /// Adjusts `trend` so that a percentile that failures reach is never better, however fast the successes are.
     fn rank_failures_last(&self, trend: &mut Trend, cells: [Cell; 2], [old, new]: [f64; 2], mean: f64, tolerance: f64) {
         let [before, after] = cells;
-        let failures_reach = after.failures().is_some();
-        let has_more_failures = self.exceeds(after.failed, before.failed, tolerance);
-        let has_fewer_failures = self.exceeds(before.failed, after.failed, tolerance);
+        let failures_reach = after.dominant_failure_rate().is_some();
+        let has_more_failures = self.exceeds(after.failure_rate, before.failure_rate, tolerance);
+        let has_fewer_failures = self.exceeds(before.failure_rate, after.failure_rate, tolerance);
         trend.is_worse |= failures_reach && has_more_failures;
         trend.is_better = !failures_reach && (trend.is_better || has_fewer_failures);
 
-        let description = if failures_reach && before.failures().is_some() && new.is_finite() && new > old {
+        let description = if failures_reach && before.dominant_failure_rate().is_some() && new.is_finite() && new > old
+        {
             format!("successes took {}, and now {}", with_unit(old, Unit::Ms), with_unit(new, Unit::Ms))
         } else if failures_reach && has_more_failures && mean > 0.0 {
             "failures reach it".into()
@@ -251,8 +252,8 @@ impl Measurement {
         } else {
             format!(
                 "{} of operations failed, and now {}",
-                precise_percent(before.failed),
-                precise_percent(after.failed)
+                precise_percent(before.failure_rate),
+                precise_percent(after.failure_rate)
             )
         };
         trend.is_relative = false;
@@ -262,12 +263,12 @@ impl Measurement {
 
     /// Stores the worst seed in the row, and returns the description of its run.
     fn take_worst_run(&mut self) -> Option<String> {
-        let (seed, text) = self.worst.take().unzip();
+        let (seed, text) = self.worst_run.take().unzip();
         self.row.worst_seed = seed;
         text
     }
 
-    fn reason_for_worse(&mut self, trend: Trend) -> String {
+    fn worse_reason(&mut self, trend: Trend) -> String {
         match (trend.size, self.take_worst_run()) {
             (Some(size), Some(run)) => format!("{size} (most in {run})"),
             (Some(text), None) | (None, Some(text)) => text,
@@ -275,10 +276,10 @@ impl Measurement {
         }
     }
 
-    fn reason_for_doubt(&mut self, trend: Trend) -> String {
+    fn undecided_reason(&mut self, trend: Trend) -> String {
         let mut parts = Vec::from_iter(trend.signed_size);
         if let Some(run) = self.take_worst_run() {
-            parts.push(match &self.outlier_numbers {
+            parts.push(match &self.outlier_details {
                 Some(numbers) => format!("{run}: {numbers}"),
                 None => run,
             });
@@ -287,8 +288,8 @@ impl Measurement {
     }
 
     /// Records and formats the upper confidence limit of a percentile's growth. Empty for other rows.
-    fn bound_on_growth(&mut self, old: f64, baseline: f64, margin: f64) -> String {
-        let Some((q, Pool { ok, failed })) = &self.percentile else { return String::new() };
+    fn record_growth_bound(&mut self, old: f64, baseline: f64, margin: f64) -> String {
+        let Some((q, LatencyPool { ok, failed })) = &self.percentile else { return String::new() };
         let latencies = RankedLatencies { ok, failed: *failed };
         if q + margin < 1.0
             && old > 0.0
@@ -296,7 +297,7 @@ impl Measurement {
         {
             let bound = ns as f64 / 1e6;
             self.row.at_most = Some(bound / old - 1.0);
-            return format!("at most {}", signed_percent(baseline, bound));
+            return format!("at most {}", format_signed_percent(baseline, bound));
         }
         "no bound".into()
     }
@@ -316,6 +317,6 @@ struct Trend {
     signed_size: Option<String>,
 }
 
-fn signed_percent(old: f64, new: f64) -> String {
+fn format_signed_percent(old: f64, new: f64) -> String {
     format!("{:+.1}%", 100.0 * (new / old - 1.0))
 }

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::shifts::{self, Numbers};
+use super::shifts::{self, MetricsBySubset};
 use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::harms::refutation::evidence;
-use crate::campaign::harms::{Among, CheckHarmKind};
+use crate::campaign::harms::refutation::refuting_metrics;
+use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::campaign::statistics::estimate::Events;
-use crate::campaign::statistics::latencies::{Percentile, Pool};
+use crate::campaign::statistics::estimate::EventCount;
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
 use crate::check::Property;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -26,7 +26,7 @@ pub(super) struct StoredRun {
     pub seed: u64,
     pub digest: String,
     /// The measured harms. A harm without a rate has a denominator of 1, so that its fraction is its count per run.
-    pub harms: BTreeMap<CheckHarmKind, Events>,
+    pub harms: BTreeMap<CheckHarmKind, EventCount>,
     /// `lost.stranded`, if the run has that metric.
     pub stranded: Option<u64>,
     /// The properties that the run's counts refute.
@@ -40,12 +40,12 @@ pub(super) struct StoredRun {
     /// Successful operations per second.
     pub throughput: Option<f64>,
     /// The latencies and failures for each of [`OPS`]; `None` if no histograms were stored.
-    pub latencies: Option<[Pool; 3]>,
+    pub latencies: Option<[LatencyPool; 3]>,
     /// For a drill with a fault, its timeline and the number of real operations per simulated one.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
     /// All metrics, for the second tier.
-    pub numbers: Numbers,
+    pub metrics: MetricsBySubset,
     /// The raw data from which table cells are computed.
     pub record: Rc<(Row, Distributions)>,
 }
@@ -61,7 +61,7 @@ impl StoredRun {
         let mut harms = BTreeMap::new();
         for kind in CheckHarmKind::ALL {
             let Some(mut events) = kind.events(&compared_value) else { continue };
-            if kind.declaration().among == Among::StoredData {
+            if kind.declaration().denominator == Denominator::StoredData {
                 events.operations = 1;
             }
             if events.operations > 0 {
@@ -74,7 +74,7 @@ impl StoredRun {
             digest: digest.into(),
             harms,
             stranded: metric_value(&Metric::LostStranded).map(|count| count as u64),
-            violated: evidence()
+            violated: refuting_metrics()
                 .filter(|(_, metric)| metric_value(metric) > Some(0.0))
                 .map(|(property, _)| property)
                 .collect(),
@@ -90,26 +90,26 @@ impl StoredRun {
     pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
-        run.numbers = shifts::numbers(row);
-        run.latencies = Some(answered(latencies, None, None));
+        run.metrics = shifts::metrics_by_subset(row);
+        run.latencies = Some(latency_pools(latencies, None, None));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
-            run.narrow_to_the_fault(timeline, row.sample(), latencies);
+            run.restrict_to_fault(timeline, row.sample_factor(), latencies);
         }
         let succeeded: u64 = row.groups.iter().map(|group| group.operations.saturating_sub(group.failed)).sum();
         run.groups =
-            row.groups.iter().map(|group| (group.name.clone(), run.part(group, succeeded, latencies))).collect();
+            row.groups.iter().map(|group| (group.name.clone(), run.for_group(group, succeeded, latencies))).collect();
         StoredRun { record: record.into(), ..run }
     }
 
     /// Restricts latencies and throughput to the duration of the fault. A drill lasts until recovery, so over the whole
     /// run a slower recovery would dilute the fault and look better.
-    fn narrow_to_the_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
+    fn restrict_to_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
         let during: Vec<_> = timeline.windows().filter(|phase| phase.window == "during").collect();
         self.drill = Some((Box::new(timeline.clone()), sample));
         if during.is_empty() {
             return;
         }
-        let pools = answered(latencies, Some("during"), None);
+        let pools = latency_pools(latencies, Some("during"), None);
         // Version 0.5 measured these latencies, but stored only their P99.
         let lacks_histograms = during.iter().any(|phase| {
             phase.read_p99.is_some() && pools[0].ok.count == 0 || phase.write_p99.is_some() && pools[1].ok.count == 0
@@ -128,10 +128,10 @@ impl StoredRun {
     }
 
     /// Returns the part of this run observed by one client group. `succeeded` counts the successes of all groups.
-    fn part(&self, group: &GroupCounts, succeeded: u64, latencies: &Distributions) -> StoredRun {
+    fn for_group(&self, group: &GroupCounts, succeeded: u64, latencies: &Distributions) -> StoredRun {
         let harms = [
-            (CheckHarmKind::StaleReads, Events { count: group.stale, operations: group.reads }),
-            (CheckHarmKind::FailedOperations, Events { count: group.failed, operations: group.operations }),
+            (CheckHarmKind::StaleReads, EventCount { count: group.stale, operations: group.reads }),
+            (CheckHarmKind::FailedOperations, EventCount { count: group.failed, operations: group.operations }),
         ];
         let fraction = group.operations.saturating_sub(group.failed) as f64 / succeeded.max(1) as f64;
         StoredRun {
@@ -139,19 +139,19 @@ impl StoredRun {
             digest: self.digest.clone(),
             harms: harms.into_iter().filter(|(_, events)| events.operations > 0).collect(),
             throughput: self.throughput.map(|total| total * fraction),
-            latencies: Some(answered(latencies, group.window.as_deref(), Some(&group.name))),
+            latencies: Some(latency_pools(latencies, group.window.as_deref(), Some(&group.name))),
             ..StoredRun::default()
         }
     }
 }
 
-fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Pool; 3] {
+fn latency_pools(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [LatencyPool; 3] {
     OPS.map(|op| {
         let narrow = Narrow { window: window.map(String::from), client: client.cloned(), ..Narrow::default() };
         let median = Percentile::from_query(&Query { metric: op.latency_metric(Stat::P50), narrow });
         median
-            .and_then(|median| latencies.times(&median))
-            .map_or_else(Pool::default, |ranked| Pool { ok: ranked.ok.clone(), failed: ranked.failed })
+            .and_then(|median| latencies.ranked_latencies(&median))
+            .map_or_else(LatencyPool::default, |ranked| LatencyPool { ok: ranked.ok.clone(), failed: ranked.failed })
     })
 }
 
@@ -160,16 +160,20 @@ fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&Str
 ///
 /// Each drill ends soon after its own recovery, so separate windows would favour a change that only declares recovery
 /// sooner. If the new recovery outlasts the old drill, its additional harm counts too.
-pub(super) fn over_the_same_time(kind: CheckHarmKind, [old, new]: [&StoredRun; 2]) -> Option<[Events; 2]> {
+pub(super) fn events_over_common_period(kind: CheckHarmKind, [old, new]: [&StoredRun; 2]) -> Option<[EventCount; 2]> {
     let (old, new) = (old.drill.as_ref()?, new.drill.as_ref()?);
     let common_end = old.0.load_ends.min(new.0.load_ends);
     let new_recovered = new.0.faults.iter().chain(&new.0.recoveries).map(|span| span.1).fold(common_end, u64::max);
-    let count = since_the_fault(kind, new, new_recovered)?.count;
-    let operations = since_the_fault(kind, new, common_end)?.operations.max(count);
-    Some([since_the_fault(kind, old, common_end)?, Events { count, operations }])
+    let count = events_since_fault(kind, new, new_recovered)?.count;
+    let operations = events_since_fault(kind, new, common_end)?.operations.max(count);
+    Some([events_since_fault(kind, old, common_end)?, EventCount { count, operations }])
 }
 
-fn since_the_fault(kind: CheckHarmKind, (timeline, sample): &(Box<RegionTimeline>, u64), until: u64) -> Option<Events> {
+fn events_since_fault(
+    kind: CheckHarmKind,
+    (timeline, sample): &(Box<RegionTimeline>, u64),
+    until: u64,
+) -> Option<EventCount> {
     let bucket = timeline.bucket.max(1);
     let first_bucket = timeline.faults.iter().map(|span| span.0).min()? / bucket;
     // The bucket that contains `until` counts proportionally.
@@ -195,5 +199,5 @@ fn since_the_fault(kind: CheckHarmKind, (timeline, sample): &(Box<RegionTimeline
         }
     }
     let [count, operations] = sums.map(|sum| (sum * *sample as f64).round() as u64);
-    (operations > 0).then_some(Events { count, operations })
+    (operations > 0).then_some(EventCount { count, operations })
 }

@@ -1,17 +1,17 @@
 //! The second tier of a comparison tests every stored metric, so that changes outside the main table are found too. It
 //! has its own significance level and a larger tolerance, so it does not reduce the power of the first tier.
 
-use super::pairs::Pairs;
+use super::pairs::PairedRuns;
 use crate::campaign::statistics::cell::Cell;
 use crate::check::expectation::{Narrow, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
-use super::conditions::Conditions;
-use super::family::Family;
-use super::rule::{Measurement, agreeing_values, by_share, moved};
+use super::conditions::TestConditions;
+use super::family::RowFamily;
+use super::rule::{Measurement, agreeing_values, format_relative_change, reported_values};
 use super::run::StoredRun;
-use super::shifts::{Shift, shifts};
+use super::shifts::{MetricChange, metric_changes};
 use super::{Change, ChangeVerdict};
 use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::harms::CheckHarmKind;
@@ -24,23 +24,23 @@ use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
 use crate::measure::share::student_t_critical;
 
 /// The probability of a false "worse" in a whole table.
-const TAIL: f64 = 0.01;
-const TOLERANCE_MIN: f64 = 0.25;
+const ALPHA: f64 = 0.01;
+const MIN_TOLERANCE: f64 = 0.25;
 /// A metric that has doubled is undecided if its p-value, before the correction for multiple tests, is below this.
-const UNDECIDED_TAIL: f64 = 0.001;
+const UNDECIDED_ALPHA: f64 = 0.001;
 
 /// The metrics of one setting that changed by more than the tolerance.
 #[derive(Default)]
 pub(super) struct SecondTier {
-    large: Vec<Candidate>,
+    candidates: Vec<Candidate>,
     /// The numbers of tests of descriptive and of client-visible metrics. Metrics with equal differences count as one
     /// test.
-    pub tests: [usize; 2],
+    pub test_counts: [usize; 2],
 }
 
 struct Candidate {
-    shift: Shift,
-    family: Family,
+    shift: MetricChange,
+    family: RowFamily,
     /// Whether a change in the metric can be better or worse for clients, rather than merely descriptive.
     is_client_visible: bool,
     cells: Option<[Cell; 2]>,
@@ -49,47 +49,66 @@ struct Candidate {
 impl SecondTier {
     /// Collects the metrics that changed by more than the tolerance. Per-second rates are skipped if the length of the
     /// run or window may differ.
-    pub fn from_pairs(paired: &Pairs<'_>, conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
+    pub fn from_pairs(
+        paired: &PairedRuns<'_>,
+        conditions: &TestConditions,
+        are_drills: bool,
+        tolerance: f64,
+    ) -> SecondTier {
         let pairs = &paired.pairs;
         let mut tests = [BTreeSet::new(), BTreeSet::new()];
         let mut large = Vec::new();
-        let min_factor = 1.0 + tolerance.max(TOLERANCE_MIN);
-        for shift in shifts(pairs, &|name| conditions.old_name_of(name).into()) {
-            let has_variable_length = are_drills || shift.part.window.is_some();
-            if has_variable_length && conditions.duration && shift.metric.unit() == Unit::PerSecond {
+        let min_factor = 1.0 + tolerance.max(MIN_TOLERANCE);
+        for shift in metric_changes(pairs, &|name| conditions.old_group_name(name).into()) {
+            let has_variable_length = are_drills || shift.subset.window.is_some();
+            if has_variable_length && conditions.duration_differs && shift.metric.unit() == Unit::PerSecond {
                 continue;
             }
             let is_client_visible = shift.metric.direction() != Direction::Descriptive
-                && !(shift.metric.unit() == Unit::PerSecond && (has_variable_length || conditions.load))
+                && !(shift.metric.unit() == Unit::PerSecond && (has_variable_length || conditions.load_differs))
                 && (conditions.have_settled() || !needs_settle(&shift));
-            tests[usize::from(is_client_visible)].insert([shift.mean, shift.error].map(f64::to_bits));
+            tests[usize::from(is_client_visible)].insert([shift.mean_change, shift.standard_error].map(f64::to_bits));
             if shift.factor() > min_factor
-                && !((has_variable_length || conditions.load) && has_only_higher_share(&shift, pairs, min_factor))
+                && !((has_variable_length || conditions.load_differs)
+                    && has_only_higher_rate(&shift, pairs, min_factor))
             {
                 let query = |clients: Option<&str>| Query {
                     metric: shift.metric.clone(),
                     narrow: Narrow {
-                        window: shift.part.window.clone(),
+                        window: shift.subset.window.clone(),
                         client: clients.map(String::from),
                         ..Narrow::default()
                     },
                 };
-                let clients = shift.part.clients.as_deref();
-                let cells = paired.cells([&query(clients.map(|name| conditions.old_name_of(name))), &query(clients)]);
-                large.push(Candidate { family: Family::from_metric(&shift.metric), shift, is_client_visible, cells });
+                let clients = shift.subset.clients.as_deref();
+                let cells =
+                    paired.table_cells([&query(clients.map(|name| conditions.old_group_name(name))), &query(clients)]);
+                large.push(Candidate {
+                    family: RowFamily::from_metric(&shift.metric),
+                    shift,
+                    is_client_visible,
+                    cells,
+                });
             }
         }
-        SecondTier { large, tests: tests.map(|distinct| distinct.len()) }
+        SecondTier { candidates: large, test_counts: tests.map(|distinct| distinct.len()) }
     }
 
     /// Returns a row for each family with a significant change that `first_tier` does not show. `test_counts` covers
     /// the whole table.
-    pub fn rows(&self, test_counts: [usize; 2], conditions: &Conditions, first_tier: &[Measurement]) -> Vec<Change> {
-        let mut families: BTreeMap<&Family, (&Candidate, Change)> = BTreeMap::new();
-        for candidate in &self.large {
-            let Some(row) =
-                self.row(candidate, TAIL / test_counts[usize::from(candidate.is_client_visible)] as f64, conditions)
-            else {
+    pub fn rows(
+        &self,
+        test_counts: [usize; 2],
+        conditions: &TestConditions,
+        first_tier: &[Measurement],
+    ) -> Vec<Change> {
+        let mut families: BTreeMap<&RowFamily, (&Candidate, Change)> = BTreeMap::new();
+        for candidate in &self.candidates {
+            let Some(row) = self.build_row(
+                candidate,
+                ALPHA / test_counts[usize::from(candidate.is_client_visible)] as f64,
+                conditions,
+            ) else {
                 continue;
             };
             if families
@@ -99,7 +118,7 @@ impl SecondTier {
                 families.insert(&candidate.family, (candidate, row));
             }
         }
-        let is_subsumed = |family: &Family, verdict: ChangeVerdict| {
+        let is_subsumed = |family: &RowFamily, verdict: ChangeVerdict| {
             let first_tier_verdicts = first_tier
                 .iter()
                 .filter(|measurement| measurement.row.verdict <= Better)
@@ -116,21 +135,23 @@ impl SecondTier {
         rows.into_iter().map(|(_, row)| row.clone()).collect()
     }
 
-    fn row(&self, candidate: &Candidate, alpha: f64, conditions: &Conditions) -> Option<Change> {
+    fn build_row(&self, candidate: &Candidate, alpha: f64, conditions: &TestConditions) -> Option<Change> {
         let Candidate { shift, is_client_visible, cells, .. } = candidate;
-        let is_bad = *is_client_visible && shift.mean > 0.0 && !self.is_offset_by_related_metric(candidate);
-        let is_insignificant = !is_clear(shift, alpha);
+        let is_bad = *is_client_visible && shift.mean_change > 0.0 && !self.is_offset_by_related_metric(candidate);
+        let is_insignificant = !is_significant(shift, alpha);
         if is_insignificant {
-            let is_suspicious = is_bad && shift.factor() > 2.0 && is_clear(shift, UNDECIDED_TAIL);
+            let is_suspicious = is_bad && shift.factor() > 2.0 && is_significant(shift, UNDECIDED_ALPHA);
             if !is_suspicious {
                 return None;
             }
         }
-        let (verdict, confounder) = match conditions.confounder_of(&shift.metric) {
+        let (verdict, confounder) = match conditions.find_confounder(&shift.metric) {
             _ if is_insignificant => (Undecided, None),
             None if is_bad => (Worse, None),
             Some(confounder) if is_bad => (Undecided, Some(confounder)),
-            None if *is_client_visible && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
+            None if *is_client_visible && shift.mean_change < 0.0 && conditions.describe_differences().is_none() => {
+                (Better, None)
+            }
             _ => (Changed, None),
         };
         if candidate.is_contradicted(verdict) {
@@ -139,23 +160,23 @@ impl SecondTier {
 
         let [old, new] =
             [0, 1].map(|side| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] });
-        let (size, reason_is_size) = size(candidate, verdict);
+        let (size, reason_is_size) = describe_change(candidate, verdict);
         let mut row = Change {
-            measure: format!("{}{}", shift.metric, words(&shift.part)),
-            unit: unit(&shift.metric).into(),
+            measure: format!("{}{}", shift.metric, subset_suffix(&shift.subset)),
+            unit: unit_name(&shift.metric).into(),
             old,
             new,
-            seeds: shift.pairs,
+            seeds: shift.pair_count,
             verdict,
             reason_is_size,
             reason: size.into_iter().chain(confounder.map(String::from)).collect::<Vec<_>>().join(", "),
-            t: (shift.error > 0.0).then(|| shift.mean / shift.error),
-            t_critical: Some(student_t_critical(alpha, shift.pairs - 1)),
+            t: (shift.standard_error > 0.0).then(|| shift.mean_change / shift.standard_error),
+            t_critical: Some(student_t_critical(alpha, shift.pair_count - 1)),
             worst_seed: (is_bad && confounder.is_none()).then_some(shift.worst_seed),
             ..Change::default()
         };
         if let Some(cells) = cells {
-            row.show(*cells);
+            row.set_display_values(*cells);
         }
         Some(row)
     }
@@ -169,11 +190,13 @@ impl SecondTier {
             Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | LostByBan | LostStranded | StaleAge(_)
         );
         let mut related = self
-            .large
+            .candidates
             .iter()
-            .filter(|other| (&other.family, &other.shift.part) == (&candidate.family, &candidate.shift.part));
+            .filter(|other| (&other.family, &other.shift.subset) == (&candidate.family, &candidate.shift.subset));
         is_detail
-            && related.any(|other| other.is_client_visible && other.shift.mean < 0.0 && is_clear(&other.shift, TAIL))
+            && related.any(|other| {
+                other.is_client_visible && other.shift.mean_change < 0.0 && is_significant(&other.shift, ALPHA)
+            })
     }
 }
 
@@ -183,7 +206,8 @@ impl Candidate {
     fn is_contradicted(&self, verdict: ChangeVerdict) -> bool {
         let Some(cells) = self.cells else { return false };
         let tail = self.shift.metric.quantile().map(|q| 1.0 - q);
-        let failures_reach = |cell: Cell| cell.failures().is_some() || tail.is_some_and(|tail| cell.failed > tail);
+        let failures_reach =
+            |cell: Cell| cell.dominant_failure_rate().is_some() || tail.is_some_and(|tail| cell.failure_rate > tail);
         match (cells.map(failures_reach), self.shift.means) {
             ([_, true], _) => verdict > Undecided,
             ([true, false], _) => verdict <= Undecided,
@@ -197,25 +221,25 @@ impl Candidate {
     /// Returns the weight for choosing the metric that represents a family. The largest change wins, but a window or
     /// client group needs a clear lead over the whole run.
     fn weight(&self) -> f64 {
-        let OperationSubset { window, clients } = &self.shift.part;
-        self.shift.mean.abs() * (1.0 - 0.1 * window.iter().chain(clients).count() as f64)
+        let OperationSubset { window, clients } = &self.shift.subset;
+        self.shift.mean_change.abs() * (1.0 - 0.1 * window.iter().chain(clients).count() as f64)
     }
 }
 
-fn is_clear(shift: &Shift, alpha: f64) -> bool {
-    shift.mean.abs() > student_t_critical(alpha, shift.pairs - 1) * shift.error
+fn is_significant(shift: &MetricChange, alpha: f64) -> bool {
+    shift.mean_change.abs() > student_t_critical(alpha, shift.pair_count - 1) * shift.standard_error
 }
 
 /// Returns whether the metric depends on the run having settled after its last writes.
-fn needs_settle(shift: &Shift) -> bool {
-    CheckHarmKind::of_metric(&shift.metric).is_some_and(|harm| harm.declaration().needs_settle)
+fn needs_settle(shift: &MetricChange) -> bool {
+    CheckHarmKind::from_metric(&shift.metric).is_some_and(|harm| harm.declaration().needs_settle)
         || matches!(shift.metric, Metric::DivergentKeysEnd | Metric::CopiesBelowNEnd | Metric::ConvergenceTime)
 }
 
 /// Returns whether the worse side merely has a shorter window or less load, so that the same number of bad operations
 /// gives a higher rate.
-fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], min_factor: f64) -> bool {
-    let (better, worse) = if shift.mean > 0.0 { (0, 1) } else { (1, 0) };
+fn has_only_higher_rate(shift: &MetricChange, pairs: &[[&StoredRun; 2]], min_factor: f64) -> bool {
+    let (better, worse) = if shift.mean_change > 0.0 { (0, 1) } else { (1, 0) };
     let metric = &shift.metric;
     let ops_ratio = shift.operations[worse] / shift.operations[better];
     if ops_ratio >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite()
@@ -229,18 +253,18 @@ fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], min_factor: f
     let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * ops_ratio <= min_factor };
     // A small change in a rate can make a percentile jump, so count the slow operations of the whole runs.
     let threshold_ns = (1e6 * sqrt(old * new)) as u64;
-    let slow =
-        [0, 1].map(|side| pairs.iter().map(|pair| slow_operations(pair[side], op, threshold_ns)).sum::<u64>() as f64);
+    let slow = [0, 1]
+        .map(|side| pairs.iter().map(|pair| count_slow_operations(pair[side], op, threshold_ns)).sum::<u64>() as f64);
     ops_ratio * min_factor < 1.0 && slow[worse] <= min_factor * slow[better]
 }
 
 /// Counts the operations of a run that took at least `from_ns`, whatever their outcome.
-fn slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
+fn count_slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
     let by_outcome = run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0));
     by_outcome.map(|(_, buckets)| RankedLatencies { ok: buckets, failed: 0 }.count_at_least(from_ns, false)).sum()
 }
 
-fn words(OperationSubset { window, clients }: &OperationSubset) -> String {
+fn subset_suffix(OperationSubset { window, clients }: &OperationSubset) -> String {
     let clients = clients.as_ref().map(|name| match name.strip_prefix(REGION_PREFIX) {
         Some(region) => format!(" in region {region}"),
         None => format!(" of {name}"),
@@ -248,7 +272,7 @@ fn words(OperationSubset { window, clients }: &OperationSubset) -> String {
     clients.into_iter().chain(window.as_ref().map(|name| format!(" (window {name})"))).collect()
 }
 
-fn unit(metric: &Metric) -> &'static str {
+fn unit_name(metric: &Metric) -> &'static str {
     match metric.unit() {
         Unit::Ms => "ms",
         Unit::Fraction => "fraction",
@@ -258,19 +282,19 @@ fn unit(metric: &Metric) -> &'static str {
 }
 
 /// Describes the change, and returns whether the description continues the verdict, as `by 20%` does.
-fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (Option<String>, bool) {
+fn describe_change(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (Option<String>, bool) {
     let unfinished_label =
         if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
     let text = match (shift.never_ended, shift.means) {
         ([0, new @ (1..)], _) => Some(format!("{unfinished_label} in {}", pluralize(new, "run"))),
         ([old @ (1..), 0], _) => Some(format!("{unfinished_label} in {}", pluralize(old, "old run"))),
         ([old @ (1..), new], _) => Some(format!("{unfinished_label} in {} and {old} old", pluralize(new, "new run"))),
-        _ if cells.is_some_and(|[_, new]| new.failures().is_some()) => Some("failures reach it".into()),
+        _ if cells.is_some_and(|[_, new]| new.dominant_failure_rate().is_some()) => Some("failures reach it".into()),
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
-        (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {
+        (_, [Some(old), Some(new)]) => match reported_values([old, new], *cells) {
             ([0.0, _], _) => None,
             ([old, new], qualifier) if matches!(verdict, Worse | Better) => {
-                return (Some(by_share(old, new) + qualifier), true);
+                return (Some(format_relative_change(old, new) + qualifier), true);
             }
             ([old, new], qualifier) => Some(format!("{:+.0}%{qualifier}", 100.0 * (new / old - 1.0))),
         },
@@ -284,33 +308,42 @@ mod tests {
     use super::*;
 
     /// Builds a tier whose metrics have significantly tripled or fallen to a third.
-    fn tier(changes: &[(&str, bool)]) -> SecondTier {
+    fn build_tier(changes: &[(&str, bool)]) -> SecondTier {
         let candidate = |&(name, has_risen): &(&str, bool)| {
             let metric = Metric::all().iter().find(|metric| metric.to_string() == name).expect(name).clone();
             let (means, mean) = if has_risen { ([10.0, 30.0], 0.5) } else { ([30.0, 10.0], -0.5) };
-            let (family, part, means) = (Family::from_metric(&metric), OperationSubset::default(), means.map(Some));
+            let (family, part, means) = (RowFamily::from_metric(&metric), OperationSubset::default(), means.map(Some));
             let (never_ended, operations) = ([0; 2], [1e4; 2]);
-            let shift =
-                Shift { metric, part, pairs: 10, means, never_ended, operations, mean, error: 0.01, worst_seed: 1 };
+            let shift = MetricChange {
+                metric,
+                subset: part,
+                pair_count: 10,
+                means,
+                never_ended,
+                operations,
+                mean_change: mean,
+                standard_error: 0.01,
+                worst_seed: 1,
+            };
             Candidate { shift, family, is_client_visible: true, cells: None }
         };
-        SecondTier { large: changes.iter().map(candidate).collect(), tests: [1, changes.len()] }
+        SecondTier { candidates: changes.iter().map(candidate).collect(), test_counts: [1, changes.len()] }
     }
 
     fn is_worse(tier: &SecondTier, first_tier: &[Measurement]) -> bool {
-        tier.rows(tier.tests, &Conditions::default(), first_tier).iter().any(|row| row.verdict == Worse)
+        tier.rows(tier.test_counts, &TestConditions::default(), first_tier).iter().any(|row| row.verdict == Worse)
     }
 
     #[test]
-    fn a_better_median_does_not_make_up_for_a_worse_tail() {
-        assert!(is_worse(&tier(&[("get.latency.p50", false), ("get.latency.p999", true)]), &[]));
+    fn better_median_does_not_offset_worse_tail() {
+        assert!(is_worse(&build_tier(&[("get.latency.p50", false), ("get.latency.p999", true)]), &[]));
     }
 
     #[test]
-    fn only_a_row_that_is_as_bad_hides_one_of_its_family() {
-        let tier = tier(&[("get.latency.p999", true)]);
+    fn row_is_hidden_only_by_equally_bad_row_in_family() {
+        let tier = build_tier(&[("get.latency.p999", true)]);
         let median_row = |verdict| Measurement {
-            family: tier.large[0].family.clone(),
+            family: tier.candidates[0].family.clone(),
             row: Change { verdict, ..Change::default() },
             ..Measurement::default()
         };

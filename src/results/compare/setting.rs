@@ -3,24 +3,24 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use super::conditions::{Conditions, has_random_faults};
+use super::conditions::{TestConditions, has_random_faults};
 use super::edits::changed_files;
-use super::groups::{differ_only_in_name, matched_groups};
+use super::groups::{differ_only_in_name, match_groups};
 use super::guarantees::{
-    Weakening, background_repairs, by_property, fewer_copies, fewer_kept, given_up, long_run_threats, lost_overlaps,
-    tombstone_lifetime, undercut_hint_window, weakening,
+    Weakening, count_background_repairs, find_weakening, long_run_warnings, lost_guarantees, lost_overlaps,
+    newly_unsafe_hint_window, reduced_replication, reduced_write_quorum, tombstone_lifetime, zip_by_property,
 };
 use super::matching::SettingPair;
-use super::pairs::{Pairs, percentile_name, quantile_ms};
-use super::rule::{Measurement, Subject};
+use super::pairs::{PairedRuns, percentile_name, quantile_ms};
+use super::rule::{MeasureKind, Measurement};
 use super::run::{OPS, StoredRun};
 use super::second_tier::SecondTier;
-use super::side::{Side, StoredSetting};
-use super::{Change, QUANTILES, SIDES, stranded};
+use super::side::{ComparisonSide, StoredSetting};
+use super::{Change, QUANTILES, SIDE_NAMES, stranded};
 use crate::campaign::aggregate::parts::OperationSubset;
-use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
-use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
-use crate::campaign::runs::notices::kind::{NoticeKind, topic};
+use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
+use crate::campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
+use crate::campaign::runs::notices::kind::{NoticeKind, dedup_key};
 use crate::check::Property;
 use crate::measure::humanize::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
@@ -28,16 +28,16 @@ use crate::results::reader::Results;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
 /// The first result format in which `resurrected.items` also counts deleted keys that returned but were never read.
-const UNREAD_RETURNS_SINCE: u64 = 9;
+const UNREAD_RESURRECTIONS_FORMAT: u64 = 9;
 /// The first result format with `resurrected.lasting`.
-const LASTING_RETURNS_SINCE: u64 = 14;
+const LASTING_RESURRECTIONS_FORMAT: u64 = 14;
 
 /// Describes how the two formats differ in counting resurrected deletes, if they do.
-fn difference_in_returns(old_format: u64, new_format: u64) -> Option<&'static str> {
+fn resurrection_counting_note(old_format: u64, new_format: u64) -> Option<&'static str> {
     let lies_between = |format: u64| (old_format < format) != (new_format < format);
-    if lies_between(UNREAD_RETURNS_SINCE) {
+    if lies_between(UNREAD_RESURRECTIONS_FORMAT) {
         Some("before version 0.8, a delete that returned was counted only if a client read it")
-    } else if lies_between(LASTING_RETURNS_SINCE) {
+    } else if lies_between(LASTING_RESURRECTIONS_FORMAT) {
         Some("before version 0.13, a removed item in a stale read counted as a delete that returned")
     } else {
         None
@@ -49,16 +49,16 @@ fn has_faults(setting: &StoredSetting) -> bool {
     has_random_faults(spec) || spec.script.iter().any(|step| step.action.is_fault())
 }
 
-const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
+const COUNTED_DIFFERENTLY: &str = "the two builds count them differently, so run the baseline again";
 
 /// The comparison of one setting's old and new runs.
-pub(super) struct Comparison<'a> {
-    sides: [&'a Side<'a>; 2],
+pub(super) struct SettingComparison<'a> {
+    sides: [&'a ComparisonSide<'a>; 2],
     pub settings: [&'a StoredSetting; 2],
     pub name: String,
-    pub conditions: Conditions,
+    pub conditions: TestConditions,
     /// The number of run pairs.
-    pub seeds: usize,
+    pub pair_count: usize,
     /// The first-tier rows. Their verdicts are set later, because they depend on the size of the whole table.
     pub rows: Vec<Measurement>,
     pub second_tier: SecondTier,
@@ -68,70 +68,71 @@ pub(super) struct Comparison<'a> {
     /// The subset of `notes` that concerns guarantees.
     pub warnings: Vec<String>,
     /// Whether a metric is skipped because the two builds count it differently.
-    pub is_recounted: bool,
+    pub is_counted_differently: bool,
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> SettingComparison<'a> {
     pub fn new(
-        sides: [&'a Side<'a>; 2],
+        sides: [&'a ComparisonSide<'a>; 2],
         SettingPair { settings, name, swapped_regions }: SettingPair<'a>,
         tolerance: f64,
-    ) -> Result<Comparison<'a>, StoredError> {
-        let mut runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
+    ) -> Result<SettingComparison<'a>, StoredError> {
+        let mut runs = [sides[0].load_runs(settings[0].index)?, sides[1].load_runs(settings[1].index)?];
         let stranded_note = stranded::exclude_if_one_sided(&mut runs);
-        let mut pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
+        let mut pairs = PairedRuns::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
             if let Some(spec) = &setting.spec {
-                parts.add(spec);
+                parts.add_spec(spec);
             }
         }
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
         pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
-            && sides[0].files.build() == sides[1].files.build()
+            && sides[0].results.build() == sides[1].results.build()
             && changed_files(sides).is_empty();
-        pairs.have_faults = settings.into_iter().all(has_faults);
-        let mut conditions = specs.map(|(old, new)| Conditions::between(old, new)).unwrap_or_default();
+        pairs.both_have_faults = settings.into_iter().all(has_faults);
+        let mut conditions = specs.map(|(old, new)| TestConditions::between(old, new)).unwrap_or_default();
         conditions.swapped_regions = swapped_regions;
         // A drill adapts its target and kind of crash to the cluster, so two drills count as equal if their steps have
         // the same durations.
         if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
-            conditions.faults = !old.script.iter().map(|step| step.for_).eq(new.script.iter().map(|step| step.for_));
+            conditions.faults_differ =
+                !old.script.iter().map(|step| step.for_).eq(new.script.iter().map(|step| step.for_));
         }
         let notes = conditions
-            .differences()
+            .describe_differences()
             .map(|differences| format!("the runs differ in {differences}, so no row counts as better"));
         let seeds = pairs.pairs.len();
-        let rows = pairs.harms_and_recovery();
-        let mut comparison = Comparison {
+        let rows = pairs.harm_and_recovery_rows();
+        let mut comparison = SettingComparison {
             sides,
             settings,
             name,
             conditions,
-            seeds,
+            pair_count: seeds,
             rows,
             second_tier: SecondTier::default(),
             not_compared: Vec::new(),
             notes: Vec::from_iter(notes),
             warnings: Vec::new(),
-            is_recounted: stranded_note.is_some(),
+            is_counted_differently: stranded_note.is_some(),
         };
         comparison.notes.extend(stranded_note);
-        if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDES[index]) {
+        if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDE_NAMES[index]) {
             comparison.notes.push(format!(
                 "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
             ));
         }
 
-        if has_closed_clients(settings[1], None) {
-            comparison.rows.extend(pairs.throughput());
+        if has_closed_loop_clients(settings[1], None) {
+            comparison.rows.extend(pairs.throughput_row());
         }
         comparison.add_guarantees(&pairs);
         comparison.notes.extend(comparison.warnings.clone());
-        comparison.notes.extend(comparison.caveat());
+        comparison.notes.extend(comparison.lost_writes_caveat());
         comparison.add_new_notices();
         comparison.add_latencies(&pairs);
         let recounted = comparison.drop_uninformative_rows(&runs);
-        comparison.is_recounted |= !recounted.is_empty();
+        comparison.is_counted_differently |= !recounted.is_empty();
         comparison.add_groups(&runs);
         // A subject that the builds count differently overall is also counted differently per group.
         comparison.rows.retain(|measurement| !recounted.contains(&measurement.subject));
@@ -141,25 +142,25 @@ impl<'a> Comparison<'a> {
 
     fn add_new_notices(&mut self) {
         let [old, new] = self.settings;
-        let old_topics: Vec<_> = old.notices.iter().map(topic).collect();
+        let old_topics: Vec<_> = old.notices.iter().map(dedup_key).collect();
         for notice in &new.notices {
             // Skip the notice about partial quorums, since the comparison of guarantees covers them.
-            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&topic(notice)) {
+            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&dedup_key(notice)) {
                 self.notes.push(format!("only in new: {}", notice.text));
             }
         }
     }
 
-    fn add_second_tier(&mut self, pairs: &Pairs<'_>, tolerance: f64) {
+    fn add_second_tier(&mut self, pairs: &PairedRuns<'_>, tolerance: f64) {
         // Two builds may count the same events differently, which is not a change in the cluster.
-        let [old, new] = self.sides.map(|side| side.files);
+        let [old, new] = self.sides.map(|side| side.results);
         if old.build() != new.build() && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
             return;
         }
         self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
-        let has_parts = pairs.pairs.iter().flatten().any(|run| run.numbers.len() > 1);
-        for (side, name) in self.sides.iter().zip(SIDES) {
-            if has_parts && (side.journal.is_none() || side.files.manifest().format() < 9) {
+        let has_parts = pairs.pairs.iter().flatten().any(|run| run.metrics.len() > 1);
+        for (side, name) in self.sides.iter().zip(SIDE_NAMES) {
+            if has_parts && (side.journal.is_none() || side.results.manifest().format() < 9) {
                 self.notes.push(format!(
                     "not compared: regions, and most metrics of windows and groups; {name} does not store them"
                 ));
@@ -167,31 +168,31 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    fn add_latencies(&mut self, pairs: &Pairs<'_>) {
+    fn add_latencies(&mut self, pairs: &PairedRuns<'_>) {
         let sides = self.sides;
         let initial_rows = self.rows.len();
         let mut too_few = Vec::new();
         for (op, kind) in OPS.into_iter().enumerate() {
-            let pooled = pairs.pooled(op);
+            let pooled = pairs.pooled_latencies(op);
             let missing_sides =
-                (0..2).filter(|side| pooled[*side].is_none() && matches!(sides[*side].files, Results::Sweep(_)));
+                (0..2).filter(|side| pooled[*side].is_none() && matches!(sides[*side].results, Results::Sweep(_)));
             self.notes.extend(missing_sides.map(|side| {
-                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDES[side])
+                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDE_NAMES[side])
             }));
             for q in QUANTILES {
                 let values = [0, 1].map(|side| match &pooled[side] {
                     Some(pool) => quantile_ms(&pool.ok, q),
                     None if sides[side].has_cases() => None,
-                    None => sides[side].quantile(self.settings[side].number, kind, q),
+                    None => sides[side].latency_quantile(self.settings[side].index, kind, q),
                 });
                 let row = match &pooled {
                     // If the new side has no such operations, samples are not the problem, so fall through to an
                     // untested row.
-                    [Some(old), Some(new)] if new.ok.count + new.failed > 0 => pairs.latency(op, q, [old, new]),
+                    [Some(old), Some(new)] if new.ok.count + new.failed > 0 => pairs.latency_row(op, q, [old, new]),
                     // Without a test, noise in the far tail would look like a change.
                     _ if q > 0.99 => continue,
                     _ => (values != [None; 2])
-                        .then(|| pairs.values(Subject::Latency, &percentile_name(op, q), "ms", values)),
+                        .then(|| pairs.untested_row(MeasureKind::Latency, &percentile_name(op, q), "ms", values)),
                 };
                 if row.is_none() && pooled.iter().flatten().any(|pool| pool.ok.count > 0) {
                     too_few.push(percentile_name(op, q));
@@ -208,15 +209,15 @@ impl<'a> Comparison<'a> {
 
     /// Compares the guarantees of all clients together, and then those of each group. A group with its own keys can
     /// lose a guarantee that the clients as a whole never had.
-    fn add_guarantees(&mut self, pairs: &Pairs<'_>) {
+    fn add_guarantees(&mut self, pairs: &PairedRuns<'_>) {
         let [old, new] = self.settings;
-        let faults_differ = self.conditions.faults;
+        let faults_differ = self.conditions.faults_differ;
         let specs = old.spec.as_ref().zip(new.spec.as_ref());
-        let groups = specs.map_or(Vec::new(), |(old, new)| matched_groups(old, new));
+        let groups = specs.map_or(Vec::new(), |(old, new)| match_groups(old, new));
         let names = [0, 1].map(|side| {
             [None].into_iter().chain(groups.iter().map(|pair| Some(&*pair[side].name))).collect::<Vec<_>>()
         });
-        let given_up = LazyCell::new(|| specs.map(|(old, new)| given_up([old, new], &names, faults_differ)));
+        let given_up = LazyCell::new(|| specs.map(|(old, new)| lost_guarantees([old, new], &names, faults_differ)));
         // `clients` is an index into `names`.
         let loss_reason = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
             if old == new {
@@ -225,39 +226,40 @@ impl<'a> Comparison<'a> {
             if let Some(reason) = given_up.as_ref().and_then(|reasons| reasons.get(&(clients, property))) {
                 return Some(reason.clone());
             }
-            let is_observed = specs.is_none() || pairs.all[1].iter().any(|run| run.violated.contains(&property));
+            let is_observed = specs.is_none() || pairs.runs[1].iter().any(|run| run.violated.contains(&property));
             if !is_observed {
                 return None;
             }
-            weakening(property, old, new, faults_differ)?.loss()
+            find_weakening(property, old, new, faults_differ)?.into_loss_reason()
         };
-        for (property, old, new) in by_property([&old.guarantees, &new.guarantees]) {
+        for (property, old, new) in zip_by_property([&old.guarantees, &new.guarantees]) {
             if let Some(reason) = loss_reason(0, property, old, new) {
-                self.lose_guarantee(property, "", &reason, pairs);
+                self.record_lost_guarantee(property, "", &reason, pairs);
             } else if let Some(Weakening::Lost(reason) | Weakening::Untested(reason)) =
-                weakening(property, old, new, faults_differ)
+                find_weakening(property, old, new, faults_differ)
             {
                 self.warnings.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
             }
-            if let Some(index) = self.row_of(property) {
+            if let Some(index) = self.find_row(property) {
                 self.rows[index].row.old_guaranteed = old.guaranteed;
                 self.rows[index].row.new_guaranteed = new.guaranteed;
             }
         }
         let Some((old, new)) = specs else { return };
-        self.warnings.extend(long_run_threats(old, new));
-        let [old_by_group, new_by_group] = [guarantees_of(old, &names[0][1..]), guarantees_of(new, &names[1][1..])];
+        self.warnings.extend(long_run_warnings(old, new));
+        let [old_by_group, new_by_group] =
+            [guarantees_by_group(old, &names[0][1..]), guarantees_by_group(new, &names[1][1..])];
         let mut groups_by_loss: BTreeMap<(Property, String), Vec<&ClientGroup>> = BTreeMap::new();
         for (index, ((old, new), [_, group])) in old_by_group.iter().zip(&new_by_group).zip(&groups).enumerate() {
-            for (property, old, new) in by_property([old, new]) {
+            for (property, old, new) in zip_by_property([old, new]) {
                 if let Some(reason) = loss_reason(index + 1, property, old, new) {
                     groups_by_loss.entry((property, reason)).or_default().push(group);
                 }
             }
         }
         for ((property, reason), groups) in groups_by_loss {
-            let scope = format!(" for the clients {}", truncated_list(affected(property, &groups, pairs), 3));
-            self.lose_guarantee(property, &scope, &reason, pairs);
+            let scope = format!(" for the clients {}", truncated_list(affected_groups(property, &groups, pairs), 3));
+            self.record_lost_guarantee(property, &scope, &reason, pairs);
         }
         self.add_lost_overlaps(old, new, pairs);
         self.add_lost_redundancy(old, new, pairs);
@@ -265,21 +267,26 @@ impl<'a> Comparison<'a> {
         self.add_gained_guarantees(old, new);
     }
 
-    fn add_lost_overlaps(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
+    fn add_lost_overlaps(&mut self, old: &Spec, new: &Spec, pairs: &PairedRuns<'_>) {
         let is_reported =
-            self.row_of(Property::Regular).is_some_and(|index| self.rows[index].row.lost_guarantee.is_some());
+            self.find_row(Property::Regular).is_some_and(|index| self.rows[index].row.lost_guarantee.is_some());
         if is_reported {
             return;
         }
         for ((property, reason), groups) in lost_overlaps(old, new) {
-            self.lose_guarantee(property, &format!(" for the clients {}", truncated_list(groups, 3)), reason, pairs);
+            self.record_lost_guarantee(
+                property,
+                &format!(" for the clients {}", truncated_list(groups, 3)),
+                reason,
+                pairs,
+            );
         }
     }
 
-    fn add_short_tombstone_lifetime(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
-        let Some(window) = undercut_hint_window(old, new) else { return };
+    fn add_short_tombstone_lifetime(&mut self, old: &Spec, new: &Spec, pairs: &PairedRuns<'_>) {
+        let Some(window) = newly_unsafe_hint_window(old, new) else { return };
         let lifetimes = [old, new].map(|spec| Some(tombstone_lifetime(spec)?.as_ms()));
-        let mut measurement = pairs.values(Subject::Guarantee, "tombstones kept for", "ms", lifetimes);
+        let mut measurement = pairs.untested_row(MeasureKind::Guarantee, "tombstones kept for", "ms", lifetimes);
         measurement.row.lost_guarantee = Some(format!(
             "an outage within the hint window of {} can undo a delete, since tombstones now expire sooner",
             duration_ms(window.as_ms())
@@ -289,15 +296,15 @@ impl<'a> Comparison<'a> {
 
     /// Reports the guarantees that reverting the change would lose. Milder faults therefore gain none.
     fn add_gained_guarantees(&mut self, old: &Spec, new: &Spec) {
-        let faults_differ = self.conditions.faults;
-        let lost_if_reverted = LazyCell::new(|| given_up([new, old], &[vec![None], vec![None]], faults_differ));
+        let faults_differ = self.conditions.faults_differ;
+        let lost_if_reverted = LazyCell::new(|| lost_guarantees([new, old], &[vec![None], vec![None]], faults_differ));
         let mut gained = Vec::new();
-        for (property, before, after) in by_property(self.settings.map(|setting| &setting.guarantees[..])) {
+        for (property, before, after) in zip_by_property(self.settings.map(|setting| &setting.guarantees[..])) {
             if before.guaranteed || !after.guaranteed || !lost_if_reverted.contains_key(&(0, property)) {
                 continue;
             }
             gained.push(format!("`{}`", property.name()));
-            if let Some(index) = self.row_of(property) {
+            if let Some(index) = self.find_row(property) {
                 self.rows[index].gains_guarantee = true;
             }
         }
@@ -307,22 +314,22 @@ impl<'a> Comparison<'a> {
     }
 
     /// Adds rows for changes that make data less safe, even though the runs may show only gains.
-    fn add_lost_redundancy(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
+    fn add_lost_redundancy(&mut self, old: &Spec, new: &Spec, pairs: &PairedRuns<'_>) {
         let mut add_loss = |measure: &str, counts: [u32; 2], reason: String| {
             let mut measurement =
-                pairs.values(Subject::Guarantee, measure, "number", counts.map(|count| Some(count.into())));
+                pairs.untested_row(MeasureKind::Guarantee, measure, "number", counts.map(|count| Some(count.into())));
             measurement.row.lost_guarantee = Some(reason);
             self.rows.push(measurement);
         };
-        if let Some(copies @ [old, new]) = fewer_copies(old, new) {
+        if let Some(copies @ [old, new]) = reduced_write_quorum(old, new) {
             let reason = format!("an acknowledgement waits for fewer copies, {new} instead of {old}");
             add_loss("copies waited for", copies, reason);
         }
-        if let Some((measure, counts @ [old, new])) = fewer_kept(old, new) {
+        if let Some((measure, counts @ [old, new])) = reduced_replication(old, new) {
             add_loss(measure, counts, format!("each key has fewer {measure}, {new} instead of {old}"));
         }
         // Requests repair the few keys of a scenario much sooner than those of a real cluster.
-        let counts @ [old_repairs, new_repairs] = [old, new].map(background_repairs);
+        let counts @ [old_repairs, new_repairs] = [old, new].map(count_background_repairs);
         if old_repairs > 0 && new_repairs == 0 {
             let reason = "without hints and anti-entropy, a replica lacks a missed write until its key is repaired by \
                           hand, read or written again";
@@ -330,28 +337,29 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    fn row_of(&self, property: Property) -> Option<usize> {
-        let harm = CheckHarmKind::of_property(property).map(Subject::Harm);
+    fn find_row(&self, property: Property) -> Option<usize> {
+        let harm = CheckHarmKind::from_property(property).map(MeasureKind::Harm);
         self.rows.iter().position(|measurement| {
-            Some(measurement.subject) == harm || measurement.row.measure == measure_of(property)
+            Some(measurement.subject) == harm || measurement.row.measure == measure_name(property)
         })
     }
 
     /// Records a lost guarantee in the property's row, unless that row already has one.
-    fn lose_guarantee(&mut self, property: Property, scope: &str, reason: &str, pairs: &Pairs<'_>) {
-        let index = self.row_of(property).unwrap_or_else(|| {
-            self.rows.push(pairs.values(Subject::Guarantee, measure_of(property), "guarantee", [None; 2]));
+    fn record_lost_guarantee(&mut self, property: Property, scope: &str, reason: &str, pairs: &PairedRuns<'_>) {
+        let index = self.find_row(property).unwrap_or_else(|| {
+            self.rows.push(pairs.untested_row(MeasureKind::Guarantee, measure_name(property), "guarantee", [None; 2]));
             self.rows.len() - 1
         });
-        self.rows[index].row.lost_guarantee.get_or_insert(match CheckHarmKind::of_property(property) {
+        self.rows[index].row.lost_guarantee.get_or_insert(match CheckHarmKind::from_property(property) {
             Some(harm) => format!("{}{scope}, since {reason}", harm.declaration().risk),
             None => format!("`{}` can be violated{scope}, since {reason}", property.name()),
         });
     }
 
     /// Returns a caveat if the new side newly rules out stale reads but can still lose writes.
-    fn caveat(&self) -> Option<String> {
-        let row = |kind| Some(&self.rows.iter().find(|measurement| measurement.subject == Subject::Harm(kind))?.row);
+    fn lost_writes_caveat(&self) -> Option<String> {
+        let row =
+            |kind| Some(&self.rows.iter().find(|measurement| measurement.subject == MeasureKind::Harm(kind))?.row);
         let stale = row(CheckHarmKind::StaleReads)?;
         let lost = row(CheckHarmKind::LostWrites)?;
         let are_reads_newly_fresh = stale.new_guaranteed && !stale.old_guaranteed;
@@ -362,37 +370,40 @@ impl<'a> Comparison<'a> {
     }
 
     /// Removes empty and incomparable rows, and returns the subjects that the two builds count differently.
-    fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<Subject> {
+    fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<MeasureKind> {
         let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
-        let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
-        let is_older_format = old_format < new_format && self.conditions.differences().is_none();
+        let [old_format, new_format] = self.sides.map(|side| side.results.manifest().format());
+        let is_older_format = old_format < new_format && self.conditions.describe_differences().is_none();
         let [old, new] = self.settings;
-        let builds = self.sides.map(|side| side.files.manifest().build());
+        let builds = self.sides.map(|side| side.results.manifest().build());
         let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
         let settle = self.conditions.settle;
         let notes = &mut self.notes;
         let mut recounted = Vec::new();
-        self.rows.retain(|Measurement { subject, row, worst, has_same_events, .. }| {
+        self.rows.retain(|Measurement { subject, row, worst_run: worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
             let difference = match subject {
-                Subject::Harm(CheckHarmKind::ReturningDeletes) => difference_in_returns(old_format, new_format),
+                MeasureKind::Harm(CheckHarmKind::ReturningDeletes) => {
+                    resurrection_counting_note(old_format, new_format)
+                }
                 _ => None,
             };
             let reason = match *subject {
                 _ if row.lost_guarantee.is_some() => return true,
-                Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
-                Subject::Harm(kind)
-                    if may_still_converge && settle.iter().flatten().any(|settle| !kind.is_judged_after(*settle)) =>
+                MeasureKind::Harm(kind) if is_zero && !kind.is_headline() => return false,
+                MeasureKind::Harm(kind)
+                    if may_still_converge
+                        && settle.iter().flatten().any(|settle| !kind.is_measurable_after(*settle)) =>
                 {
                     "the runs need a `settle` of at least 1s"
                 }
                 _ if row.old.is_none() && is_older_format => "the old results are of an earlier format, and lack it",
                 _ if row.old == row.new => return true,
-                Subject::Harm(_) | Subject::Unrepaired | Subject::CopiesBack
+                MeasureKind::Harm(_) | MeasureKind::Unrecovered | MeasureKind::ReplicaRestoreTime
                     if only_builds_differ && (*has_same_events || difference.is_some()) =>
                 {
                     recounted.push(*subject);
-                    RECOUNTED
+                    COUNTED_DIFFERENTLY
                 }
                 _ => {
                     notes.extend(difference.map(String::from));
@@ -413,7 +424,7 @@ impl<'a> Comparison<'a> {
             new.clients.iter().map(|group| &*group.name).filter(|name| !self.conditions.old_names.contains_key(*name))
         {
             if has_unmatched_old {
-                self.not_compared.push(undecided(name, "no old group has its name, or its keys and load"))
+                self.not_compared.push(undecided_group_row(name, "no old group has its name, or its keys and load"))
             } else {
                 self.notes.push(format!("not compared by themselves: the clients {name}"))
             }
@@ -429,15 +440,16 @@ impl<'a> Comparison<'a> {
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
             let explanation = "sweeps store them since version 0.7, and more than 32 since version 0.9";
-            let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| matched_groups(old, new));
+            let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| match_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
-            self.not_compared
-                .extend(changed.map(|[_, new]| undecided(&new.name, "they have changed, and are not stored")));
+            self.not_compared.extend(
+                changed.map(|[_, new]| undecided_group_row(&new.name, "they have changed, and are not stored")),
+            );
             return self.notes.push(format!("not compared: single groups of clients; {explanation}"));
         }
         for name in new {
             let is_matched = specs.contains(&None) || self.conditions.old_names.contains_key(name);
-            let old_name = self.conditions.old_name_of(name);
+            let old_name = self.conditions.old_group_name(name);
             if !is_matched || !old.contains(&old_name) {
                 continue;
             }
@@ -445,14 +457,14 @@ impl<'a> Comparison<'a> {
                 let group_runs = runs.iter().flat_map(|run| &run.groups).filter(|(group, _)| group == name);
                 group_runs.map(|(_, group_run)| group_run.clone()).collect::<Vec<_>>()
             });
-            let mut pairs = Pairs::new(&old, &new, false);
-            pairs.have_faults = self.settings.into_iter().all(has_faults);
-            let mut rows = pairs.harms_and_recovery();
-            rows.retain(|measurement| measurement.row.old.unwrap_or(0.0) > 0.0 || measurement.worst.is_some());
-            if has_closed_clients(self.settings[1], Some(name)) {
-                rows.extend(pairs.throughput());
+            let mut pairs = PairedRuns::new(&old, &new, false);
+            pairs.both_have_faults = self.settings.into_iter().all(has_faults);
+            let mut rows = pairs.harm_and_recovery_rows();
+            rows.retain(|measurement| measurement.row.old.unwrap_or(0.0) > 0.0 || measurement.worst_run.is_some());
+            if has_closed_loop_clients(self.settings[1], Some(name)) {
+                rows.extend(pairs.throughput_row());
             }
-            rows.extend(pairs.latencies());
+            rows.extend(pairs.latency_rows());
             for measurement in &mut rows {
                 measurement.row.measure += &format!(" of {name}");
             }
@@ -461,30 +473,30 @@ impl<'a> Comparison<'a> {
     }
 }
 
-fn undecided(group: &str, reason: &str) -> Change {
+fn undecided_group_row(group: &str, reason: &str) -> Change {
     Change { measure: format!("clients {group}"), reason: reason.into(), ..Change::default() }
 }
 
-fn measure_of(property: Property) -> &'static str {
-    CheckHarmKind::of_property(property).map_or(property.name(), CheckHarmKind::words)
+fn measure_name(property: Property) -> &'static str {
+    CheckHarmKind::from_property(property).map_or(property.name(), CheckHarmKind::words)
 }
 
 /// Narrows the groups that lose a guarantee to those that suffered its harm in a new run, or else to those that could.
-fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_>) -> Vec<&'a str> {
+fn affected_groups<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &PairedRuns<'_>) -> Vec<&'a str> {
     let mut harmed = Vec::new();
     let mut exposed = Vec::new();
-    if let Some(harm) = CheckHarmKind::of_property(property).map(CheckHarmKind::declaration) {
+    if let Some(harm) = CheckHarmKind::from_property(property).map(CheckHarmKind::declaration) {
         for group in groups {
             let subset = OperationSubset { window: None, clients: Some(group.name.to_string()) };
-            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&subset)).flatten();
+            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.metrics.get(&subset)).flatten();
             let mut counts =
                 numbers.filter(|(metric, _)| harm.metric == *metric || harm.related.as_ref() == Some(metric));
             if counts.any(|(_, count)| *count > 0.0) {
                 harmed.push(&*group.name);
             }
-            let is_exposed = match harm.among {
-                Among::SuccessfulReads => group.reads(),
-                Among::AcknowledgedWrites => group.writes(),
+            let is_exposed = match harm.denominator {
+                Denominator::SuccessfulReads => group.reads(),
+                Denominator::AcknowledgedWrites => group.writes(),
                 _ => true,
             };
             if is_exposed {
@@ -502,7 +514,7 @@ fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_
 }
 
 /// Returns whether any client group, or the named one, is closed-loop.
-fn has_closed_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
+fn has_closed_loop_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
     let mut groups = setting.spec.iter().flat_map(|spec| &spec.clients);
     groups.any(|group| matches!(group.arrival, Arrival::Closed(_)) && name.is_none_or(|name| *group.name == *name))
 }

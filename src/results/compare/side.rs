@@ -18,11 +18,11 @@ use crate::scenario::Draft;
 use crate::scenario::files::Files;
 use crate::scenario::source::Source;
 use crate::scenario::spec::Spec;
-use crate::scenario::sweep::written_name;
+use crate::scenario::sweep::original_axis_name;
 
 /// The stored results of one side, old or new.
-pub(crate) struct Side<'a> {
-    pub(super) files: &'a Results,
+pub(crate) struct ComparisonSide<'a> {
+    pub(super) results: &'a Results,
     pub(super) journal: Option<FinishedJournal<'a>>,
     /// The stored scenario, with its data files.
     source: &'a dyn Source,
@@ -31,7 +31,7 @@ pub(crate) struct Side<'a> {
 }
 
 pub(super) struct StoredSetting {
-    pub number: usize,
+    pub index: usize,
     /// The value on each axis, independent of axis order.
     pub values: BTreeMap<String, String>,
     pub name: String,
@@ -66,10 +66,14 @@ impl StoredSetting {
 
         let mut name_parts = Vec::new();
         for (axis, value) in values {
-            name_parts.push(if axis == DRILL { value.clone() } else { format!("{}={value}", written_name(axis)) });
+            name_parts.push(if axis == DRILL_AXIS {
+                value.clone()
+            } else {
+                format!("{}={value}", original_axis_name(axis))
+            });
         }
         StoredSetting {
-            number,
+            index: number,
             values: values.iter().cloned().collect(),
             name: name_parts.join(" "),
             spec,
@@ -79,15 +83,19 @@ impl StoredSetting {
     }
 
     /// Returns whether the setting replays a trace that the results have no copy of.
-    pub fn lacks_a_trace(&self) -> bool {
+    pub fn is_missing_trace(&self) -> bool {
         self.spec.iter().flat_map(|spec| &spec.clients).any(|group| group.is_trace() && group.trace().is_none())
     }
 }
 
-pub(super) const DRILL: &str = "drill";
+pub(super) const DRILL_AXIS: &str = "drill";
 
-impl<'a> Side<'a> {
-    pub fn new(files: &'a Results, journal: Option<&'a [u8]>, source: &'a dyn Source) -> Result<Side<'a>, StoredError> {
+impl<'a> ComparisonSide<'a> {
+    pub fn new(
+        files: &'a Results,
+        journal: Option<&'a [u8]>,
+        source: &'a dyn Source,
+    ) -> Result<ComparisonSide<'a>, StoredError> {
         let journal = journal.map(|bytes| FinishedJournal::new(&files.path().join(FINISHED), bytes)).transpose()?;
         let mut rows: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         if let Results::Sweep(sweep) = files {
@@ -95,18 +103,18 @@ impl<'a> Side<'a> {
                 rows.entry(row.number("setting").unwrap_or(0.0) as usize).or_default().push(row);
             }
         }
-        Ok(Side { files, journal, source, rows })
+        Ok(ComparisonSide { results: files, journal, source, rows })
     }
 
     /// Returns whether the settings are cases, such as drills.
     pub(super) fn has_cases(&self) -> bool {
-        matches!(self.files, Results::Sweep(sweep) if sweep.values.has_cases())
+        matches!(self.results, Results::Sweep(sweep) if sweep.values.has_cases())
     }
 
     /// Returns the settings that have runs.
-    pub(super) fn settings(&self, reads_traces: bool) -> Vec<StoredSetting> {
-        let mut specs = self.specs(reads_traces);
-        match self.files {
+    pub(super) fn load_settings(&self, reads_traces: bool) -> Vec<StoredSetting> {
+        let mut specs = self.load_specs(reads_traces);
+        match self.results {
             Results::Run(run) => {
                 let run = &run.values;
                 vec![StoredSetting::new(0, &run.setting.0, &mut specs, &run.guarantees, run.typed_notices())]
@@ -131,35 +139,39 @@ impl<'a> Side<'a> {
         }
     }
 
-    fn specs(&self, reads_traces: bool) -> SpecsByLabels {
+    fn load_specs(&self, reads_traces: bool) -> SpecsByLabels {
         let mut specs = SpecsByLabels::new();
-        let Ok(draft) = Draft::read(self.source, self.files.manifest().overrides()) else { return specs };
+        let Ok(draft) = Draft::read(self.source, self.results.manifest().overrides()) else { return specs };
         let mut data_files = Files::default();
         for (labels, setting) in draft.combinations() {
-            let spec = if reads_traces { setting.with_traces(&mut data_files) } else { setting.with_defaults() };
+            let spec = if reads_traces {
+                setting.decode_with_traces(&mut data_files)
+            } else {
+                setting.decode_with_all_defaults()
+            };
             specs.insert(labels, spec);
         }
         specs
     }
 
     /// Returns the number of runs in which the simulator or a policy failed. Such runs have no metrics.
-    pub(super) fn failed_runs(&self) -> usize {
-        if let Results::Sweep(sweep) = self.files { sweep.values.failed.len() } else { 0 }
+    pub(super) fn failed_run_count(&self) -> usize {
+        if let Results::Sweep(sweep) = self.results { sweep.values.failed.len() } else { 0 }
     }
 
     /// Returns the runs of a setting, sorted by seed.
-    pub(super) fn runs(&self, setting: usize) -> Result<Vec<StoredRun>, StoredError> {
-        if let Results::Run(run) = self.files {
+    pub(super) fn load_runs(&self, setting: usize) -> Result<Vec<StoredRun>, StoredError> {
+        if let Results::Run(run) = self.results {
             // Among the compared metrics, null always means a duration that never ended.
             let metric_value =
-                |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.number().unwrap_or(f64::INFINITY));
+                |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.as_f64().unwrap_or(f64::INFINITY));
             return Ok(vec![StoredRun::from_metrics(run.values.seed, &run.values.digest, &metric_value)]);
         }
 
         let rows = self.rows.get(&setting).into_iter().flatten();
         let Some(journal) = &self.journal else {
             let columns: Vec<_> = Metric::all().into_iter().map(|metric| (metric.column(), metric)).collect();
-            return Ok(rows.map(|row| run_from_table(row, &columns)).collect());
+            return Ok(rows.map(|row| run_from_csv_row(row, &columns)).collect());
         };
         let mut runs = Vec::new();
         for row in rows {
@@ -170,8 +182,8 @@ impl<'a> Side<'a> {
     }
 
     /// Returns a latency quantile of successful operations, in milliseconds, over all whole runs of a setting.
-    pub(super) fn quantile(&self, setting: usize, op: OpClass, q: f64) -> Option<f64> {
-        let table = match self.files {
+    pub(super) fn latency_quantile(&self, setting: usize, op: OpClass, q: f64) -> Option<f64> {
+        let table = match self.results {
             Results::Run(run) => &run.latency,
             Results::Sweep(sweep) => &sweep.latency,
         };
@@ -181,13 +193,13 @@ impl<'a> Side<'a> {
     }
 
     /// Returns the command that replays a run from the stored scenario.
-    pub(super) fn replay(&self, setting: usize, seed: u64) -> String {
-        let has_axes = matches!(self.files, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
-        command::replay(self.files.path(), self.files.manifest(), has_axes.then_some(setting), seed)
+    pub(super) fn replay_command(&self, setting: usize, seed: u64) -> String {
+        let has_axes = matches!(self.results, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
+        command::replay_command(self.results.path(), self.results.manifest(), has_axes.then_some(setting), seed)
     }
 
-    pub(super) fn scenario(&self) -> &str {
-        match self.files {
+    pub(super) fn scenario_text(&self) -> &str {
+        match self.results {
             Results::Run(run) => &run.scenario,
             Results::Sweep(sweep) => &sweep.scenario,
         }
@@ -195,7 +207,7 @@ impl<'a> Side<'a> {
 }
 
 /// Builds a run from a row of `runs.csv`, for results without a journal.
-fn run_from_table(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> StoredRun {
+fn run_from_csv_row(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> StoredRun {
     let mut row = Row::default();
     for (column, metric) in columns {
         let Some(number) = csv_row.number(column) else { continue };
@@ -205,7 +217,7 @@ fn run_from_table(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> St
 
     let seed = csv_row.text("seed").parse().unwrap_or(0);
     let mut run = StoredRun::from_metrics(seed, csv_row.text("digest"), &|metric| csv_row.number(&metric.column()));
-    run.numbers = shifts::numbers(&row);
+    run.metrics = shifts::metrics_by_subset(&row);
     run.record = (row, Default::default()).into();
     run
 }

@@ -16,7 +16,7 @@ pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<Str
     if !runs.iter().flatten().any(predates_metric) {
         return None;
     }
-    let excluded: u64 = runs.iter_mut().flatten().map(exclude).sum();
+    let excluded: u64 = runs.iter_mut().flatten().map(exclude_stranded_writes).sum();
     if excluded == 0 {
         return None;
     }
@@ -27,7 +27,7 @@ pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<Str
 }
 
 /// Removes the stranded writes from a run's lost writes, and returns their number.
-fn exclude(run: &mut StoredRun) -> u64 {
+fn exclude_stranded_writes(run: &mut StoredRun) -> u64 {
     let Some(stranded @ 1..) = run.stranded else { return 0 };
     if let Some(lost) = run.harms.get_mut(&CheckHarmKind::LostWrites) {
         let remaining = lost.count.saturating_sub(stranded);
@@ -38,7 +38,7 @@ fn exclude(run: &mut StoredRun) -> u64 {
                 *number = *number * remaining as f64 / lost.count.max(1) as f64;
             }
         }
-        run.numbers = shifts::numbers(row);
+        run.metrics = shifts::metrics_by_subset(row);
         lost.count = remaining;
     }
     let property = Property::NoLostAcknowledgedWrites;

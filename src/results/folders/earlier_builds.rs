@@ -7,22 +7,22 @@ use super::names::is_named_after;
 use crate::results::files::create_directory;
 use crate::results::manifest::{MANIFEST, ManifestFile};
 use crate::results::run_dir::StoredResults;
-use crate::results::untrusted::{PARTIAL, is_file_name, read_description};
+use crate::results::untrusted::{PARTIAL, is_file_name, read_metadata_file};
 
 /// The sibling folder that holds results of earlier builds.
-const EARLIER: &str = "earlier";
+const BACKUP_FOLDER: &str = "earlier";
 
 /// Atomically links or copies the results in a directory to a backup directory, and returns its path. The originals
 /// stay until new results replace them.
-pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
+pub(super) fn create_backup(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
     let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
-    let name = format!("{}{}", path.file_name().unwrap_or_default().to_string_lossy(), suffix(manifest));
-    let earlier = path.with_file_name(EARLIER);
-    let text = read_description(&path.join(MANIFEST))?;
+    let name = format!("{}{}", path.file_name().unwrap_or_default().to_string_lossy(), backup_suffix(manifest));
+    let earlier = path.with_file_name(BACKUP_FOLDER);
+    let text = read_metadata_file(&path.join(MANIFEST))?;
     create_directory(&earlier)?;
     let mut backup = earlier.join(&name);
     for number in 2.. {
-        match read_description(&backup.join(MANIFEST)) {
+        match read_metadata_file(&backup.join(MANIFEST)) {
             // An earlier, interrupted run has already made this backup.
             Ok(other) if other == text && !backup.is_symlink() => return Ok(backup),
             _ if backup.symlink_metadata().is_ok() => backup = earlier.join(format!("{name}-{number}")),
@@ -47,7 +47,7 @@ pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> 
 
 /// Returns whether [`create_backup`] created this directory. A scenario or user folder may also be named `earlier`.
 pub(super) fn is_backup(path: &Path) -> bool {
-    if !path.parent().is_some_and(|parent| parent.ends_with(EARLIER)) {
+    if !path.parent().is_some_and(|parent| parent.ends_with(BACKUP_FOLDER)) {
         return false;
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -56,13 +56,13 @@ pub(super) fn is_backup(path: &Path) -> bool {
     }
 
     let Ok(stored) = StoredResults::read(path) else { return false };
-    let suffix = suffix(&stored.declared);
+    let suffix = backup_suffix(&stored.decoded);
     let Some((original, _)) = name.rsplit_once(&suffix) else { return false };
     is_named_after(path, &format!("{original}{suffix}"))
 }
 
 /// Returns the suffix that a backup appends to the original's name.
-fn suffix(manifest: &ManifestFile) -> String {
+fn backup_suffix(manifest: &ManifestFile) -> String {
     let build_id: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
     format!("-{build_id}")
 }

@@ -5,32 +5,32 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::earlier_builds::is_backup;
-use crate::results::error::{Cause, StoredError, system};
+use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::sorted_entries;
 use crate::results::journal::{self, COMPLETE};
 use crate::results::run_dir::{MANIFEST, StoredResults};
-use crate::results::summary::SUMMARY;
-use crate::results::unfinished::stopped_in;
+use crate::results::summary::SUMMARY_FILE;
+use crate::results::unfinished::interruption_cause;
 
 /// The maximum number of directories to search.
 const DIRECTORIES_MAX: usize = 50_000;
 
 #[derive(Default)]
-pub(crate) struct Found {
+pub(crate) struct FoundResults {
     /// The directories of runs and sweeps, sorted.
     pub finished: Vec<PathBuf>,
     /// The directories with incomplete results, each with the reason.
     pub unfinished: Vec<(PathBuf, Cause)>,
     /// The `earlier` folders whose backups were skipped.
-    pub with_backups: BTreeSet<PathBuf>,
+    pub backup_folders: BTreeSet<PathBuf>,
     shards: Vec<PathBuf>,
     searched: usize,
 }
 
-impl Found {
-    pub fn below(path: &Path) -> Result<Found, StoredError> {
-        let mut found = Found::default();
-        sorted_entries(path).map_err(system(path))?;
+impl FoundResults {
+    pub fn scan(path: &Path) -> Result<FoundResults, StoredError> {
+        let mut found = FoundResults::default();
+        sorted_entries(path).map_err(io_error(path))?;
         found.search(path, &mut Vec::new()).map_err(|cause| cause.at(path))?;
         if !found.shards.is_empty() {
             found.add_unmerged_shards();
@@ -41,12 +41,12 @@ impl Found {
     /// Reports each shard as unfinished, unless the search also found the results that it was merged into.
     fn add_unmerged_shards(&mut self) {
         let mut finished = Vec::new();
-        for manifest in self.finished.iter().filter_map(|path| manifest_in(path)) {
+        for manifest in self.finished.iter().filter_map(|path| read_manifest(path)) {
             let digests = BTreeSet::from_iter(manifest.digests.clone());
             finished.push((manifest, digests));
         }
         for path in &self.shards {
-            let is_merged = manifest_in(path).is_some_and(|shard| {
+            let is_merged = read_manifest(path).is_some_and(|shard| {
                 let shard_digests = BTreeSet::from_iter(shard.digests.clone());
                 finished.iter().any(|(merged, digests)| may_include(merged, &shard) && shard_digests.is_subset(digests))
             });
@@ -79,7 +79,7 @@ impl Found {
             |child: &PathBuf| child.is_dir() && !child.ends_with(".git") && !(has_results && child.is_symlink());
         for subdirectory in names.iter().map(|name| path.join(name)).filter(should_search) {
             if !is_root && is_backup(&subdirectory) {
-                self.with_backups.insert(path.into());
+                self.backup_folders.insert(path.into());
             } else {
                 self.search(&subdirectory, ancestors)?;
             }
@@ -98,9 +98,9 @@ impl Found {
             if has(journal::NAME) {
                 self.unfinished.push((path.into(), Cause::UnfinishedSweep));
             }
-        } else if let Some(cause) = stopped_in(path) {
+        } else if let Some(cause) = interruption_cause(path) {
             self.unfinished.push((path.into(), cause));
-        } else if has(COMPLETE) || (has(SUMMARY) && has("scenario.json")) {
+        } else if has(COMPLETE) || (has(SUMMARY_FILE) && has("scenario.json")) {
             self.unfinished.push((path.into(), Cause::NoManifest));
         }
     }
@@ -113,8 +113,8 @@ pub(crate) fn has_results_nearby(path: &Path) -> bool {
     path.join(MANIFEST).exists() || children.iter().any(|name| path.join(name).join(MANIFEST).exists())
 }
 
-fn manifest_in(path: &Path) -> Option<ManifestFile> {
-    Some(StoredResults::read(path).ok()?.declared)
+fn read_manifest(path: &Path) -> Option<ManifestFile> {
+    Some(StoredResults::read(path).ok()?.decoded)
 }
 
 /// Returns whether `results` may have been merged from `shard`. A newer version stores its own scenario hash when it

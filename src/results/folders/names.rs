@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The files that a run, a sweep or a shard may write, apart from the copies of data files.
-pub(crate) const FILES_OF_RESULTS: [&str; 22] = [
+pub(crate) const RESULT_FILES: [&str; 22] = [
     "differences.csv",
     "distributions.csv",
     "histograms.csv",

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::place::FolderKind;
-use super::renewed::{Renewal, SuiteFolder};
+use super::renewed::{ResultStatus, SuiteFolder};
 use crate::kernel::sort;
 use crate::results::command::quoted;
 use crate::results::manifest::ManifestFile;
@@ -30,10 +30,10 @@ pub(crate) struct Candidate<'a> {
 /// One entry in the comparison of two folders.
 pub(crate) struct Pairing {
     pub name: String,
-    pub partners: Partners,
+    pub status: PairStatus,
 }
 
-pub(crate) enum Partners {
+pub(crate) enum PairStatus {
     /// The indices of the two results.
     Both {
         old: usize,
@@ -49,8 +49,8 @@ pub(crate) enum Partners {
 }
 
 /// Pairs results by scenario name, and by folder if a scenario has several.
-pub(crate) fn pairings(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
-    let mut scenarios: BTreeMap<&str, Sides<'_>> = BTreeMap::new();
+pub(crate) fn pair_results(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
+    let mut scenarios: BTreeMap<&str, ScenarioResults<'_>> = BTreeMap::new();
     for results in old {
         scenarios.entry(results.scenario).or_default().old.push(*results);
     }
@@ -61,14 +61,15 @@ pub(crate) fn pairings(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pair
     let mut pairings = Vec::new();
     for (scenario, sides) in scenarios {
         if sides.old.len() <= 1 && sides.new.len() <= 1 {
-            pairings.push(Pairing { name: scenario.into(), partners: partners(sides.old.first(), sides.new.first()) });
+            pairings.push(Pairing { name: scenario.into(), status: pair_status(sides.old.first(), sides.new.first()) });
             continue;
         }
 
         let matching = sides.matching();
         if sides.is_ambiguous(&matching) {
-            let partners = Partners::Ambiguous { folders: sides.folders_in_doubt(), commands: sides.commands() };
-            pairings.push(Pairing { name: scenario.into(), partners });
+            let partners =
+                PairStatus::Ambiguous { folders: sides.ambiguous_folders(), commands: sides.suggested_commands() };
+            pairings.push(Pairing { name: scenario.into(), status: partners });
         } else {
             pairings.extend(matching.pairings());
         }
@@ -76,17 +77,17 @@ pub(crate) fn pairings(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pair
     pairings
 }
 
-fn partners(old: Option<&Candidate<'_>>, new: Option<&Candidate<'_>>) -> Partners {
+fn pair_status(old: Option<&Candidate<'_>>, new: Option<&Candidate<'_>>) -> PairStatus {
     match (old, new) {
-        (Some(old), Some(new)) => Partners::Both { old: old.index, new: new.index },
-        (Some(_), None) => Partners::OnlyOld,
-        (None, _) => Partners::OnlyNew,
+        (Some(old), Some(new)) => PairStatus::Both { old: old.index, new: new.index },
+        (Some(_), None) => PairStatus::OnlyOld,
+        (None, _) => PairStatus::OnlyNew,
     }
 }
 
 /// All results of one scenario.
 #[derive(Default)]
-struct Sides<'a> {
+struct ScenarioResults<'a> {
     old: Vec<Candidate<'a>>,
     new: Vec<Candidate<'a>>,
 }
@@ -111,19 +112,19 @@ impl Matching<'_> {
     fn pairings(&self) -> Vec<Pairing> {
         let mut pairings = Vec::new();
         for (old, new) in &self.pairs {
-            pairings.push(Pairing { name: new.label(), partners: partners(Some(old), Some(new)) });
+            pairings.push(Pairing { name: new.label(), status: pair_status(Some(old), Some(new)) });
         }
         for old in &self.only_old {
-            pairings.push(Pairing { name: old.label(), partners: Partners::OnlyOld });
+            pairings.push(Pairing { name: old.label(), status: PairStatus::OnlyOld });
         }
         for new in &self.only_new {
-            pairings.push(Pairing { name: new.label(), partners: Partners::OnlyNew });
+            pairings.push(Pairing { name: new.label(), status: PairStatus::OnlyNew });
         }
         pairings
     }
 }
 
-impl Sides<'_> {
+impl ScenarioResults<'_> {
     fn matching(&self) -> Matching<'_> {
         let mut matching = Matching { pairs: Vec::new(), only_old: self.old.clone(), only_new: self.new.clone() };
         matching.pair_where(|old, new| old.folder() == new.folder());
@@ -132,7 +133,7 @@ impl Sides<'_> {
             old.folder().parent() == new.folder().parent() && old.kind().is_some() && old.kind() == new.kind()
         });
         if self.old.len() == 1 {
-            matching.pair_where(|old, new| old.has_form_of(new));
+            matching.pair_where(|old, new| old.has_same_form(new));
         }
         matching
     }
@@ -141,15 +142,16 @@ impl Sides<'_> {
         if self.old.is_empty() || self.new.is_empty() {
             return false;
         }
-        if has_rivals(&self.old) || has_rivals(&self.new) {
+        if has_conflicts(&self.old) || has_conflicts(&self.new) {
             return true;
         }
 
         // Unpaired new results may be the current ones.
         let paired: Vec<_> = matching.pairs.iter().map(|(_, new)| new).collect();
         for results in &matching.only_new {
-            let is_covered = paired.iter().any(|other| other.has_origin_of(results));
-            let are_all_current = results.is_recorded() && paired.iter().all(|other| other.is_recorded());
+            let is_covered = paired.iter().any(|other| other.has_same_origin(results));
+            let are_all_current =
+                results.is_listed_as_current() && paired.iter().all(|other| other.is_listed_as_current());
             if !is_covered && !are_all_current {
                 return true;
             }
@@ -157,37 +159,40 @@ impl Sides<'_> {
         false
     }
 
-    fn folders_in_doubt(&self) -> Vec<String> {
+    fn ambiguous_folders(&self) -> Vec<String> {
         let sides = [&self.old, &self.new].into_iter().filter(|side| side.len() > 1);
         sides.flatten().map(|results| results.path.display().to_string()).collect()
     }
 
     /// Returns commands that compare one pair each. Unchanged pairs come last, since they are the least informative.
-    fn commands(&self) -> Vec<String> {
+    fn suggested_commands(&self) -> Vec<String> {
         let mut pairs = Vec::new();
-        let new_results = with_own_argument(&self.new);
-        for old in with_own_argument(&self.old) {
+        let new_results = addressable_results(&self.new);
+        for old in addressable_results(&self.old) {
             for new in &new_results {
                 // Results with no counterpart on the old side may still be the only ones that reflect an edit.
-                let has_counterpart = self.old.iter().any(|other| other.has_form_of(new));
-                if old.has_form_of(new) || !has_counterpart && old.manifest.is_choice() == new.manifest.is_choice() {
+                let has_counterpart = self.old.iter().any(|other| other.has_same_form(new));
+                if old.has_same_form(new) || !has_counterpart && old.manifest.is_choice() == new.manifest.is_choice() {
                     pairs.push((old, *new));
                 }
             }
         }
-        sort::by_key(&mut pairs, |(old, new)| (old.has_origin_of(new), old.index, new.index));
+        sort::by_key(&mut pairs, |(old, new)| (old.has_same_origin(new), old.index, new.index));
         pairs.truncate(COMMANDS_MAX);
-        pairs.iter().map(|(old, new)| format!("dynamo-sim compare {} {}", old.argument(), new.argument())).collect()
+        pairs
+            .iter()
+            .map(|(old, new)| format!("dynamo-sim compare {} {}", old.shell_argument(), new.shell_argument()))
+            .collect()
     }
 }
 
 /// Returns the results that a command can select individually. A side's root would select all of them.
-fn with_own_argument<'a>(side: &'a [Candidate<'a>]) -> Vec<&'a Candidate<'a>> {
+fn addressable_results<'a>(side: &'a [Candidate<'a>]) -> Vec<&'a Candidate<'a>> {
     side.iter().filter(|results| side.len() == 1 || results.path != results.root).collect()
 }
 
-fn has_rivals(side: &[Candidate<'_>]) -> bool {
-    side.iter().any(|results| side.iter().any(|other| results.is_rival_of(other)))
+fn has_conflicts(side: &[Candidate<'_>]) -> bool {
+    side.iter().any(|results| side.iter().any(|other| results.conflicts_with(other)))
 }
 
 impl Candidate<'_> {
@@ -201,27 +206,26 @@ impl Candidate<'_> {
     }
 
     /// Returns whether both are single runs, both are sweeps, or both come from `choose`.
-    fn has_form_of(&self, other: &Candidate<'_>) -> bool {
-        self.manifest.is_of_a_sweep() == other.manifest.is_of_a_sweep()
-            && self.manifest.is_choice() == other.manifest.is_choice()
+    fn has_same_form(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.is_sweep() == other.manifest.is_sweep() && self.manifest.is_choice() == other.manifest.is_choice()
     }
 
-    fn argument(&self) -> String {
+    fn shell_argument(&self) -> String {
         quoted(&self.path.to_string_lossy())
     }
 
-    fn is_recorded(&self) -> bool {
-        SuiteFolder(self.root).renewal(self.path, self.scenario) == Renewal::Current
+    fn is_listed_as_current(&self) -> bool {
+        SuiteFolder(self.root).result_status(self.path, self.scenario) == ResultStatus::Current
     }
 
     /// Returns whether either may have superseded the other. Folders that the user named are separate experiments.
-    fn is_rival_of(&self, other: &Candidate<'_>) -> bool {
-        if self.has_origin_of(other) || self.path.parent() != other.path.parent() {
+    fn conflicts_with(&self, other: &Candidate<'_>) -> bool {
+        if self.has_same_origin(other) || self.path.parent() != other.path.parent() {
             return false;
         }
         match (self.kind(), other.kind()) {
             // Two commands may legitimately run one file with different options, as `choose` always does.
-            (Some(kind), Some(other_kind)) => kind == other_kind || !self.has_inputs_of(other),
+            (Some(kind), Some(other_kind)) => kind == other_kind || !self.has_same_inputs(other),
             (None, _) | (_, None) => false,
         }
     }
@@ -231,17 +235,17 @@ impl Candidate<'_> {
     }
 
     /// Returns whether the two differ at most in their seeds.
-    fn has_origin_of(&self, other: &Candidate<'_>) -> bool {
-        self.manifest.scenario_hash == other.manifest.scenario_hash && self.has_data_and_build_of(other)
+    fn has_same_origin(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.scenario_hash == other.manifest.scenario_hash && self.has_same_data_and_build(other)
     }
 
     /// Returns whether the two differ at most in their command lines.
-    fn has_inputs_of(&self, other: &Candidate<'_>) -> bool {
+    fn has_same_inputs(&self, other: &Candidate<'_>) -> bool {
         self.manifest.files.get("scenario.json") == other.manifest.files.get("scenario.json")
-            && self.has_data_and_build_of(other)
+            && self.has_same_data_and_build(other)
     }
 
-    fn has_data_and_build_of(&self, other: &Candidate<'_>) -> bool {
+    fn has_same_data_and_build(&self, other: &Candidate<'_>) -> bool {
         self.manifest.data == other.manifest.data
             && self.manifest.policies == other.manifest.policies
             && self.manifest.build() == other.manifest.build()

@@ -18,7 +18,7 @@ pub(crate) enum FolderKind {
     RunWithChaos { seed: u64 },
     Sweep,
     Choice,
-    Shard { number: u32, of: u32 },
+    Shard { number: u32, count: u32 },
     MergedSweep,
     PartialSweep,
 }
@@ -29,7 +29,7 @@ impl FolderKind {
             FolderKind::Run { seed } | FolderKind::RunWithChaos { seed } => format!("run-{seed}"),
             FolderKind::Sweep | FolderKind::MergedSweep => "sweep".into(),
             FolderKind::Choice => "choose".into(),
-            FolderKind::Shard { number, of: count } => format!("shard-{number}-of-{count}"),
+            FolderKind::Shard { number, count } => format!("shard-{number}-of-{count}"),
             FolderKind::PartialSweep => "partial".into(),
         }
     }
@@ -59,7 +59,7 @@ pub(crate) struct NewRuns<'a> {
     pub scenario: &'a str,
     pub provenance: &'a Provenance,
     /// Returns whether these runs extend the finished sweep in a folder.
-    pub extend: &'a dyn Fn(&Path) -> bool,
+    pub extends_sweep_in: &'a dyn Fn(&Path) -> bool,
 }
 
 /// The resolved output folder.
@@ -72,7 +72,7 @@ pub(crate) struct ChosenFolder {
 }
 
 impl FolderRequest<'_> {
-    pub fn place(&self, runs: &NewRuns<'_>) -> ChosenFolder {
+    pub fn resolve(&self, runs: &NewRuns<'_>) -> ChosenFolder {
         match (self.out, self.name_in_suite) {
             (Some(out), None) => ChosenFolder { path: out.into(), occupied: None, force_advice: FORCE.into() },
             (Some(out), Some(name)) => ChosenFolder {
@@ -80,11 +80,11 @@ impl FolderRequest<'_> {
                 occupied: None,
                 force_advice: format!("{FORCE}, which renews all of this suite in {},", out.display()),
             },
-            (None, name) => self.place_in(&default_folder(name.unwrap_or(runs.scenario)), runs),
+            (None, name) => self.resolve_in(&default_folder(name.unwrap_or(runs.scenario)), runs),
         }
     }
 
-    fn place_in(&self, parent: &Path, runs: &NewRuns<'_>) -> ChosenFolder {
+    fn resolve_in(&self, parent: &Path, runs: &NewRuns<'_>) -> ChosenFolder {
         let default_path = parent.join(self.kind.name());
         let path = match self.kind {
             _ if self.force => default_path.clone(),
@@ -120,7 +120,7 @@ impl FolderRequest<'_> {
 
         // Other commands may have changed the lower-numbered folders since these runs were interrupted.
         let interrupted =
-            existing_folders(parent, &name).into_iter().find(|path| has_journal_of(path, runs.provenance));
+            existing_folders(parent, &name).into_iter().find(|path| has_matching_journal(path, runs.provenance));
         interrupted.unwrap_or(first_free)
     }
 }
@@ -149,11 +149,13 @@ fn unused_folder(default_path: &Path, seed: u64) -> PathBuf {
 /// sweep.
 fn has_other_results(path: &Path, runs: &NewRuns<'_>) -> bool {
     let Ok(stored) = StoredResults::read(path) else { return false };
-    stored.declared.is_in_the_way_of(runs.provenance) && !path.join(journal::NAME).exists() && !(runs.extend)(path)
+    stored.decoded.conflicts_with(runs.provenance)
+        && !path.join(journal::NAME).exists()
+        && !(runs.extends_sweep_in)(path)
 }
 
 /// Returns whether a folder holds an interrupted sweep of exactly these runs.
-pub(crate) fn has_journal_of(path: &Path, runs: &Provenance) -> bool {
-    let Ok(found) = journal::provenance(&path.join(journal::NAME)) else { return false };
+pub(crate) fn has_matching_journal(path: &Path, runs: &Provenance) -> bool {
+    let Ok(found) = journal::read_provenance(&path.join(journal::NAME)) else { return false };
     found.header.shard.is_none() && found.differs(runs).is_none()
 }

@@ -19,7 +19,7 @@ pub(crate) struct SuiteFolder<'a>(pub &'a Path);
 
 /// The status of a result folder according to the list.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Renewal {
+pub(crate) enum ResultStatus {
     Current,
     Outdated,
     Unrecorded,
@@ -28,28 +28,28 @@ pub(crate) enum Renewal {
 impl SuiteFolder<'_> {
     /// Marks the results that a suite is about to supersede as outdated.
     pub fn begin(self, force: bool) -> Result<(), OutputError> {
-        if force && has_results_nearby(self.0) || self.has_own_results() { self.write("") } else { Ok(()) }
+        if force && has_results_nearby(self.0) || self.has_own_results() { self.write_list("") } else { Ok(()) }
     }
 
     pub fn mark_as_current(self, name: &str) -> Result<(), OutputError> {
-        let Some(list) = self.read() else { return Ok(()) };
-        if list.lines().any(|line| line == name) { Ok(()) } else { self.write(&format!("{list}{name}\n")) }
+        let Some(list) = self.read_list() else { return Ok(()) };
+        if list.lines().any(|line| line == name) { Ok(()) } else { self.write_list(&format!("{list}{name}\n")) }
     }
 
     /// Returns whether both a suite and a single scenario have written here, so that either may be outdated.
     pub fn is_mixed(self) -> bool {
-        self.has_own_results() && self.read().is_some()
+        self.has_own_results() && self.read_list().is_some()
     }
 
-    pub fn renewal(self, results: &Path, scenario: &str) -> Renewal {
-        let Some(list) = self.read() else { return Renewal::Unrecorded };
+    pub fn result_status(self, results: &Path, scenario: &str) -> ResultStatus {
+        let Some(list) = self.read_list() else { return ResultStatus::Unrecorded };
         if list.lines().any(|name| self.0.join(name) == results) {
-            Renewal::Current
+            ResultStatus::Current
         } else if results.parent() == Some(self.0) && is_named_after(results, scenario) {
-            Renewal::Outdated
+            ResultStatus::Outdated
         } else {
             // No suite wrote this folder, and it may be newer than the list.
-            Renewal::Unrecorded
+            ResultStatus::Unrecorded
         }
     }
 
@@ -57,12 +57,12 @@ impl SuiteFolder<'_> {
         self.0.join(MANIFEST).exists()
     }
 
-    fn read(self) -> Option<String> {
+    fn read_list(self) -> Option<String> {
         let path = self.0.join(LIST);
         path.is_file().then(|| std::fs::read_to_string(path).unwrap_or_default())
     }
 
-    fn write(self, list: &str) -> Result<(), OutputError> {
+    fn write_list(self, list: &str) -> Result<(), OutputError> {
         replace(&self.0.join(LIST), list.as_bytes())
     }
 }

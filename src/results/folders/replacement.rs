@@ -8,19 +8,19 @@ use super::earlier_builds;
 use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
 use crate::results::command::assignments;
-use crate::results::files::{OutputError, failed, is_negligible, sorted_entries};
+use crate::results::files::{OutputError, is_ignorable, output_error, sorted_entries};
 use crate::results::journal;
 use crate::results::manifest::{MANIFEST, ManifestFile};
-use crate::results::provenance::{Build, Provenance, printable};
+use crate::results::provenance::{Build, Provenance, sanitize_for_terminal};
 use crate::results::unfinished::{self, Leftovers};
-use crate::results::untrusted::{PARTIAL, is_file_name, read_description};
+use crate::results::untrusted::{PARTIAL, is_file_name, read_metadata_file};
 
 pub(crate) const FORCE: &str = "--force";
 
 /// What a command may overwrite.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Permission<'a> {
-    Anything,
+    OverwriteAll,
     /// Only results of the same runs. A refusal suggests `force_advice`, which must target exactly this folder.
     SameRuns {
         force_advice: &'a str,
@@ -28,49 +28,49 @@ pub(crate) enum Permission<'a> {
 }
 
 /// The contents of a folder before new runs are written to it.
-pub(in crate::results) struct Contents<'a> {
+pub(in crate::results) struct FolderContents<'a> {
     path: &'a Path,
     runs: &'a Provenance,
     manifest: Option<ManifestFile>,
     /// The files of earlier results, manifest first. They would be stale next to new ones.
     pub files_to_remove: Vec<String>,
     /// Whether the folder is empty apart from the leftovers of an interrupted command.
-    is_free: bool,
+    is_effectively_empty: bool,
     has_interrupted_sweep: bool,
 }
 
-impl<'a> Contents<'a> {
-    pub fn read(path: &'a Path, runs: &'a Provenance) -> Result<Contents<'a>, OutputError> {
-        let entries = sorted_entries(path).map_err(failed(path))?;
+impl<'a> FolderContents<'a> {
+    pub fn read(path: &'a Path, runs: &'a Provenance) -> Result<FolderContents<'a>, OutputError> {
+        let entries = sorted_entries(path).map_err(output_error(path))?;
         // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
         // anything yet.
         let leftovers =
-            if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
+            if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::read_leftovers(path, runs) };
         let is_free = leftovers.is_same_command
-            || entries.iter().all(|name| is_negligible(name) || leftovers.names.contains(name));
+            || entries.iter().all(|name| is_ignorable(name) || leftovers.names.contains(name));
 
-        let manifest = manifest_in(path);
+        let manifest = read_raw_manifest(path);
         let mut files_to_remove = listed_files(&manifest);
         files_to_remove.extend(leftovers.names);
         files_to_remove.retain(|name| !name.ends_with(PARTIAL));
 
-        Ok(Contents {
+        Ok(FolderContents {
             path,
             runs,
             manifest: ManifestFile::decode(&manifest).ok(),
             files_to_remove,
-            is_free,
+            is_effectively_empty: is_free,
             has_interrupted_sweep: journal::has_runs(&path.join(journal::NAME)),
         })
     }
 
     /// Fails if the folder holds anything that `permission` does not allow overwriting.
-    pub fn admit(&self, permission: Permission<'_>) -> Result<(), OutputError> {
+    pub fn check_permission(&self, permission: Permission<'_>) -> Result<(), OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(()) };
         let conflict = match &self.manifest {
-            _ if self.is_free => None,
+            _ if self.is_effectively_empty => None,
             Some(manifest) if manifest.is_superseded_by(self.runs) => None,
-            Some(manifest) => manifest.other_runs(self.runs),
+            Some(manifest) => manifest.describe_mismatch(self.runs),
             None => Some("other files".into()),
         };
 
@@ -81,20 +81,20 @@ impl<'a> Contents<'a> {
             return Err(OutputError { path: self.path.into(), reason });
         }
         if self.has_interrupted_sweep {
-            return Err(interrupted_sweep(self.path, self.runs, force_advice));
+            return Err(interrupted_sweep_error(self.path, self.runs, force_advice));
         }
         Ok(())
     }
 
     /// Backs up another build's results, unless they may be overwritten. Returns that build and the backup's path.
-    pub fn set_aside(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
+    pub fn back_up_other_build(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
         let Some(manifest) = &self.manifest else { return Ok(None) };
         if !manifest.is_superseded_by(self.runs) {
             return Ok(None);
         }
 
-        match earlier_builds::keep(self.path, manifest) {
+        match earlier_builds::create_backup(self.path, manifest) {
             Ok(backup) => Ok(Some((manifest.build(), backup))),
             Err(error) => Err(OutputError {
                 path: self.path.into(),
@@ -106,17 +106,17 @@ impl<'a> Contents<'a> {
     }
 
     /// Describes what would be lost if the new runs started over here.
-    pub fn losses(&self) -> Vec<String> {
+    pub fn describe_losses(&self) -> Vec<String> {
         let mut losses = Vec::new();
         if let Some(manifest) = &self.manifest
-            && manifest.other_runs(self.runs).is_some()
+            && manifest.describe_mismatch(self.runs).is_some()
         {
             let mut text = format!("the results of {}", pluralize(manifest.digests.len(), "run"));
             if manifest.build() != self.runs.build() {
                 text += &format!(" by {}", manifest.build());
             }
             if !manifest.overrides().is_empty() {
-                text += &format!(" with{}", printable(&assignments(manifest.overrides())));
+                text += &format!(" with{}", sanitize_for_terminal(&assignments(manifest.overrides())));
             }
             losses.push(text);
         }
@@ -133,8 +133,8 @@ pub(crate) fn replacement_note(losses: &str, folder: &Path) -> String {
 }
 
 /// Returns the error for an interrupted sweep that blocks `runs`, including the ways to proceed.
-pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
-    let reason = match journal::provenance(&path.join(journal::NAME)) {
+pub(crate) fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
+    let reason = match journal::read_provenance(&path.join(journal::NAME)) {
         Ok(found) if found.build() != Build::current() => format!(
             "holds an interrupted sweep of {}; merge --partial writes its finished runs as results, \
              {force_advice} discards them",
@@ -150,14 +150,14 @@ pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance, force_advice: &s
 }
 
 /// Returns whether a file belongs to the finished results in its folder, which could not be opened without it.
-pub(crate) fn is_file_of_results(path: &Path) -> bool {
-    let manifest = manifest_in(path.parent().unwrap_or(Path::new("")));
+pub(crate) fn is_result_file(path: &Path) -> bool {
+    let manifest = read_raw_manifest(path.parent().unwrap_or(Path::new("")));
     manifest["scenario_hash"].is_string() && listed_files(&manifest).iter().any(|name| path.ends_with(name))
 }
 
 /// Returns `null` if there is no manifest. Skips verification, since damaged and newer results must be recognized too.
-fn manifest_in(folder: &Path) -> Json {
-    let bytes = read_description(&folder.join(MANIFEST)).unwrap_or_default();
+fn read_raw_manifest(folder: &Path) -> Json {
+    let bytes = read_metadata_file(&folder.join(MANIFEST)).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()
 }
 

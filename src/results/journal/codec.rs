@@ -15,11 +15,11 @@ use super::layout::Layout;
 use super::{facts, format1, formats_to_13};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::parts::OperationSubset;
-use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
+use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, stored_window_metrics};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{Checks, RunSummary};
 use crate::campaign::runs::series::RunSeries;
-use crate::campaign::statistics::latencies::{Pool, Population};
+use crate::campaign::statistics::latencies::{LatencyPool, Population};
 use crate::check::expectation::{Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::Encoded;
@@ -65,9 +65,9 @@ impl StoredRow {
 pub struct Codec {
     vocabulary: Arc<Vocabulary>,
     /// The layout of the lines that this build writes.
-    pub(super) current: Arc<Layout>,
+    pub(super) current_layout: Arc<Layout>,
     /// The layout of the journal that was opened last, cached because the shards of a sweep share it.
-    last: Arc<Layout>,
+    last_layout: Arc<Layout>,
     /// The column names seen so far that this build has no metric for.
     unknown: BTreeSet<String>,
     unknown_in_windows: BTreeSet<String>,
@@ -87,9 +87,9 @@ impl Codec {
     fn with_checks(checks: Arc<Checks>, settings: usize, seeds: (u64, u64)) -> Codec {
         let current = Arc::new(Layout::new(Schema::current(Some(&checks))));
         Codec {
-            vocabulary: Arc::new(Vocabulary { all: Metric::all(), windows: window_vocabulary() }),
-            last: Arc::clone(&current),
-            current,
+            vocabulary: Arc::new(Vocabulary { all: Metric::all(), windows: stored_window_metrics() }),
+            last_layout: Arc::clone(&current),
+            current_layout: current,
             unknown: BTreeSet::new(),
             unknown_in_windows: BTreeSet::new(),
             checks,
@@ -101,35 +101,35 @@ impl Codec {
 
     /// Returns the layout for `schema`, reusing the cached one if it matches.
     pub(super) fn layout(&self, schema: Schema) -> Arc<Layout> {
-        if self.last.schema == schema { Arc::clone(&self.last) } else { Arc::new(Layout::new(schema)) }
+        if self.last_layout.schema == schema { Arc::clone(&self.last_layout) } else { Arc::new(Layout::new(schema)) }
     }
 
     /// Returns the layout for `schema`, and caches it for the journal about to be read.
     pub(super) fn open(&mut self, schema: Schema) -> Arc<Layout> {
-        self.last = self.layout(schema);
-        Arc::clone(&self.last)
+        self.last_layout = self.layout(schema);
+        Arc::clone(&self.last_layout)
     }
 
     /// Narrows `"all"` in the expectations to the properties that the last journal's build may have checked.
-    pub(in crate::results) fn assert_only_what_was_checked(&self, campaign: &mut Campaign) {
+    pub(in crate::results) fn restrict_to_checked_properties(&self, campaign: &mut Campaign) {
         for expectation in &mut campaign.expectations {
             if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
                 for asserted in properties.iter_mut() {
-                    asserted.retain(|property| self.last.may_have(*property));
+                    asserted.retain(|property| self.last_layout.may_have_checked(*property));
                 }
             }
         }
-        campaign.renew_requirements();
+        campaign.rebuild_requirements();
     }
 
     /// Returns a property that the campaign needs but the last journal's runs did not check.
     pub(in crate::results) fn unchecked_property(&self) -> Option<Property> {
-        self.checks.properties.iter().copied().find(|property| !self.last.may_have(*property))
+        self.checks.properties.iter().copied().find(|property| !self.last_layout.may_have_checked(*property))
     }
 
     /// Returns the properties in the last journal that this build does not know.
     pub(in crate::results) fn unknown_properties(&self) -> Vec<String> {
-        let names = self.last.schema.findings.iter().flatten();
+        let names = self.last_layout.schema.findings.iter().flatten();
         names.filter(|name| Property::from_name(name).is_none()).cloned().collect()
     }
 
@@ -145,36 +145,35 @@ impl Codec {
 
     /// Encodes a run as a journal line without its checksum. Empty fields are left out.
     pub(crate) fn encode(&self, record: &Record) -> String {
-        let Record { kept, row, distributions } = record;
+        let Record { summary: kept, row, distributions } = record;
         let vocabulary = &self.vocabulary;
         let mut line = Fields::default();
 
         line.put("setting", json!(kept.setting));
         line.put("seed", json!(kept.seed));
         line.put("digest", json!(format!("{:032x}", kept.digest)));
-        line.put("broken_step", json!(kept.broken_step));
+        line.put("broken_step", json!(kept.violated_step));
         line.put("failed", json!(kept.failed));
-        line.put("answers", packed(&|packer| kept.answers.iter().for_each(|value| packer.write_value(*value))));
+        line.put("answers", pack_to_json(&|packer| kept.values.iter().for_each(|value| packer.write_value(*value))));
         line.put("facts", kept.facts.iter().map(facts::encode).collect());
-        line.put("findings", kept.findings.iter().map(finding).collect());
+        line.put("findings", kept.findings.iter().map(encode_finding).collect());
 
         if !row.columns.is_empty() {
-            line.put("columns", packed(&|packer| packer.write_values(&vocabulary.all, &row.columns)));
+            line.put("columns", pack_to_json(&|packer| packer.write_values(&vocabulary.all, &row.columns)));
         }
-        let windows = row
-            .windows
-            .iter()
-            .map(|(name, values)| json!([name, packed(&|packer| packer.write_values(&vocabulary.windows, values))]));
+        let windows = row.windows.iter().map(|(name, values)| {
+            json!([name, pack_to_json(&|packer| packer.write_values(&vocabulary.windows, values))])
+        });
         line.put("windows", windows.collect());
         if let Some(fraction) = row.unavailability {
-            line.put("unavailability", packed(&|packer| packer.write_value(MetricValue::Number(fraction))));
+            line.put("unavailability", pack_to_json(&|packer| packer.write_value(MetricValue::Number(fraction))));
         }
 
         line.put(
             "latency",
-            packed(&|packer| distributions.latency.iter().for_each(|latency| pack_latency(packer, latency))),
+            pack_to_json(&|packer| distributions.latency.iter().for_each(|latency| pack_latency(packer, latency))),
         );
-        line.put("fresh", packed(&|packer| pack_freshness(packer, &distributions.freshness)));
+        line.put("fresh", pack_to_json(&|packer| pack_freshness(packer, &distributions.freshness)));
         line.put("pools", distributions.pools.iter().map(encode_pool).collect());
 
         line.put("tail", super::tail::encode(&distributions.tail));
@@ -196,29 +195,29 @@ impl Codec {
     }
 
     fn encode_part(&self, (part, values): &(OperationSubset, Values)) -> Json {
-        json!([part.window, part.clients, packed(&|packer| packer.write_values(&self.vocabulary.all, values))])
+        json!([part.window, part.clients, pack_to_json(&|packer| packer.write_values(&self.vocabulary.all, values))])
     }
 
     /// Decodes a line that `encode` produced, or returns `None` if it is not a run of this campaign.
-    pub(crate) fn decode_own(&mut self, text: &[u8]) -> Option<Record> {
-        self.decode(text, &Arc::clone(&self.current))
+    pub(crate) fn decode_current(&mut self, text: &[u8]) -> Option<Record> {
+        self.decode(text, &Arc::clone(&self.current_layout))
     }
 
     /// Decodes a line of a journal with the given layout.
     pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
         let mut record = None;
-        with_parsed_json(text, &mut |json| record = self.record_of(json, layout));
+        with_parsed_json(text, &mut |json| record = self.decode_record(json, layout));
         record
     }
 
-    pub(super) fn record_of(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
+    pub(super) fn decode_record(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
         let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
-        let StoredRow { row, unknown, unknown_in_windows } = row_of(json, layout)?;
+        let StoredRow { row, unknown, unknown_in_windows } = decode_row(json, layout)?;
         let text = |field: &str| json[field].as_str().unwrap_or_default();
-        let mut distributions = latencies_of(json, layout, &row)?;
+        let mut distributions = decode_latencies(json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
-            Format::One => (format1::answers(json)?, format1::broken_step(json)),
+            Format::One => (format1::decode_answers(json)?, format1::decode_broken_step(json)),
             _ => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 distributions.tail = super::tail::decode(&json["tail"])?;
@@ -226,31 +225,32 @@ impl Codec {
             }
         };
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
-        let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
+        let findings =
+            findings.iter().map(|json| self.decode_finding(json, layout.schema.format)).collect::<Option<_>>()?;
         let (answers, facts) = match layout.schema.format {
             Format::Fourteen | Format::Fifteen | Format::Sixteen | Format::Seventeen => {
                 (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
             }
-            _ => formats_to_13::answers_and_facts(layout, &self.checks, answers, &row)?,
+            _ => formats_to_13::decode_answers_and_facts(layout, &self.checks, answers, &row)?,
         };
         let kept = RunSummary {
             setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
             seed,
             digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
-            broken_step,
+            violated_step: broken_step,
             checks: Arc::clone(&self.checks),
-            answers,
+            values: answers,
             facts,
             findings: layout.findings(&self.checks, findings)?,
             failed: json["failed"].as_str().map(String::from),
         };
         self.unknown.extend(unknown.into_iter().map(|(name, _)| name));
         self.unknown_in_windows.extend(unknown_in_windows.into_iter().map(|(name, _)| name));
-        Some(Record { kept, row, distributions })
+        Some(Record { summary: kept, row, distributions })
     }
 
     /// Decodes a finding. Its reason must be a `&'static str`, so each of the few distinct reasons is leaked once.
-    fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
+    fn decode_finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, reason, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
             _ => (json == 0, json, &json[0], &json[1]),
@@ -267,7 +267,7 @@ impl Codec {
     }
 }
 
-fn finding(finding: &Finding) -> Json {
+fn encode_finding(finding: &Finding) -> Json {
     match finding {
         Finding::Held => json!(0),
         Finding::Violated { violations, example } => json!([violations, example]),
@@ -275,9 +275,9 @@ fn finding(finding: &Finding) -> Json {
     }
 }
 
-pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
+pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     if layout.schema.format == Format::One {
-        return format1::row(json, layout);
+        return format1::decode_row(json, layout);
     }
     let columns = json["columns"].as_str().map_or(Some(StoredValues::default()), |text| layout.columns.unpack(text));
     let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
@@ -296,7 +296,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
     }
     if !json["course"].is_null() {
-        let mut timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_sound)?;
+        let mut timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_well_formed)?;
         if layout.schema.format == Format::Nine {
             timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
         }
@@ -312,29 +312,29 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
 }
 
 /// Decodes a row together with its subsets, additional metrics and series.
-pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
-    let mut row = row_of(json, layout)?.row;
+pub(super) fn decode_full_row(json: &Json, layout: &Layout) -> Option<Row> {
+    let mut row = decode_row(json, layout)?.row;
     row.parts =
         json["parts"].as_array().into_iter().flatten().map(|json| decode_part(layout, json)).collect::<Option<_>>()?;
-    row.asked = named(&json["asked"], |text| Unpacker::new(text).read_value())?;
+    row.asked = decode_by_query(&json["asked"], |text| Unpacker::new(text).read_value())?;
     row.weights = json["weights"]
         .as_array()
         .into_iter()
         .flatten()
         .map(|json| decode_part(layout, json))
         .collect::<Option<_>>()?;
-    row.single_weights = named(&json["single_weights"], |text| Unpacker::new(text).read_value())?;
-    row.samples = named(&json["samples"], |text| Some(text.into()))?;
+    row.single_weights = decode_by_query(&json["single_weights"], |text| Unpacker::new(text).read_value())?;
+    row.samples = decode_by_query(&json["samples"], |text| Some(text.into()))?;
     let visibility = Query { metric: Distribution::Visibility.p99(), narrow: Default::default() };
     row.samples.extend(json["fresh"].as_str().map(|packed| (visibility, tag_freshness_samples(packed))));
     let answers = json["answers"].as_str().and_then(unpack_metric_values).unwrap_or_default();
     row.expected =
-        layout.answered.iter().zip(answers).filter_map(|(query, value)| Some((query.clone()?, value))).collect();
+        layout.queries.iter().zip(answers).filter_map(|(query, value)| Some((query.clone()?, value))).collect();
     if let series @ Json::Array(_) = &json["series"] {
         let bucket_ns = series[0].as_u64()?;
         let until_ns = series[1].as_u64()?;
         let faults = Encoded::decode(&series[2]).ok()?;
-        let values = named(&series[3], |text| unpack_series(text, layout.schema.format != Format::Twelve))?;
+        let values = decode_by_query(&series[3], |text| unpack_series(text, layout.schema.format != Format::Twelve))?;
         row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
     Some(row)
@@ -347,16 +347,16 @@ fn decode_part(layout: &Layout, json: &Json) -> Option<(OperationSubset, Values)
 }
 
 /// Decodes pairs of a query name and packed values, skipping names that this build does not know.
-fn named<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(Query, T)>> {
+fn decode_by_query<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(Query, T)>> {
     let known =
         pairs.as_array().into_iter().flatten().filter_map(|pair| Some((pair[0].as_str()?.parse().ok()?, &pair[1])));
     known.map(|(query, packed)| Some((query, unpack(packed.as_str()?)?))).collect()
 }
 
 /// Decodes the latencies of a line whose `row` has already been decoded.
-pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Distributions> {
+pub(super) fn decode_latencies(json: &Json, layout: &Layout, row: &Row) -> Option<Distributions> {
     if layout.schema.format == Format::One {
-        return format1::distributions(json);
+        return format1::decode_distributions(json);
     }
 
     let count = |metric: Metric| row.number(&metric).map_or(0, |count| u64::from(count as u32));
@@ -383,29 +383,30 @@ impl Fields {
     }
 }
 
-fn packed(pack: &dyn Fn(&mut Packer)) -> Json {
+fn pack_to_json(pack: &dyn Fn(&mut Packer)) -> Json {
     let mut packer = Packer::default();
     pack(&mut packer);
     packer.finish().into()
 }
 
 fn encode_answer((query, value): &(Query, MetricValue)) -> Json {
-    json!([query.to_string(), packed(&|packer| packer.write_value(*value))])
+    json!([query.to_string(), pack_to_json(&|packer| packer.write_value(*value))])
 }
 
 fn encode_series(series: &RunSeries) -> Json {
     let RunSeries { bucket_ns, until_ns, faults, values } = series;
-    let values =
-        values.iter().map(|(query, points)| json!([query.to_string(), packed(&|packer| pack_series(packer, points))]));
+    let values = values
+        .iter()
+        .map(|(query, points)| json!([query.to_string(), pack_to_json(&|packer| pack_series(packer, points))]));
     json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)])
 }
 
-fn encode_pool((population, pool): (&Population, &Pool)) -> Json {
-    let successes = packed(&|packer| pack_latency(packer, (&(population.class().index(), 0), &pool.ok)));
+fn encode_pool((population, pool): (&Population, &LatencyPool)) -> Json {
+    let successes = pack_to_json(&|packer| pack_latency(packer, (&(population.class().index(), 0), &pool.ok)));
     json!([population.window, population.client, population.from_sent, pool.failed, successes])
 }
 
-fn decode_pool(json: &Json) -> Option<(Population, Pool)> {
+fn decode_pool(json: &Json) -> Option<(Population, LatencyPool)> {
     let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
     let [window, client] = [0, 1].map(|index| json[index].as_str().map(String::from));
     let population = Population {
@@ -414,7 +415,7 @@ fn decode_pool(json: &Json) -> Option<(Population, Pool)> {
         from_sent: json[2].as_bool()?,
         ..Population::for_all_clients(OpClass::ALL[kind], None)
     };
-    Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_plausible_count(*failed))? }))
+    Some((population, LatencyPool { ok, failed: json[3].as_u64().filter(|failed| is_plausible_count(*failed))? }))
 }
 
 #[cfg(test)]
@@ -449,10 +450,10 @@ mod tests {
             ..Population::for_all_clients(MetricOp::Put, Some("down"))
         };
         let pools = [
-            (ann_puts, Pool { ok: SparseHistogram::of(&stats), failed: 0 }),
+            (ann_puts, LatencyPool { ok: SparseHistogram::of(&stats), failed: 0 }),
             (
                 Population::for_all_clients(MetricOp::Get, Some("down")),
-                Pool { ok: SparseHistogram::default(), failed: 3 },
+                LatencyPool { ok: SparseHistogram::default(), failed: 3 },
             ),
         ];
         let (latency, pools) = ([((1, 0), SparseHistogram::of(&stats))].into(), pools.into());
@@ -471,9 +472,9 @@ mod tests {
             (Fact::Opportunities, FactValue::Opportunities(Opportunities::ALL)),
             (Fact::LateWrite, FactValue::LateWrite(LateWrite::WithVectorClocks)),
             (Fact::Backlog, FactValue::Backlog(Backlog::Grew(-0.1 - 0.2))),
-            (Fact::IsRough(query("get.count")), FactValue::IsRough(true)),
-            (Fact::ForBound(query("get.count")), FactValue::ForBound(MetricValue::Never)),
-            (Fact::ForBound(query("put.count")), FactValue::Absent),
+            (Fact::IsImprecise(query("get.count")), FactValue::IsImprecise(true)),
+            (Fact::ValueForBound(query("get.count")), FactValue::ValueForBound(MetricValue::Never)),
+            (Fact::ValueForBound(query("put.count")), FactValue::Absent),
             (Fact::Reads(query("fresh_at(52.15ms)")), FactValue::Reads(12)),
         ];
         let requested_facts = facts.iter().map(|(fact, _)| fact.clone()).collect();
@@ -487,10 +488,10 @@ mod tests {
             setting: 2,
             seed: 5,
             digest: u128::MAX - 3,
-            broken_step: Some("p".into()),
+            violated_step: Some("p".into()),
             checks,
             facts: facts.map(|(_, value)| value).into(),
-            answers: vec![
+            values: vec![
                 MetricValue::TooFewSamples,
                 MetricValue::Never,
                 MetricValue::NotJudged,
@@ -505,7 +506,7 @@ mod tests {
         };
         let windows = vec![("down".to_string(), vec![(metric("ops.success"), MetricValue::Number(0.1))])];
         Record {
-            kept,
+            summary: kept,
             row: Row {
                 parts: Vec::new(),
                 columns,
@@ -520,13 +521,13 @@ mod tests {
     }
 
     #[test]
-    fn a_run_reads_back_to_the_last_bit() {
+    fn record_round_trips_bit_for_bit() {
         let record = extreme_record();
-        let codec = Codec::with_checks(Arc::clone(&record.kept.checks), 3, (5, 5));
+        let codec = Codec::with_checks(Arc::clone(&record.summary.checks), 3, (5, 5));
         let line = codec.encode(&record);
-        let read = |line: &str, codec: &Codec| codec.clone().decode_own(line.as_bytes());
+        let read = |line: &str, codec: &Codec| codec.clone().decode_current(line.as_bytes());
         let decoded = read(&line, &codec).expect("it is a run of this plan");
-        assert_eq!((&decoded.kept, &decoded.row), (&record.kept, &record.row));
+        assert_eq!((&decoded.summary, &decoded.row), (&record.summary, &record.row));
         let bits = |record: &Record| -> Vec<Option<u64>> {
             record.row.columns.iter().map(|(_, value)| value.number().map(f64::to_bits)).collect()
         };
@@ -542,7 +543,7 @@ mod tests {
             "attempt to add with overflow (node/get.rs:7)".into(),
         ));
         let decoded = read(&codec.encode(&failed), &codec).expect("it is a run of this plan");
-        assert_eq!((decoded.kept, decoded.row), (failed.kept, failed.row), "a run that failed is one, too");
+        assert_eq!((decoded.summary, decoded.row), (failed.summary, failed.row), "a run that failed is one, too");
         // Runs outside the plan are rejected: another setting, another seed, other checks.
         assert!(read(&line, &Codec { settings: 2, ..codec.clone() }).is_none());
         assert!(read(&line, &Codec { seeds: (1, 4), ..codec.clone() }).is_none());

@@ -10,31 +10,31 @@ use crate::check::opportunities::Opportunities;
 use crate::measure::MetricValue;
 
 /// The values that are stored as keywords.
-const WORDS: [(FactValue, &str); 7] = [
+const KEYWORDS: [(FactValue, &str); 7] = [
     (FactValue::Absent, "absent"),
     (FactValue::NotStored, "not_stored"),
     (FactValue::LateWrite(LateWrite::None), "no_late_write"),
     (FactValue::LateWrite(LateWrite::Some), "late_write"),
     (FactValue::LateWrite(LateWrite::WithVectorClocks), "late_write_with_vector_clocks"),
-    (FactValue::Backlog(Backlog::ClosedClients), "closed_clients"),
+    (FactValue::Backlog(Backlog::ClosedLoop), "closed_clients"),
     (FactValue::Backlog(Backlog::Unknown), "unknown_backlog"),
 ];
 
 pub(super) fn encode(value: &FactValue) -> Json {
     match *value {
         FactValue::Opportunities(opportunities) => opportunities.to_bits().into(),
-        FactValue::Backlog(Backlog::Grew(requests)) => packed_value(MetricValue::Number(requests)),
-        FactValue::IsRough(is_rough) => is_rough.into(),
-        FactValue::ForBound(value) => packed_value(value),
+        FactValue::Backlog(Backlog::Grew(requests)) => pack_value(MetricValue::Number(requests)),
+        FactValue::IsImprecise(is_rough) => is_rough.into(),
+        FactValue::ValueForBound(value) => pack_value(value),
         FactValue::Reads(reads) => reads.into(),
         FactValue::LateWrite(_) | FactValue::Backlog(_) | FactValue::Absent | FactValue::NotStored => {
-            WORDS.iter().find(|(known, _)| known == value).map(|(_, word)| *word).into()
+            KEYWORDS.iter().find(|(known, _)| known == value).map(|(_, word)| *word).into()
         }
     }
 }
 
 /// Packs a value to keep every bit of a float, and wraps it in an array to distinguish it from a keyword.
-fn packed_value(value: MetricValue) -> Json {
+fn pack_value(value: MetricValue) -> Json {
     let mut packer = Packer::default();
     packer.write_value(value);
     json!([packer.finish()])
@@ -44,11 +44,11 @@ fn packed_value(value: MetricValue) -> Json {
 pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
     let packed = || Unpacker::new(json[0].as_str()?).read_value();
     Some(match fact {
-        _ if json.is_string() => WORDS.iter().find(|(_, word)| json == word)?.0,
+        _ if json.is_string() => KEYWORDS.iter().find(|(_, word)| json == word)?.0,
         Fact::Opportunities => FactValue::Opportunities(Opportunities::from_bits(json.as_u64()?.try_into().ok()?)),
         Fact::Backlog => FactValue::Backlog(Backlog::Grew(packed()?.number()?)),
-        Fact::IsRough(_) => FactValue::IsRough(json.as_bool()?),
-        Fact::ForBound(_) => FactValue::ForBound(packed()?),
+        Fact::IsImprecise(_) => FactValue::IsImprecise(json.as_bool()?),
+        Fact::ValueForBound(_) => FactValue::ValueForBound(packed()?),
         Fact::Reads(_) => FactValue::Reads(json.as_u64()?),
         Fact::LateWrite => return None,
     })

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::codec::{Codec, latencies_of, whole_row_of};
-use super::head::Head;
+use super::codec::{Codec, decode_full_row, decode_latencies};
+use super::head::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::results::error::{Cause, StoredError};
@@ -19,7 +19,7 @@ pub(crate) struct FinishedJournal<'a> {
     lines: BTreeMap<(u64, u64), (&'a [u8], u64)>,
 }
 
-fn parsed(line: &[u8]) -> Json {
+fn parse_line(line: &[u8]) -> Json {
     serde_json::from_slice(line).unwrap_or_default()
 }
 
@@ -27,9 +27,10 @@ impl<'a> FinishedJournal<'a> {
     /// Indexes the lines in `bytes`. `path` is used only in errors.
     pub fn new(path: &Path, bytes: &'a [u8]) -> Result<FinishedJournal<'a>, StoredError> {
         let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
-        let head = Head::parse(&parsed(lines.next().unwrap_or_default())).map_err(|cause| cause.at_line(path, 1))?;
+        let head =
+            HeaderLine::parse(&parse_line(lines.next().unwrap_or_default())).map_err(|cause| cause.at_line(path, 1))?;
         let lines = lines.zip(2..).map(|(line, line_number)| {
-            let json = parsed(line);
+            let json = parse_line(line);
             let run = json["setting"].as_u64().zip(json["seed"].as_u64());
             Ok((run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?, (line, line_number)))
         });
@@ -40,27 +41,27 @@ impl<'a> FinishedJournal<'a> {
     /// Decodes the metrics and latencies of one run.
     pub fn run(&self, setting: usize, seed: u64) -> Result<(Row, Distributions), StoredError> {
         let (line, line_number) =
-            self.lines.get(&(setting as u64, seed)).ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))?;
-        numbers(&parsed(line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, *line_number))
+            self.lines.get(&(setting as u64, seed)).ok_or_else(|| Cause::ConcurrentlyModified.at(&self.path))?;
+        decode_run(&parse_line(line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, *line_number))
     }
 }
 
-fn numbers(json: &Json, layout: &Layout) -> Option<(Row, Distributions)> {
-    let row = whole_row_of(json, layout)?;
-    latencies_of(json, layout, &row).map(|latencies| (row, latencies))
+fn decode_run(json: &Json, layout: &Layout) -> Option<(Row, Distributions)> {
+    let row = decode_full_row(json, layout)?;
+    decode_latencies(json, layout, &row).map(|latencies| (row, latencies))
 }
 
 /// Calls `visit` with each run's setting, seed, metrics and latencies. Holds only one line in memory at a time.
-pub(in crate::results) fn each_run(
+pub(in crate::results) fn for_each_run(
     path: &Path,
     journal: impl std::io::BufRead,
     visit: &mut dyn FnMut(usize, u64, Row, Distributions),
 ) -> Result<(), StoredError> {
-    let (head, lines) = head_and_runs(path, journal)?;
+    let (head, lines) = read_header_and_lines(path, journal)?;
     let layout = Layout::new(head.schema);
     for (json, line_number) in lines.zip(2..) {
         let json = json?;
-        let run = json["setting"].as_u64().zip(json["seed"].as_u64()).zip(numbers(&json, &layout));
+        let run = json["setting"].as_u64().zip(json["seed"].as_u64()).zip(decode_run(&json, &layout));
         let ((setting, seed), (row, latencies)) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?;
         visit(setting as usize, seed, row, latencies);
     }
@@ -68,30 +69,31 @@ pub(in crate::results) fn each_run(
 }
 
 /// Calls `visit` with each run and its full row, decoded for the campaign of `codec`.
-pub(in crate::results) fn each_record<E: From<StoredError>>(
+pub(in crate::results) fn for_each_record<E: From<StoredError>>(
     path: &Path,
     journal: impl std::io::BufRead,
     codec: &mut Codec,
     visit: &mut dyn FnMut(Record, &Codec) -> Result<(), E>,
 ) -> Result<(), E> {
-    let (head, lines) = head_and_runs(path, journal)?;
+    let (head, lines) = read_header_and_lines(path, journal)?;
     let layout = codec.open(head.schema);
     for (json, line_number) in lines.zip(2..) {
         let json = json?;
-        let run = codec.record_of(&json, &layout).zip(whole_row_of(&json, &layout));
+        let run = codec.decode_record(&json, &layout).zip(decode_full_row(&json, &layout));
         let (record, row) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?;
         visit(Record { row, ..record }, codec)?;
     }
     Ok(())
 }
 
-fn head_and_runs(
+fn read_header_and_lines(
     path: &Path,
     journal: impl std::io::BufRead,
-) -> Result<(Head, impl Iterator<Item = Result<Json, StoredError>>), StoredError> {
+) -> Result<(HeaderLine, impl Iterator<Item = Result<Json, StoredError>>), StoredError> {
     let mut lines = journal
         .split(b'\n')
-        .map(move |line| line.map(|line| parsed(&line)).map_err(crate::results::error::system(path)));
-    let head = Head::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
+        .map(move |line| line.map(|line| parse_line(&line)).map_err(crate::results::error::io_error(path)));
+    let head =
+        HeaderLine::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
     Ok((head, lines))
 }

@@ -15,7 +15,7 @@ use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::MetricOp;
 
-fn value(json: &Json) -> Option<MetricValue> {
+fn decode_value(json: &Json) -> Option<MetricValue> {
     Some(match json.as_str()? {
         "few" => MetricValue::TooFewSamples,
         "never" => MetricValue::Never,
@@ -25,43 +25,43 @@ fn value(json: &Json) -> Option<MetricValue> {
     })
 }
 
-pub(super) fn row(json: &Json, layout: &Layout) -> Option<StoredRow> {
+pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     let mut windows = Vec::new();
     for window in json["windows"].as_array()? {
-        windows.push((window[0].as_str()?.to_string(), values(&window[1], layout)?));
+        windows.push((window[0].as_str()?.to_string(), decode_values(&window[1], layout)?));
     }
     let unavailability = match &json["unavailability"] {
         Json::Null => None,
-        fraction => value(fraction)?.number(),
+        fraction => decode_value(fraction)?.number(),
     };
-    Some(StoredRow::new(values(&json["columns"], layout)?, windows, unavailability))
+    Some(StoredRow::new(decode_values(&json["columns"], layout)?, windows, unavailability))
 }
 
-fn values(json: &Json, layout: &Layout) -> Option<StoredValues> {
+fn decode_values(json: &Json, layout: &Layout) -> Option<StoredValues> {
     let mut values = Vec::new();
     for (name, text) in json.as_object()? {
-        values.push((layout.column(name), value(text)?));
+        values.push((layout.column(name), decode_value(text)?));
     }
     Some(partition_known(values))
 }
 
-pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {
-    json["answers"].as_array()?.iter().map(value).collect()
+pub(super) fn decode_answers(json: &Json) -> Option<Vec<MetricValue>> {
+    json["answers"].as_array()?.iter().map(decode_value).collect()
 }
 
 /// Returns a placeholder name, since format 1 records that a step's expectation was violated but not which step.
-pub(super) fn broken_step(json: &Json) -> Option<String> {
+pub(super) fn decode_broken_step(json: &Json) -> Option<String> {
     (json["broken_step"] == true).then(|| "(not recorded)".into())
 }
 
-pub(super) fn distributions(json: &Json) -> Option<Distributions> {
-    let latency: Option<BTreeMap<_, _>> = json["latency"].as_array()?.iter().map(latency).collect();
-    Some(Distributions { latency: latency?, freshness: freshness(json)?, ..Distributions::default() })
+pub(super) fn decode_distributions(json: &Json) -> Option<Distributions> {
+    let latency: Option<BTreeMap<_, _>> = json["latency"].as_array()?.iter().map(decode_latency).collect();
+    Some(Distributions { latency: latency?, freshness: decode_freshness(json)?, ..Distributions::default() })
 }
 
 /// Splits a flat list into groups of `N` numbers. Each group ends with a count, and the total must be plausible for
 /// one run.
-fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
+fn decode_groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
     let numbers: Vec<u64> = json.as_array()?.iter().map(Json::as_u64).collect::<Option<_>>()?;
     let (groups, []) = numbers.as_chunks::<N>() else { return None };
     let count = groups.iter().try_fold(0u64, |sum, group| sum.checked_add(group[N - 1]))?;
@@ -70,11 +70,11 @@ fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
 
 /// Decodes a latency histogram. Each cell is stored as its greatest value. The overall minimum is not stored, so the
 /// lower edge of the first cell is used.
-fn latency(json: &Json) -> Option<((usize, usize), SparseHistogram)> {
+fn decode_latency(json: &Json) -> Option<((usize, usize), SparseHistogram)> {
     let kind = json["kind"].as_u64()? as usize;
     let outcome = json["outcome"].as_u64()? as usize;
     let cell = |[upper_bound, count]: [u64; 2]| (Histogram::<11>::cell(upper_bound.min(LARGEST)), count);
-    let cells: Vec<(usize, u64)> = groups(&json["cells"])?.into_iter().map(cell).collect();
+    let cells: Vec<(usize, u64)> = decode_groups(&json["cells"])?.into_iter().map(cell).collect();
     let max = json["max"].as_u64()?;
     let min = Histogram::<11>::least(cells.first()?.0).min(max);
     let count = cells.iter().map(|(_, count)| count).sum();
@@ -82,15 +82,15 @@ fn latency(json: &Json) -> Option<((usize, usize), SparseHistogram)> {
     is_valid.then_some(((kind, outcome), SparseHistogram { cells, count, min, max }))
 }
 
-fn freshness(json: &Json) -> Option<Freshness> {
+fn decode_freshness(json: &Json) -> Option<Freshness> {
     let mut freshness = Freshness::default();
-    for [cell, fresh, reads] in groups(&json["fresh"])? {
+    for [cell, fresh, reads] in decode_groups(&json["fresh"])? {
         if cell > Freshness::last_cell() as u64 || fresh > reads {
             return None;
         }
         freshness.add_cell(cell as usize, [fresh, reads]);
     }
-    for [after, pairs] in groups(&json["pairs"])? {
+    for [after, pairs] in decode_groups(&json["pairs"])? {
         freshness.tried(Threshold::From(Span(after)), pairs);
     }
     freshness.tried(Threshold::Never, json["never"].as_u64().filter(|pairs| is_plausible_count(*pairs))?);

@@ -10,14 +10,14 @@ use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::Query;
 use crate::measure::MetricValue;
-use crate::released::adapter::facts::{carried_by, from_answer, stored_carrier};
+use crate::released::adapter::facts::{decode_fact, encode_legacy_fact, from_answer};
 
 pub(super) fn is_fact(stored: &Query) -> bool {
-    carried_by(stored).is_some()
+    decode_fact(stored).is_some()
 }
 
 /// Returns the stored values in the order of `checks`, or `None` if they do not fit this journal's schema.
-pub(super) fn answers_and_facts(
+pub(super) fn decode_answers_and_facts(
     layout: &Layout,
     checks: &Checks,
     stored: Vec<MetricValue>,
@@ -27,8 +27,9 @@ pub(super) fn answers_and_facts(
     if layout.schema.answers.is_none() && stored.len() == checks.queries.len() {
         return Some((stored, vec![FactValue::NotStored; checks.facts.len()]));
     }
-    let queries = BTreeSet::from_iter(checks.queries.iter().cloned().chain(checks.facts.iter().map(stored_carrier)));
+    let queries =
+        BTreeSet::from_iter(checks.queries.iter().cloned().chain(checks.facts.iter().map(encode_legacy_fact)));
     let values = BTreeMap::from_iter(queries.iter().zip(layout.answers(&queries, stored, row)?));
-    let fact = |fact: &Fact| from_answer(fact, values[&stored_carrier(fact)]);
+    let fact = |fact: &Fact| from_answer(fact, values[&encode_legacy_fact(fact)]);
     Some((checks.queries.iter().map(|query| values[query]).collect(), checks.facts.iter().map(fact).collect()))
 }

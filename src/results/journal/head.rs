@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::campaign::aggregate::window_vocabulary;
+use crate::campaign::aggregate::stored_window_metrics;
 use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Narrow, Query};
@@ -11,7 +11,9 @@ use crate::encoding::Encoded;
 use crate::measure::Metric;
 use crate::results::error::Cause;
 use crate::results::manifest::SamplingRule;
-use crate::results::provenance::{DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, printable};
+use crate::results::provenance::{
+    DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, sanitize_for_terminal,
+};
 
 /// The released journal formats. A format also fixes how distributions are stored: the histogram cells, and the
 /// numbering of operations and outcomes.
@@ -67,7 +69,7 @@ impl Schema {
         Schema {
             format: Format::Seventeen,
             columns: Metric::all().iter().map(Metric::column).collect(),
-            window_columns: window_vocabulary().iter().map(Metric::column).collect(),
+            window_columns: stored_window_metrics().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
             facts: checks.map(|checks| checks.facts.iter().map(fact_name).collect()),
             findings: checks.map(|checks| checks.properties.iter().map(|property| property.name().into()).collect()),
@@ -75,11 +77,11 @@ impl Schema {
     }
 
     /// Creates the schema of a format whose first line does not name its values.
-    fn unnamed(format: Format, columns: &str, window_columns: &str) -> Schema {
+    fn from_released_columns(format: Format, columns: &str, window_columns: &str) -> Schema {
         Schema {
             format,
-            columns: words(columns),
-            window_columns: words(window_columns),
+            columns: split_words(columns),
+            window_columns: split_words(window_columns),
             answers: None,
             facts: None,
             findings: None,
@@ -94,14 +96,14 @@ impl Schema {
     /// For formats that store no property names, returns all properties of that release, in its order.
     pub fn released_properties(&self) -> Option<Vec<String>> {
         match self.format {
-            Format::One => Some(words(include_str!("released/1-properties.txt"))),
-            Format::Five => Some(words(include_str!("released/5-properties.txt"))),
+            Format::One => Some(split_words(include_str!("released/1-properties.txt"))),
+            Format::Five => Some(split_words(include_str!("released/5-properties.txt"))),
             _ => None,
         }
     }
 }
 
-fn words(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     text.split_whitespace().map(String::from).collect()
 }
 
@@ -120,8 +122,8 @@ pub(super) fn fact_name(fact: &Fact) -> String {
         Fact::Opportunities => "opportunities".into(),
         Fact::LateWrite => "late_write".into(),
         Fact::Backlog => "backlog".into(),
-        Fact::IsRough(query) => format!("is_rough {}", query_name(query)),
-        Fact::ForBound(query) => format!("for_bound {}", query_name(query)),
+        Fact::IsImprecise(query) => format!("is_rough {}", query_name(query)),
+        Fact::ValueForBound(query) => format!("for_bound {}", query_name(query)),
         Fact::Reads(query) => format!("reads {}", query_name(query)),
     }
 }
@@ -140,14 +142,14 @@ pub(super) fn parse_query_name(name: &str) -> Option<Query> {
 
 /// The contents of a journal's first line.
 #[derive(Clone, Debug)]
-pub(super) struct Head {
+pub(super) struct HeaderLine {
     pub provenance: Provenance,
     pub schema: Schema,
 }
 
-impl Head {
-    pub fn json(&self) -> Json {
-        let Head { provenance: Provenance { header, mark, data, sampling, recorded, .. }, schema } = self;
+impl HeaderLine {
+    pub fn to_json(&self) -> Json {
+        let HeaderLine { provenance: Provenance { header, mark, data, sampling, recorded, .. }, schema } = self;
         let mut json = json!({
             "journal": schema.format as u8,
             "scenario_hash": header.scenario_hash,
@@ -173,22 +175,23 @@ impl Head {
 
     /// # Errors
     /// Fails if the line is not a journal header, or has an unknown format.
-    pub fn parse(json: &Json) -> Result<Head, Cause> {
-        let header = header(json).ok_or(Cause::NoJournal)?;
-        let program = printable(&header.program);
-        let (schema, mark) = match json["journal"].as_u64().ok_or(Cause::NoJournal)? {
+    pub fn parse(json: &Json) -> Result<HeaderLine, Cause> {
+        let header = parse_header(json).ok_or(Cause::NotAJournal)?;
+        let program = sanitize_for_terminal(&header.program);
+        let (schema, mark) = match json["journal"].as_u64().ok_or(Cause::NotAJournal)? {
             // Format 1 has no checksum, so finding one means that the format number is corrupt.
-            1 if json.get("xxh3").is_none() => (Schema::unnamed(Format::One, "", ""), FIRST_RELEASE),
+            1 if json.get("xxh3").is_none() => (Schema::from_released_columns(Format::One, "", ""), FIRST_RELEASE),
             5 => {
                 let columns = include_str!("released/5-columns.txt");
-                let schema = Schema::unnamed(Format::Five, columns, include_str!("released/5-window-columns.txt"));
+                let schema =
+                    Schema::from_released_columns(Format::Five, columns, include_str!("released/5-window-columns.txt"));
                 if json["metrics"] != schema.hash() {
                     return Err(Cause::UnknownMetrics { program });
                 }
                 (schema, SECOND_RELEASE)
             }
             format @ 6..=17 => {
-                let schema = named(
+                let schema = parse_named_schema(
                     json,
                     [
                         Format::Six,
@@ -205,19 +208,19 @@ impl Head {
                         Format::Seventeen,
                     ][format as usize - 6],
                 );
-                schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
+                schema.zip(json["build"].as_str()).ok_or(Cause::NotAJournal)?
             }
-            format => return Err(Cause::LaterJournal { program, format }),
+            format => return Err(Cause::UnsupportedJournalFormat { program, format }),
         };
         let data = DataHashes::decode(&json["data"]).ok();
-        let sampling = SamplingRule::sampling(SamplingRule::decode(&json["sampling"]).ok().as_ref());
+        let sampling = SamplingRule::decode_sampling(SamplingRule::decode(&json["sampling"]).ok().as_ref());
         let recorded = Vec::decode(&json["recorded"]).unwrap_or_default();
         let provenance = Provenance { mark: mark.into(), recorded, data, sampling, ..header.into() };
-        Ok(Head { provenance, schema })
+        Ok(HeaderLine { provenance, schema })
     }
 }
 
-fn header(json: &Json) -> Option<Header> {
+fn parse_header(json: &Json) -> Option<Header> {
     let pair = |json: &Json| Some((json.get(0)?.as_u64()?, json.get(1)?.as_u64()?));
     let shard = match &json["shard"] {
         Json::Null => None,
@@ -234,7 +237,7 @@ fn header(json: &Json) -> Option<Header> {
     })
 }
 
-fn named(json: &Json, format: Format) -> Option<Schema> {
+fn parse_named_schema(json: &Json, format: Format) -> Option<Schema> {
     let names = |field: &str| json[field].as_array()?.iter().map(|name| name.as_str().map(String::from)).collect();
     Some(Schema {
         format,

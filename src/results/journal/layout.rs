@@ -25,7 +25,7 @@ pub(super) struct Layout {
     pub columns: JournalColumns,
     pub window_columns: JournalColumns,
     /// The queries that expectations use; `None` for a name that is not a metric in this build.
-    pub answered: Vec<Option<Query>>,
+    pub queries: Vec<Option<Query>>,
     /// All metrics of this build, by path and by column name.
     metrics: BTreeMap<String, Metric>,
     released_properties: Option<Vec<String>>,
@@ -43,14 +43,14 @@ impl Layout {
             .map(|name| parse_query_name(name).filter(|query| !is_fact(query)))
             .collect();
         let resolve_columns =
-            |names: &[String]| JournalColumns::new(names.iter().map(|name| column(&metrics, name)).collect());
+            |names: &[String]| JournalColumns::new(names.iter().map(|name| resolve_column(&metrics, name)).collect());
         let columns = resolve_columns(&schema.columns);
         let window_columns = resolve_columns(&schema.window_columns);
-        Layout { schema, answered, columns, window_columns, metrics, released_properties }
+        Layout { schema, queries: answered, columns, window_columns, metrics, released_properties }
     }
 
     pub fn column(&self, name: &str) -> JournalColumn {
-        column(&self.metrics, name)
+        resolve_column(&self.metrics, name)
     }
 
     /// Returns the stored answers in the order of `wanted`, or `None` if they do not fit this journal's schema.
@@ -115,14 +115,14 @@ impl Layout {
             }
             (None, Some(released)) => {
                 let wanted: Vec<&str> = wanted.properties.iter().map(|property| property.name()).collect();
-                Some(unnamed_findings(released, &wanted, &stored))
+                Some(match_positional_findings(released, &wanted, &stored))
             }
             (None, None) => (stored.len() == wanted.properties.len()).then_some(stored),
         }
     }
 
     /// Returns whether the build that wrote the journal may have checked `property`.
-    pub fn may_have(&self, property: Property) -> bool {
+    pub fn may_have_checked(&self, property: Property) -> bool {
         let names = self.schema.findings.as_ref().or(self.released_properties.as_ref());
         names.is_none_or(|names| names.iter().any(|name| name == property.name()))
     }
@@ -133,7 +133,7 @@ impl Layout {
 /// `released` lists that release's properties, of which it checked those that the scenario requested. Under `"all"` it
 /// may have considered more or fewer of them guaranteed than this build does. A property then has several possible
 /// positions, and gets a finding only if the findings at all of them agree.
-fn unnamed_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
+fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
     let shared: Vec<usize> = (0..released.len()).filter(|index| wanted.contains(&released[*index].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {
         let extra = stored.len().saturating_sub(shared.len());
@@ -159,7 +159,7 @@ fn index_of(names: &[String], name: &str) -> Option<usize> {
     names.iter().position(|known| known == name)
 }
 
-fn column(metrics: &BTreeMap<String, Metric>, name: &str) -> JournalColumn {
+fn resolve_column(metrics: &BTreeMap<String, Metric>, name: &str) -> JournalColumn {
     match metrics.get(name) {
         Some(metric) => JournalColumn::Known(metric.clone()),
         None => JournalColumn::Unknown(name.into()),
@@ -180,24 +180,27 @@ mod tests {
     use crate::check::Finding::Held;
 
     #[test]
-    fn a_finding_whose_position_is_uncertain_is_inconclusive() {
+    fn finding_with_ambiguous_position_is_inconclusive() {
         let released = ["a", "b", "c", "d", "e"].map(String::from);
         let violated = || Finding::Violated { violations: 1, example: String::new() };
         // This build checks the release's properties, and one that the release did not have.
         assert_eq!(
-            unnamed_findings(&released, &["a", "new", "d"], &[Held, violated()]),
+            match_positional_findings(&released, &["a", "new", "d"], &[Held, violated()]),
             [Held, NOT_CHECKED, violated()]
         );
         // The release checked one more, which lies between the first and the last.
         assert_eq!(
-            unnamed_findings(&released, &["a", "c", "e"], &[Held, violated(), Held, Held]),
+            match_positional_findings(&released, &["a", "c", "e"], &[Held, violated(), Held, Held]),
             [Held, NOT_NAMED, Held]
         );
         assert_eq!(
-            unnamed_findings(&released, &["a", "c", "e"], &[violated(), Held, Held, Held]),
+            match_positional_findings(&released, &["a", "c", "e"], &[violated(), Held, Held, Held]),
             [violated(), Held, Held]
         );
         // The release checked one fewer.
-        assert_eq!(unnamed_findings(&released, &["a", "c", "e"], &[Held, violated()]), [Held, NOT_NAMED, NOT_NAMED]);
+        assert_eq!(
+            match_positional_findings(&released, &["a", "c", "e"], &[Held, violated()]),
+            [Held, NOT_NAMED, NOT_NAMED]
+        );
     }
 }

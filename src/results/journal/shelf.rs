@@ -7,11 +7,11 @@ use std::sync::Arc;
 use dynamo_sim_data::packed_run::{read_line_at, with_parsed_json};
 use serde_json::Value as Json;
 
-use super::codec::{self, Codec, latencies_of, row_of};
+use super::codec::{self, Codec, decode_latencies, decode_row};
 use super::layout::Layout;
 use super::{Checksum, TRAILER_LEN, open};
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
-use crate::results::error::{Cause, StoredError, system};
+use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::OutputError;
 use crate::results::line_ends::restore_line;
 use crate::results::untrusted;
@@ -20,12 +20,12 @@ use crate::results::untrusted;
 #[derive(Debug)]
 pub struct Shelf {
     path: PathBuf,
-    medium: Medium,
+    backing: Backing,
     layout: Arc<Layout>,
 }
 
 #[derive(Debug)]
-enum Medium {
+enum Backing {
     Open(File),
     /// The file is reopened for each row.
     Closed,
@@ -41,66 +41,66 @@ impl Shelf {
     /// Fails if the file cannot be opened.
     pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
         let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
-        let medium = if stays_open { Medium::Open(untrusted::open(path).map_err(fail)?) } else { Medium::Closed };
+        let medium = if stays_open { Backing::Open(untrusted::open(path).map_err(fail)?) } else { Backing::Closed };
         // A journal without a readable first line has no rows. The error is reported when it is read.
         let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
-        let layout = schema.map_or_else(|| Arc::clone(&codec.current), |schema| codec.layout(schema));
-        Ok(Arc::new(Shelf { path: path.to_path_buf(), medium, layout }))
+        let layout = schema.map_or_else(|| Arc::clone(&codec.current_layout), |schema| codec.layout(schema));
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), backing: medium, layout }))
     }
 
     /// Stores one run in memory in journal encoding, so that it reads back exactly as it would from disk.
     pub(crate) fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
-        let medium = Medium::Memory(codec.encode(record));
-        let layout = Arc::clone(&codec.current);
-        Arc::new(Shelf { path: super::FINISHED.into(), medium, layout })
+        let medium = Backing::Memory(codec.encode(record));
+        let layout = Arc::clone(&codec.current_layout);
+        Arc::new(Shelf { path: super::FINISHED.into(), backing: medium, layout })
     }
 
     /// Parses the line at `offset` and returns what `extract` takes from it.
-    fn stored<T>(&self, offset: u64, extract: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
-        let mut line = self.line(offset).map_err(system(&self.path))?;
+    fn decode_at<T>(&self, offset: u64, extract: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
+        let mut line = self.read_line(offset).map_err(io_error(&self.path))?;
         restore_line(&mut line);
         let mut found = None;
         with_parsed_json(&line, &mut |json| found = extract(json, &self.layout));
-        found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
+        found.ok_or_else(|| Cause::ConcurrentlyModified.at(&self.path))
     }
 
-    fn line(&self, offset: u64) -> std::io::Result<Vec<u8>> {
-        match &self.medium {
-            Medium::Open(file) => read_line_at(file, offset),
-            Medium::Closed => read_line_at(&untrusted::open(&self.path)?, offset),
-            Medium::Memory(text) => Ok(text.clone().into_bytes()),
+    fn read_line(&self, offset: u64) -> std::io::Result<Vec<u8>> {
+        match &self.backing {
+            Backing::Open(file) => read_line_at(file, offset),
+            Backing::Closed => read_line_at(&untrusted::open(&self.path)?, offset),
+            Backing::Memory(text) => Ok(text.clone().into_bytes()),
         }
     }
 }
 
 impl Rows for Shelf {
     fn row(&self, offset: u64) -> Result<Row, String> {
-        Ok(self.stored(offset, row_of)?.row)
+        Ok(self.decode_at(offset, decode_row)?.row)
     }
 
     fn whole_row(&self, offset: u64) -> std::io::Result<Row> {
-        Ok(self.stored(offset, codec::whole_row_of)?)
+        Ok(self.decode_at(offset, codec::decode_full_row)?)
     }
 
     fn unknown(&self, offset: u64) -> std::io::Result<UnknownValues> {
-        Ok(self.stored(offset, row_of)?.unknown)
+        Ok(self.decode_at(offset, decode_row)?.unknown)
     }
 
     fn latencies(&self, offset: u64) -> std::io::Result<Distributions> {
-        Ok(self.stored(offset, |json, layout| latencies_of(json, layout, &row_of(json, layout)?.row))?)
+        Ok(self.decode_at(offset, |json, layout| decode_latencies(json, layout, &decode_row(json, layout)?.row))?)
     }
 
     fn text(&self, offset: u64) -> std::io::Result<String> {
-        if let Medium::Memory(text) = &self.medium {
+        if let Backing::Memory(text) = &self.backing {
             return Ok(text.clone());
         }
-        let mut line = self.line(offset).map_err(system(&self.path))?;
+        let mut line = self.read_line(offset).map_err(io_error(&self.path))?;
         let removed = restore_line(&mut line);
         let trailer_before = offset.saturating_sub(TRAILER_LEN as u64 + removed);
-        let mut before = self.line(trailer_before).map_err(system(&self.path))?;
+        let mut before = self.read_line(trailer_before).map_err(io_error(&self.path))?;
         restore_line(&mut before);
         // Verify the line first, since the text gets a new checksum that would otherwise hide damage.
-        let is_intact = Checksum::read(&before).is_some_and(|mut before| before.verify_next(&line));
+        let is_intact = Checksum::parse(&before).is_some_and(|mut before| before.verify_next(&line));
         if is_intact && let Ok(content) = std::str::from_utf8(&line[..line.len() - TRAILER_LEN]) {
             return Ok(format!("{content}}}"));
         }

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, Files, Numbers, Statistic};
+use super::{Cell, MetricReader, ResultFiles, Statistic};
 
 /// `(setting, baseline setting, median difference, interval low, interval high)`.
-type Paired = (usize, usize, f64, f64, f64);
+type PairedDifference = (usize, usize, f64, f64, f64);
 
 /// The paired differences, keyed by the metric's column name.
-pub(crate) struct Differences<'a>(BTreeMap<&'a str, Vec<Paired>>);
+pub(crate) struct PairedDifferences<'a>(BTreeMap<&'a str, Vec<PairedDifference>>);
 
-impl<'a> Numbers<'a> {
-    pub fn differences(&self) -> Differences<'a> {
-        let mut by_metric: BTreeMap<&str, Vec<Paired>> = BTreeMap::new();
-        if let Files::Sweep(sweep) = self.files {
-            let columns = ["setting", "versus", "difference", "low", "high"].map(|name| sweep.differences.index(name));
+impl<'a> MetricReader<'a> {
+    pub fn differences(&self) -> PairedDifferences<'a> {
+        let mut by_metric: BTreeMap<&str, Vec<PairedDifference>> = BTreeMap::new();
+        if let ResultFiles::Sweep(sweep) = self.files {
+            let columns =
+                ["setting", "versus", "difference", "low", "high"].map(|name| sweep.differences.column_index(name));
             for row in sweep.differences.rows() {
                 if let [Some(setting), Some(versus), Some(value), Some(low), Some(high)] =
                     columns.map(|index| row.number_at(index?))
@@ -29,17 +30,17 @@ impl<'a> Numbers<'a> {
                 }
             }
         }
-        Differences(by_metric)
+        PairedDifferences(by_metric)
     }
 }
 
-impl Differences<'_> {
+impl PairedDifferences<'_> {
     /// Returns the differences of a column that agree with its cells. The median difference may disagree with the
     /// pooled one.
-    pub fn agreeing(&self, column: &str, cells: &[Cell]) -> Vec<Paired> {
+    pub fn consistent_with(&self, column: &str, cells: &[Cell]) -> Vec<PairedDifference> {
         // Files store six decimals.
         const ROUNDING: f64 = 2e-6;
-        let agrees = |&(setting, versus, _, low, high): &Paired| {
+        let agrees = |&(setting, versus, _, low, high): &PairedDifference| {
             let (cell, other) = cells.get(setting).zip(cells.get(versus))?;
             let difference = cell.value.ok()? - other.value.ok()?;
             Some(cell.statistic == Statistic::Median || (low - ROUNDING..=high + ROUNDING).contains(&difference))

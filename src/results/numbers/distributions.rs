@@ -2,22 +2,22 @@
 
 use dynamo_sim_data::packed_run::pack_samples;
 
-use super::Numbers;
+use super::MetricReader;
 use crate::campaign::aggregate::Row;
-use crate::campaign::aggregate::parts::stored_clients;
+use crate::campaign::aggregate::parts::stored_client_subsets;
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
 use crate::measure::{Measured, Scope};
 use crate::results::error::StoredError;
-use crate::results::tables::csv;
+use crate::results::tables::to_csv;
 
 const FILE: &str = "distributions.csv";
 
 /// Returns the file's name and contents: the samples requested in `row`, and those that runs store by default.
-pub(in crate::results) fn file(config: &RunConfig, measured: &Measured, row: &Row) -> (&'static str, Vec<u8>) {
+pub(in crate::results) fn build_file(config: &RunConfig, measured: &Measured, row: &Row) -> (&'static str, Vec<u8>) {
     let mut packed_samples = std::collections::BTreeMap::from_iter(row.samples.iter().cloned());
-    let clients: Vec<_> = [None].into_iter().chain(stored_clients(config).into_iter().map(Some)).collect();
+    let clients: Vec<_> = [None].into_iter().chain(stored_client_subsets(config).into_iter().map(Some)).collect();
     let has_failures = measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number() != Some(1.0);
     for distribution in Distribution::all() {
         let metric = distribution.p99();
@@ -47,13 +47,13 @@ pub(in crate::results) fn file(config: &RunConfig, measured: &Measured, row: &Ro
     }
     let rows =
         packed_samples.into_iter().map(|(query, packed)| vec![query.to_string().replacen(".p99", "", 1), packed]);
-    (FILE, csv([vec!["name".into(), "packed".into()]].into_iter().chain(rows).collect()))
+    (FILE, to_csv([vec!["name".into(), "packed".into()]].into_iter().chain(rows).collect()))
 }
 
-impl Numbers<'_> {
-    pub(super) fn samples_of_run(&self) -> Result<Vec<(Query, String)>, StoredError> {
+impl MetricReader<'_> {
+    pub(super) fn read_run_samples(&self) -> Result<Vec<(Query, String)>, StoredError> {
         let mut samples = Vec::new();
-        self.each_line(FILE, &mut |cells| {
+        self.for_each_csv_row(FILE, &mut |cells| {
             let &[name, packed] = cells else { return None };
             let (path, rest) = name.split_once(' ').unwrap_or((name, ""));
             samples.extend(format!("{path}.p99 {rest}").parse().ok().map(|query| (query, packed.into())));

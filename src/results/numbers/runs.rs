@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::BufReader;
 
-use super::Files;
-use super::Numbers;
+use super::MetricReader;
+use super::ResultFiles;
 use super::write::TidyTable;
 use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Row, Values};
@@ -17,55 +17,56 @@ use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
 use crate::results::outcomes::{Outcome, sources};
 use crate::results::reader::SweepFiles;
-use crate::results::summary::{SummaryOfRun, Value};
+use crate::results::summary::{SingleRunSummary, Value};
 
 /// A callback that receives a run's setting, seed, metrics and latencies.
-type Visitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
+type RunVisitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
-impl Numbers<'_> {
+impl MetricReader<'_> {
     /// Rebuilds the outcome table, for result formats that do not store all of it.
-    pub(in crate::results) fn outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
-        let compares_phases = matches!(self.files, Files::Sweep(sweep) if !sweep.values.phases.is_empty());
-        let table = sources::table_of_runs(compares_phases, |visit| {
-            self.each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
+    pub(in crate::results) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
+        let compares_phases = matches!(self.files, ResultFiles::Sweep(sweep) if !sweep.values.phases.is_empty());
+        let table = sources::build_table(compares_phases, |visit| {
+            self.for_each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
         })?;
-        Ok(sources::as_stored(table))
+        Ok(sources::filter_for_storage(table))
     }
 
-    pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {
+    pub(super) fn for_each_run(&self, visit: &mut RunVisitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
         let upgrade_row = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
         let mut rows = match self.files {
-            Files::Sweep(_) if self.store.has(FINISHED) => {
+            ResultFiles::Sweep(_) if self.store.contains(FINISHED) => {
                 let lines = BufReader::new(self.store.reader(FINISHED)?);
-                return finished::each_run(
-                    &self.store.path_of(FINISHED),
+                return finished::for_each_run(
+                    &self.store.file_path(FINISHED),
                     lines,
                     &mut |setting, seed, row, latencies| {
-                        visit(setting, seed, &upgrade_row(with_counts_of_clients(row)), &latencies);
+                        visit(setting, seed, &upgrade_row(with_client_metrics(row)), &latencies);
                     },
                 );
             }
 
-            Files::Sweep(sweep) => of_table(sweep, &columns),
-            Files::Run(run) => {
-                [((0, run.values.seed), Row { samples: self.samples_of_run()?, ..of_summary(&run.values, &columns) })]
-                    .into()
-            }
+            ResultFiles::Sweep(sweep) => rows_from_csv(sweep, &columns),
+            ResultFiles::Run(run) => [(
+                (0, run.values.seed),
+                Row { samples: self.read_run_samples()?, ..row_from_summary(&run.values, &columns) },
+            )]
+            .into(),
         };
         let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
-        self.each_line(TidyTable::Slices.file(), &mut |cells| {
+        self.for_each_csv_row(TidyTable::Slices.file_name(), &mut |cells| {
             let &[seed, window, group, region, nodes, step, metric, _, value, ref lower_bound @ ..] =
                 cells.get(seed_column..)?
             else {
                 return None;
             };
             let row = rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?;
-            let Some(query) = query_of(metric, [window, group, region, nodes, step]) else { return Some(()) };
+            let Some(query) = parse_query(metric, [window, group, region, nodes, step]) else { return Some(()) };
             match lower_bound.first().and_then(|lower_bound| lower_bound.parse().ok()) {
                 // The other files record only that the duration has not ended.
                 Some(lower_bound) => row.replace(query, MetricValue::AtLeast(lower_bound)),
-                None => row.asked.push((query, value.parse().map_or(MetricValue::TooFewSamples, of_number))),
+                None => row.asked.push((query, value.parse().map_or(MetricValue::TooFewSamples, to_metric_value))),
             }
             Some(())
         })?;
@@ -76,17 +77,21 @@ impl Numbers<'_> {
     }
 
     /// Calls `read` with the cells of each row of `file`, if it was stored. `read` returns `None` for a malformed row.
-    pub(super) fn each_line(&self, file: &str, read: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), StoredError> {
-        if !self.has(file) {
+    pub(super) fn for_each_csv_row(
+        &self,
+        file: &str,
+        read: &mut dyn FnMut(&[&str]) -> Option<()>,
+    ) -> Result<(), StoredError> {
+        if !self.has_file(file) {
             return Ok(());
         }
         dynamo_sim_data::tidy_csv::for_each_row(&mut self.store.reader(file)?, read)
-            .map_err(|line| Cause::DamagedLine.at_line(self.store.path_of(file), line))
+            .map_err(|line| Cause::DamagedLine.at_line(self.store.file_path(file), line))
     }
 }
 
 /// Parses the cells of a table row into a query. Returns `None` if this build has no such metric.
-pub(super) fn query_of(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
+pub(super) fn parse_query(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
     let non_empty = |name: &str| (!name.is_empty()).then(|| name.to_string());
     let narrow = Narrow {
         window: non_empty(window).filter(|name| name != "all"),
@@ -97,29 +102,29 @@ pub(super) fn query_of(metric: &str, [window, group, region, nodes, step]: [&str
     Some(Query { metric: Metric::from_path(metric)?, narrow })
 }
 
-fn of_number(number: f64) -> MetricValue {
+fn to_metric_value(number: f64) -> MetricValue {
     if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never }
 }
 
-fn sorted(values: impl Iterator<Item = (Metric, MetricValue)>) -> Values {
+fn sorted_values(values: impl Iterator<Item = (Metric, MetricValue)>) -> Values {
     BTreeMap::from_iter(values).into_iter().collect()
 }
 
-fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<(usize, u64), Row> {
+fn rows_from_csv(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<(usize, u64), Row> {
     let columns: Vec<_> = columns.iter().filter(|(column, _)| sweep.runs.has(column)).collect();
     let runs = sweep.runs.rows().filter_map(|cells| {
         let values = columns.iter().filter_map(|(column, metric)| {
             // The file does not distinguish too few samples from no data.
             let too_few = || metric.quantile().filter(|q| *q < 1.0).map(|_| MetricValue::TooFewSamples);
-            Some(((*metric).clone(), cells.number(column).map(of_number).or_else(too_few)?))
+            Some(((*metric).clone(), cells.number(column).map(to_metric_value).or_else(too_few)?))
         });
-        let row = Row { columns: sorted(values), ..Row::default() };
+        let row = Row { columns: sorted_values(values), ..Row::default() };
         Some(((cells.text("setting").parse().ok()?, cells.text("seed").parse().ok()?), row))
     });
     runs.collect()
 }
 
-fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
+fn row_from_summary(run: &SingleRunSummary, columns: &BTreeMap<String, Metric>) -> Row {
     let during = run
         .overview
         .iter()
@@ -147,7 +152,7 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
 }
 
 fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> Values {
-    sorted(values.0.iter().filter_map(|(column, value)| {
+    sorted_values(values.0.iter().filter_map(|(column, value)| {
         let metric = columns.get(column)?.clone();
         // The file uses null both for a duration that never ended and for too few samples.
         let missing = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
@@ -155,7 +160,7 @@ fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> 
         } else {
             MetricValue::TooFewSamples
         };
-        Some((metric, value.number().map_or(missing, MetricValue::Number)))
+        Some((metric, value.as_f64().map_or(missing, MetricValue::Number)))
     }))
 }
 
@@ -178,7 +183,7 @@ fn with_unfinished_times(mut row: Row) -> Row {
 }
 
 /// Derives group and region metrics that journals before format 12 store only as the counts for drills and tables.
-fn with_counts_of_clients(mut row: Row) -> Row {
+fn with_client_metrics(mut row: Row) -> Row {
     let groups = row.groups.iter().map(|group| {
         (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
     });
@@ -195,7 +200,7 @@ fn with_counts_of_clients(mut row: Row) -> Row {
                 })
             },
         );
-    let sample = row.sample() as f64;
+    let sample = row.sample_factor() as f64;
     for (window, clients, counts) in groups.chain(regions) {
         let [operations, failed, reads, stale] = counts.map(|count| count as f64 * sample);
         let numbers = [

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::runs::query_of;
+use super::runs::parse_query;
 use super::write::TidyTable;
-use super::{Numbers, Unanswered};
+use super::{LookupError, MetricReader};
 use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::Events;
-use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
+use crate::campaign::statistics::estimate::EventCount;
+use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
 use crate::measure::metrics::Distribution;
@@ -39,35 +39,35 @@ pub struct SeriesPoint {
 
 impl SeriesPoint {
     /// Returns the number of operations behind this latency, including failures.
-    pub(crate) fn operations(&self, metric: &Metric) -> u64 {
+    pub(crate) fn operation_count(&self, metric: &Metric) -> u64 {
         self.samples + if metric.distribution().is_some_and(Distribution::includes_failures) { 0 } else { self.failed }
     }
 
     /// Reduces one bucket across the runs of a setting.
-    pub(crate) fn cell(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Cell {
+    pub(crate) fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell {
         reduce(
             metric,
-            &runs.iter().map(|run| run_part(metric, run)).collect::<Vec<_>>(),
-            Rule { skips_intervals: true, ..rule },
+            &runs.iter().map(|run| run_contribution(metric, run)).collect::<Vec<_>>(),
+            ReduceOptions { skip_intervals: true, ..rule },
         )
     }
 }
 
-fn run_part(metric: &Metric, run: &SeriesPoint) -> RunPart {
+fn run_contribution(metric: &Metric, run: &SeriesPoint) -> RunContribution {
     let missing = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
-    RunPart {
+    RunContribution {
         weight: run.weight,
-        failures: Some(Events { count: run.failed, operations: run.operations(metric) }),
-        ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(missing, MetricValue::Number))
+        failures: Some(EventCount { count: run.failed, operations: run.operation_count(metric) }),
+        ..RunContribution::new(run.seed, run.with_failures_last.or(run.value).map_or(missing, MetricValue::Number))
     }
 }
 
 /// The points of each series, ordered by setting, seed and time.
-pub(crate) type AllSeries = BTreeMap<Query, Vec<SeriesPoint>>;
+pub(crate) type SeriesByQuery = BTreeMap<Query, Vec<SeriesPoint>>;
 
-impl Numbers<'_> {
-    fn series_name(&self, query: &Query) -> Query {
-        let mut query = self.parts.stored_name(query);
+impl MetricReader<'_> {
+    fn canonical_series_query(&self, query: &Query) -> Query {
+        let mut query = self.parts.stored_query(query);
         query.narrow.nodes = query.narrow.nodes.map(|nodes| BTreeSet::from_iter(nodes).into_iter().collect());
         query
     }
@@ -78,14 +78,14 @@ impl Numbers<'_> {
     }
 
     /// Reads the series for these queries. Fails if any of them was not recorded.
-    pub fn series(&self, queries: &[Query]) -> Result<AllSeries, Unanswered> {
-        queries.iter().try_for_each(|query| self.parts.check(query).and_then(|()| check_series(query)))?;
+    pub fn series(&self, queries: &[Query]) -> Result<SeriesByQuery, LookupError> {
+        queries.iter().try_for_each(|query| self.parts.check_query(query).and_then(|()| check_series(query)))?;
         let mut points_by_query =
-            AllSeries::from_iter(queries.iter().map(|query| (self.series_name(query), Vec::new())));
+            SeriesByQuery::from_iter(queries.iter().map(|query| (self.canonical_series_query(query), Vec::new())));
         let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
         let mut current = None;
         let mut runs = BTreeSet::new();
-        self.each_line(TidyTable::Series.file(), &mut |cells| {
+        self.for_each_csv_row(TidyTable::Series.file_name(), &mut |cells| {
             let &[seed, group, region, nodes, metric, _, from, to, value, samples, ref optional @ ..] =
                 cells.get(seed_column..)?
             else {
@@ -96,7 +96,8 @@ impl Numbers<'_> {
             let at_ms = from.parse().ok()?;
             if at_ms == 0.0 {
                 runs.insert((setting, seed));
-                current = query_of(metric, ["", group, region, nodes, ""]).map(|query| self.series_name(&query));
+                current = parse_query(metric, ["", group, region, nodes, ""])
+                    .map(|query| self.canonical_series_query(&query));
                 // A run may have recorded one series under two names.
                 current.take_if(|query| {
                     points_by_query.get(query).is_none_or(|points| {
@@ -139,17 +140,20 @@ impl Numbers<'_> {
             .map(|(query, _)| query.to_string())
             .collect();
         if let Some(first) = missing.first() {
-            let series = serde_json::json!([&self.written_series[..], &missing].concat()).to_string();
+            let series = serde_json::json!([&self.declared_series[..], &missing].concat()).to_string();
             return Err(self
                 .not_stored_error(&format!("`{first}` over time"), &assignments(&[("series".into(), series)]))
                 .into());
         }
-        Ok(queries.iter().map(|query| (query.clone(), points_by_query[&self.series_name(query)].clone())).collect())
+        Ok(queries
+            .iter()
+            .map(|query| (query.clone(), points_by_query[&self.canonical_series_query(query)].clone()))
+            .collect())
     }
 }
 
 /// Returns a note with advice if some buckets have too few samples for their series.
-pub(crate) fn gaps(series: &AllSeries) -> Option<String> {
+pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
     let mut runs = Vec::new();
     for (query, points) in series {
         runs.extend(points.chunk_by(|_, next| next.at_ms > 0.0).map(|run| (query, query.metric.samples_needed(), run)));

@@ -2,24 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Files, Numbers};
+use super::{MetricReader, ResultFiles};
 use crate::campaign::runs::names::is_unnamed;
 use crate::scenario::spec::Spec;
 use crate::scenario::step_words::phase_name;
 
 #[derive(Default)]
-pub(super) struct Steps {
+pub(super) struct StepNames {
     /// The names of faults and membership changes.
-    pub faults: BTreeSet<String>,
+    pub fault_names: BTreeSet<String>,
     /// The descriptions that the settings give to each unnamed step, keyed by its name in results.
     descriptions: BTreeMap<String, BTreeSet<String>>,
 }
 
-impl Steps {
-    pub fn add(&mut self, spec: &Spec) {
+impl StepNames {
+    pub fn add_script(&mut self, spec: &Spec) {
         for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.disturbs()) {
             if let Some(name) = &step.name {
-                self.faults.insert(name.to_string());
+                self.fault_names.insert(name.to_string());
             } else {
                 let description = phase_name(step).unwrap_or_else(|| step.action.name().into());
                 self.descriptions.entry(format!("step-{index}")).or_default().insert(description);
@@ -28,7 +28,7 @@ impl Steps {
     }
 }
 
-impl Numbers<'_> {
+impl MetricReader<'_> {
     /// Maps each recorded fault to the name that the user gave it, or else to a description such as `n2 down`.
     /// Repeated descriptions are numbered, so that each fault can be renamed individually.
     pub fn step_labels(&self) -> BTreeMap<String, String> {
@@ -38,7 +38,7 @@ impl Numbers<'_> {
             if labels.contains_key(step) {
                 continue;
             }
-            if !is_unnamed(step) || self.steps.faults.contains(step) {
+            if !is_unnamed(step) || self.steps.fault_names.contains(step) {
                 labels.insert(step.to_string(), step.to_string());
                 continue;
             }
@@ -54,11 +54,11 @@ impl Numbers<'_> {
     /// Returns the step of each recorded fault, with its kind if stored.
     fn recorded_steps(&self) -> Vec<(&str, Option<&str>)> {
         match self.files {
-            Files::Run(run) => {
+            ResultFiles::Run(run) => {
                 let faults = run.values.faults.iter().map(|fault| (fault.step.as_str(), Some(fault.kind.as_str())));
                 faults.chain(run.values.shaded.iter().map(|span| (span.step.as_str(), None))).collect()
             }
-            Files::Sweep(sweep) => {
+            ResultFiles::Sweep(sweep) => {
                 let spans = sweep.values.settings.iter().flat_map(|setting| &setting.faults);
                 spans.map(|span| (span.step.as_str(), None)).collect()
             }

@@ -1,34 +1,34 @@
 //! Latency CCDFs of successful operations. Each point is a latency in milliseconds and the fraction that is slower.
 
-use super::{Files, Numbers};
+use super::{MetricReader, ResultFiles};
 use crate::results::reader::{Row, RunFiles, Table};
 
 /// A curve ends where fewer than this many operations are slower.
-pub(crate) const SLOWER_OPERATIONS_MIN: f64 = 10.0;
+pub(crate) const MIN_SLOWER_OPERATIONS: f64 = 10.0;
 
 impl RunFiles {
     /// Returns the latency CCDF of one kind of operation.
-    pub(crate) fn tail(&self, op: &str) -> Vec<[f64; 2]> {
-        points(&Vec::from_iter(self.histograms.rows()), &Vec::from_iter(self.latency.rows()), op)
+    pub(crate) fn latency_ccdf(&self, op: &str) -> Vec<[f64; 2]> {
+        ccdf_points(&Vec::from_iter(self.histograms.rows()), &Vec::from_iter(self.latency.rows()), op)
     }
 }
 
-impl Numbers<'_> {
+impl MetricReader<'_> {
     /// Returns the latency CCDF of one kind of operation for each setting of a sweep.
-    pub fn tails(&self, op: &str) -> Vec<Vec<[f64; 2]>> {
-        let Files::Sweep(sweep) = self.files else { return Vec::new() };
+    pub fn latency_ccdfs(&self, op: &str) -> Vec<Vec<[f64; 2]>> {
+        let ResultFiles::Sweep(sweep) = self.files else { return Vec::new() };
         let [bins, quantiles] =
-            [&sweep.histograms, &sweep.latency].map(|table| by_setting(table, sweep.values.settings.len()));
-        bins.iter().zip(&quantiles).map(|(bins, quantiles)| points(bins, quantiles, op)).collect()
+            [&sweep.histograms, &sweep.latency].map(|table| group_by_setting(table, sweep.values.settings.len()));
+        bins.iter().zip(&quantiles).map(|(bins, quantiles)| ccdf_points(bins, quantiles, op)).collect()
     }
 
     /// Returns whether the CCDFs consist of only a few quantiles, as in early formats.
-    pub fn are_tails_coarse(&self) -> bool {
-        matches!(self.files, Files::Sweep(sweep) if !sweep.histograms.has("count"))
+    pub fn has_coarse_ccdfs(&self) -> bool {
+        matches!(self.files, ResultFiles::Sweep(sweep) if !sweep.histograms.has("count"))
     }
 }
 
-fn by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
+fn group_by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
     let mut groups = vec![Vec::new(); settings];
     for row in table.rows() {
         if let Some(setting) = row.number("setting")
@@ -40,13 +40,15 @@ fn by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
     groups
 }
 
-fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
+fn finite_number(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
 /// Computes the CCDF of one kind of operation, from its histogram bins if they were stored.
-fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
-    let bin = |row: &Row<'_>| Some([finite(row, "from_ms")?, finite(row, "to_ms")?, finite(row, "count")?]);
+fn ccdf_points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
+    let bin = |row: &Row<'_>| {
+        Some([finite_number(row, "from_ms")?, finite_number(row, "to_ms")?, finite_number(row, "count")?])
+    };
     let bins: Vec<[f64; 3]> = bins.iter().filter(|row| row.text("op") == op).filter_map(bin).collect();
     if bins.is_empty() {
         return quantile_points(quantiles, op);
@@ -55,7 +57,7 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     let mut points = Vec::<[f64; 2]>::new();
     let mut slower = total;
     for [from, to, count] in bins {
-        if slower <= SLOWER_OPERATIONS_MIN {
+        if slower <= MIN_SLOWER_OPERATIONS {
             break;
         }
         // The curve stays flat across a gap between two bins.
@@ -63,7 +65,7 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
             points.push([from, slower / total]);
         }
         slower -= count;
-        points.push([to, slower.max(SLOWER_OPERATIONS_MIN) / total]);
+        points.push([to, slower.max(MIN_SLOWER_OPERATIONS) / total]);
     }
     points
 }
@@ -73,7 +75,9 @@ fn quantile_points(rows: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     let successes = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
     let mut points = Vec::new();
     for row in successes {
-        let (Some(quantile), Some(ms)) = (finite(&row, "quantile"), finite(&row, "latency_ms")) else { continue };
+        let (Some(quantile), Some(ms)) = (finite_number(&row, "quantile"), finite_number(&row, "latency_ms")) else {
+            continue;
+        };
         let slower = 1.0 - quantile;
         // The maximum has a fraction of 0, which a logarithmic axis cannot show.
         if slower > 1e-9 {

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, Gap, Rule, Statistic};
-use super::{Estimate, Numbers, Unanswered};
+use super::{Cell, MissingReason, ReduceOptions, Statistic};
+use super::{LookupError, MetricReader, ValueWithInterval};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::reader::{SweepFiles, Table};
-use crate::results::tables::{POOLED, csv};
+use crate::results::tables::{POOLED_PREFIX, to_csv};
 
 /// Returns the metrics that the figures need. The first two are the harms.
-fn metrics() -> Vec<Metric> {
+fn figure_metrics() -> Vec<Metric> {
     let mut metrics = vec![Metric::StaleFraction, Metric::Success(MetricOp::Ops), Metric::Success(MetricOp::Update)];
     for op in [MetricOp::Get.into(), MetricOp::Put.into(), OpClass::MultiGet] {
         metrics.push(op.success_metric());
@@ -25,29 +25,29 @@ fn metrics() -> Vec<Metric> {
 }
 
 /// Returns the cells of a setting, keyed by their column names in `windows.csv`.
-fn cells(cells_by_metric: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
+fn setting_cells(cells_by_metric: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
     let mut cells = BTreeMap::new();
     for (metric, settings) in cells_by_metric {
         let cell = &settings[setting];
-        let estimate = if cell.value == Err(Gap::Failures) {
+        let estimate = if cell.value == Err(MissingReason::TooManyFailures) {
             cell.estimate().or(Some((f64::INFINITY, None)))
         } else {
             cell.estimate()
         };
         let is_pooled = cell.statistic == Statistic::Pooled && metric.quantile().is_some();
         let (pooled, plain) = if is_pooled { (estimate, None) } else { (None, estimate) };
-        add_estimate(&mut cells, &format!("{POOLED}{}", metric.column()), pooled);
+        add_estimate(&mut cells, &format!("{POOLED_PREFIX}{}", metric.column()), pooled);
         add_estimate(&mut cells, &metric.column(), plain);
         if let Some((op, _)) = OpClass::from_latency_metric(metric) {
-            let failed = estimate.map(|_| (cell.failed, None));
-            add_estimate(&mut cells, &format!("{POOLED}{}.failed.fraction", op.as_str()), failed);
+            let failed = estimate.map(|_| (cell.failure_rate, None));
+            add_estimate(&mut cells, &format!("{POOLED_PREFIX}{}.failed.fraction", op.as_str()), failed);
         }
     }
     cells
 }
 
 /// Adds a column and its interval columns, even if there is no value.
-fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Option<Estimate>) {
+fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Option<ValueWithInterval>) {
     let (value, interval) = estimate.unzip();
     let (low, high) = interval.flatten().unzip();
     for (suffix, number) in [("", value), (".low", low), (".high", high)] {
@@ -58,14 +58,14 @@ fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Op
     }
 }
 
-impl Numbers<'_> {
+impl MetricReader<'_> {
     /// Returns a copy of `sweep` with the harms and latencies of one window. It has no verdicts, because those apply to
     /// other time spans.
-    pub fn in_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, Unanswered> {
+    pub fn restrict_to_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, LookupError> {
         self.parts.check_window(window)?;
         let narrow = Narrow { window: Some(window.into()), ..Narrow::default() };
-        let slices = self.gather(
-            &metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect::<Vec<_>>(),
+        let slices = self.collect_slices(
+            &figure_metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect::<Vec<_>>(),
         )?;
         let mut sweep = sweep.clone();
         let mut rows = Vec::new();
@@ -80,16 +80,16 @@ impl Numbers<'_> {
         values.frontier = None;
         values.columns = Vec::new();
         let cells_by_metric: Vec<_> =
-            slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))).collect();
+            slices.iter().map(|slice| (&slice.query.metric, slice.cells(ReduceOptions::default()))).collect();
         for setting in settings {
-            let mut cells = cells(&cells_by_metric, setting);
+            let mut cells = setting_cells(&cells_by_metric, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);
             if rows.is_empty() {
                 rows.push(cells.keys().cloned().collect());
             }
             rows.push(cells.into_values().collect());
         }
-        sweep.windows = Table::parse(&sweep.path, &csv(rows), |_| true)?;
+        sweep.windows = Table::parse(&sweep.path, &to_csv(rows), |_| true)?;
         sweep.window = Some(window.into());
         Ok(sweep)
     }

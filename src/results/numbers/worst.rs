@@ -3,18 +3,18 @@
 use crate::results::settings_table::in_window;
 use std::collections::BTreeSet;
 
-use super::{Cell, Files, Numbers};
+use super::{Cell, MetricReader, ResultFiles};
 use crate::measure::metrics::{Metric, OpClass};
 
 /// The names of the windows that do not belong to a single fault.
-const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
+const BUILT_IN_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
 
-impl<'a> Numbers<'a> {
+impl<'a> MetricReader<'a> {
     /// Returns whether this is a sweep with at most one fault per setting, so that `during` covers exactly that fault.
     pub fn has_single_fault(&self) -> bool {
-        let Files::Sweep(sweep) = self.files else { return false };
+        let ResultFiles::Sweep(sweep) = self.files else { return false };
         let Some(setup) = &sweep.values.setup else { return false };
-        self.parts.is_disturbed && !setup.has_several_faults && sweep.window.is_none()
+        self.parts.has_disruptions && !setup.has_several_faults && sweep.window.is_none()
     }
 
     /// Returns the windows of a setting's named steps and of its recovery.
@@ -29,33 +29,34 @@ impl<'a> Numbers<'a> {
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
         let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| name == "recovery");
         // A sweep that was restricted to one window has no others.
-        let is_narrowed = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
+        let is_narrowed = matches!(self.files, ResultFiles::Sweep(sweep) if sweep.window.is_some());
         self.windows(setting).filter(move |&window| match window {
             _ if is_narrowed => true,
             "during" => uses_during,
-            _ if self.steps.faults.contains(window) => !uses_during,
+            _ if self.steps.fault_names.contains(window) => !uses_during,
             _ => self.is_fault_window(window),
         })
     }
 
     fn is_fault_window(&self, window: &str) -> bool {
-        !OTHER_WINDOWS.contains(&window) && !self.parts.own_windows.iter().any(|name| name == window)
+        !BUILT_IN_WINDOWS.contains(&window) && !self.parts.declared_windows.iter().any(|name| name == window)
     }
 
     /// Preloads the success rates of all fault windows in one pass over the runs.
-    pub fn prepare_success_rates(&self) {
-        let Files::Sweep(sweep) = self.files else { return };
+    pub fn preload_success_rates(&self) {
+        let ResultFiles::Sweep(sweep) = self.files else { return };
         let windows =
             BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|setting| self.fault_windows(setting)));
         let rates =
             OpClass::ALL.iter().map(|class| class.success_metric()).filter(|rate| sweep.windows.has(&rate.column()));
-        self.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
+        self.preload(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
     }
 
     /// Returns the fault window in which the success rate `rate` is lowest, with its cell.
     pub fn worst_window(&self, rate: &Metric, setting: usize) -> Option<(&'a str, Cell)> {
-        let with_rate =
-            self.fault_windows(setting).filter(|window| self.cell_in(&rate.column(), window, setting).value.is_ok());
+        let with_rate = self
+            .fault_windows(setting)
+            .filter(|window| self.column_cell(&rate.column(), window, setting).value.is_ok());
         let candidates = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
         candidates
             .filter_map(|entry| Some((entry.1.value.ok()?, entry)))

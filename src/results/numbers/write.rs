@@ -7,7 +7,7 @@ use dynamo_sim_data::tidy_csv::{self, TidyCsvWriter};
 
 use crate::campaign::aggregate::{Aggregate, Row};
 use crate::campaign::runs::series::FaultSpan;
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::SettingSummary;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
 
@@ -19,14 +19,14 @@ pub(crate) enum TidyTable {
 }
 
 impl TidyTable {
-    pub const fn file(self) -> &'static str {
+    pub const fn file_name(self) -> &'static str {
         match self {
             TidyTable::Slices => "slices.csv",
             TidyTable::Series => "series.csv",
         }
     }
 
-    pub fn begin<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<TidyCsvWriter<'a>> {
+    pub fn create_writer<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<TidyCsvWriter<'a>> {
         TidyCsvWriter::new(
             out,
             axes,
@@ -35,7 +35,13 @@ impl TidyTable {
     }
 
     /// Writes the values of one run. `setting` holds the setting's index and its value on each axis.
-    pub fn add(self, table: &mut TidyCsvWriter<'_>, setting: Vec<String>, seed: u64, row: &Row) -> io::Result<()> {
+    pub fn write_run(
+        self,
+        table: &mut TidyCsvWriter<'_>,
+        setting: Vec<String>,
+        seed: u64,
+        row: &Row,
+    ) -> io::Result<()> {
         let run = [setting, vec![seed.to_string()]].concat();
         match (self, &row.series) {
             (TidyTable::Slices, _) => {
@@ -48,34 +54,35 @@ impl TidyTable {
         }
     }
 
-    pub fn of_sweep(self, loaded: &Loaded, aggregate: &Aggregate, out: &mut dyn Write) -> io::Result<()> {
-        let mut table = self.begin(out, &axes(loaded))?;
+    pub fn write_sweep(self, loaded: &Loaded, aggregate: &Aggregate, out: &mut dyn Write) -> io::Result<()> {
+        let mut table = self.create_writer(out, &axes(loaded))?;
         aggregate.summaries().try_for_each(|run| {
             let setting = of_setting(&loaded.settings[run.setting as usize]);
             let mut row = aggregate.whole_row(run)?.into_owned();
             // A run reused from an earlier sweep may have recorded more than the others.
             if let Some(series) = &mut row.series {
-                series.values.retain(|(query, _)| loaded.shown.series.contains(query));
+                series.values.retain(|(query, _)| loaded.show_config.series.contains(query));
             }
-            self.add(&mut table, setting, run.seed, &row)
+            self.write_run(&mut table, setting, run.seed, &row)
         })
     }
 
-    pub fn of_run(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
+    pub fn build_run_file(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
         let mut text = Vec::new();
         let setting = of_setting(&loaded.settings[setting as usize]);
-        let result =
-            self.begin(&mut text, &axes(loaded)).and_then(|mut table| self.add(&mut table, setting, seed, row));
+        let result = self
+            .create_writer(&mut text, &axes(loaded))
+            .and_then(|mut table| self.write_run(&mut table, setting, seed, row));
         result.expect("memory can be written");
-        (self.file(), text)
+        (self.file_name(), text)
     }
 }
 
 /// Records in each setting the faults that occur at the same time in all of its runs, to within one bucket.
-pub(in crate::results) fn add_faults(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io::Result<()> {
+pub(in crate::results) fn add_common_faults(settings: &mut [SettingSummary], aggregate: &Aggregate) -> io::Result<()> {
     for setting in settings {
         let mut common: Option<Vec<FaultSpan>> = None;
-        for run in aggregate.runs_of(setting.setting as u32) {
+        for run in aggregate.setting_runs(setting.setting as u32) {
             let Some(series) = aggregate.whole_row(run)?.into_owned().series else { continue };
             let common = common.get_or_insert_with(|| series.faults.clone());
             let tolerance_ns = series.bucket_ns;

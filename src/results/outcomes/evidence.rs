@@ -1,7 +1,7 @@
 //! Determines which conclusions the outcome table has enough samples for. Too few samples never count as "unchanged".
 
 use super::{Outcome, PERCENTILES, Window, find, windows};
-use crate::campaign::statistics::cell::{Cell, Gap};
+use crate::campaign::statistics::cell::{Cell, MissingReason};
 use crate::kernel::math::sqrt;
 use crate::measure::metrics::{OpClass, Stat};
 
@@ -11,38 +11,38 @@ const TOLERANCE: f64 = 0.1;
 const STALL_FACTOR: f64 = 2.0;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Change {
+enum LatencyChange {
     Same,
     Different,
     Unknown,
 }
 
-fn change(before: Cell, later: Cell, stat: Stat) -> Change {
+fn classify_change(before: Cell, later: Cell, stat: Stat) -> LatencyChange {
     match (before.value, later.value) {
-        (Ok(before), Ok(later)) if stat == Stat::Max && later <= STALL_FACTOR * before => Change::Same,
-        (Ok(before), Ok(later)) if (later - before).abs() <= TOLERANCE * before => Change::Same,
-        (Ok(_), Ok(_)) => Change::Different,
-        (Err(_), _) | (_, Err(_)) => Change::Unknown,
+        (Ok(before), Ok(later)) if stat == Stat::Max && later <= STALL_FACTOR * before => LatencyChange::Same,
+        (Ok(before), Ok(later)) if (later - before).abs() <= TOLERANCE * before => LatencyChange::Same,
+        (Ok(_), Ok(_)) => LatencyChange::Different,
+        (Err(_), _) | (_, Err(_)) => LatencyChange::Unknown,
     }
 }
 
 /// Returns whether P50 and P99 are known to match their pre-fault values, and no higher statistic contradicts that.
-pub(crate) fn are_latencies_as_before(table: &[Outcome], later: &Outcome, class: OpClass) -> bool {
+pub(crate) fn are_latencies_unchanged(table: &[Outcome], later: &Outcome, class: OpClass) -> bool {
     let Some(before) = find(table, later.setting, Window::Before, &later.clients) else { return false };
-    if before.of(class).is_none() && later.of(class).is_none() {
+    if before.operation(class).is_none() && later.operation(class).is_none() {
         return true;
     }
-    let stat_change = |stat| change(before.latency(class, stat), later.latency(class, stat), stat);
-    [Stat::P50, Stat::P99, Stat::Max].map(stat_change) == [Change::Same; 3]
-        && stat_change(Stat::P999) != Change::Different
+    let stat_change = |stat| classify_change(before.latency(class, stat), later.latency(class, stat), stat);
+    [Stat::P50, Stat::P99, Stat::Max].map(stat_change) == [LatencyChange::Same; 3]
+        && stat_change(Stat::P999) != LatencyChange::Different
 }
 
 /// Returns whether a view may omit an outcome: it is after the fault, with no harm and unchanged latencies.
 #[cfg(feature = "cli")]
-pub(crate) fn is_calm(table: &[Outcome], outcome: &Outcome) -> bool {
+pub(crate) fn is_back_to_normal(table: &[Outcome], outcome: &Outcome) -> bool {
     outcome.window == Window::After
-        && !outcome.is_harmed()
-        && super::CLASSES.into_iter().all(|class| are_latencies_as_before(table, outcome, class))
+        && !outcome.has_harm()
+        && super::CLASSES.into_iter().all(|class| are_latencies_unchanged(table, outcome, class))
 }
 
 /// Returns whether only the maximum can show how much a fault slowed down some operations.
@@ -52,14 +52,15 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
         Window::Before => false,
         Window::Whole => find(table, outcome.setting, Window::During, &outcome.clients).is_some(),
     };
-    has_fault && outcome.latency(class, Stat::P99).value == Err(Gap::TooFewSamples)
+    has_fault && outcome.latency(class, Stat::P99).value == Err(MissingReason::TooFewSamples)
 }
 
 /// Returns the highest percentile, including failures, among those for which the most outcomes have enough samples. The
 /// outcomes are compared, so they must share one.
 pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
-    let measured =
-        || outcomes.iter().filter_map(|outcome| outcome.of(class)).filter(|operations| operations.has_latencies());
+    let measured = || {
+        outcomes.iter().filter_map(|outcome| outcome.operation(class)).filter(|operations| operations.has_latencies())
+    };
     let with_samples = |stat: &Stat| {
         measured().filter(|operations| operations.count >= class.latency_metric(*stat).samples_needed()).count()
     };
@@ -68,7 +69,7 @@ pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option
 
 /// The operations that a percentile is computed over.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Counted {
+pub(crate) enum PercentileBasis {
     /// Only successful operations, as in tables.
     Successes,
     /// All operations with failures ranked last, as in grids and figures.
@@ -80,22 +81,25 @@ pub(crate) enum Counted {
 pub(crate) fn seeds_for_p999(
     table: &[Outcome],
     class: OpClass,
-    basis: Counted,
+    basis: PercentileBasis,
     run_count: &dyn Fn(usize) -> usize,
 ) -> Option<u64> {
     let shown_windows = windows(table);
     let needed = class.latency_metric(Stat::P999).samples_needed() as f64;
     let mut max_seeds = None;
-    for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients() && shown_windows.contains(&outcome.window))
+    for outcome in
+        table.iter().filter(|outcome| outcome.covers_all_clients() && shown_windows.contains(&outcome.window))
     {
-        let Some(operations) = outcome.of(class).filter(|operations| operations.has_latencies()) else { continue };
+        let Some(operations) = outcome.operation(class).filter(|operations| operations.has_latencies()) else {
+            continue;
+        };
         let count = operations.count as f64;
         let (has_too_few, usable_fraction) = match basis {
-            Counted::All => (count < needed, 1.0),
+            PercentileBasis::All => (count < needed, 1.0),
             // Other seeds place other keys on the faulty nodes. If over half fail, no latency is reported anyway.
-            Counted::Successes => (
-                count < needed || outcome.latency(class, Stat::P999).value == Err(Gap::TooFewSamples),
-                (1.0 - 2.0 * operations.failed_share()).max(0.5),
+            PercentileBasis::Successes => (
+                count < needed || outcome.latency(class, Stat::P999).value == Err(MissingReason::TooFewSamples),
+                (1.0 - 2.0 * operations.failure_rate()).max(0.5),
             ),
         };
         if !has_too_few {

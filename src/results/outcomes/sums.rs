@@ -1,11 +1,11 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
-use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, SIDES, Window};
+use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, QUORUM_OPS, Window};
 use crate::campaign::aggregate::Distributions;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::estimate::{Events, TAIL};
-use crate::campaign::statistics::latencies::{Percentile, Pool, RankedLatencies};
+use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 use crate::campaign::statistics::quantile::PooledQuantile;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -16,39 +16,39 @@ pub(super) const OPERATIONS: OpClass = OpClass::Single(MetricOp::Ops);
 pub(super) const UPDATES: OpClass = OpClass::Single(MetricOp::Update);
 
 /// The data of one run that the outcome table needs.
-pub(super) struct Run<'a> {
+pub(super) struct RunData<'a> {
     /// The client groups and regions that have their own metrics.
     pub clients: Vec<String>,
     pub has_phases: bool,
     pub latencies: &'a Distributions,
-    pub number: &'a dyn Fn(&Metric, &Narrow) -> Option<f64>,
+    pub metric_value: &'a dyn Fn(&Metric, &Narrow) -> Option<f64>,
 }
 
 /// Accumulates the runs of one setting.
-pub(super) struct Sums {
+pub(super) struct OutcomeAccumulator {
     classes: &'static [OpClass],
     /// Whether figures compare the phases, which requires confidence intervals.
-    has_curves: bool,
+    compares_phases: bool,
     /// The number of real operations per simulated one.
-    sample: u64,
-    rows: Vec<RowSum>,
+    sample_factor: u64,
+    rows: Vec<RowAccumulator>,
 }
 
-struct RowSum {
+struct RowAccumulator {
     window: Window,
     clients: String,
     /// One entry per run.
-    failures: Vec<Events>,
-    stale_reads: Vec<Events>,
+    failures: Vec<EventCount>,
+    stale_reads: Vec<EventCount>,
     has_updates: bool,
-    classes: Vec<ClassSum>,
+    classes: Vec<ClassAccumulator>,
 }
 
-struct ClassSum {
+struct ClassAccumulator {
     class: OpClass,
     /// One entry per run.
-    failures: Vec<Events>,
-    pool: Pool,
+    failures: Vec<EventCount>,
+    pool: LatencyPool,
     /// The number of runs in `pool`. Runs in earlier formats lack some histograms.
     pooled_runs: usize,
     /// The percentiles and maximum of the first run, which suffice if it is the only one.
@@ -59,66 +59,66 @@ struct ClassSum {
 
 /// Confidence intervals for the percentiles of one row's gets or puts. They depend on the estimates, so they take a
 /// second pass over the runs.
-pub(super) struct Intervals<'a> {
+pub(super) struct IntervalAccumulator<'a> {
     window: Window,
     class: OpClass,
     percentiles: [PooledQuantile<'a>; PERCENTILES.len()],
 }
 
-impl Run<'_> {
+impl RunData<'_> {
     /// Returns the scopes of this run that contribute to a row. A run in which no random fault occurred counts as
     /// `before`.
-    fn parts(&self, window: Window, clients: &str) -> Vec<Narrow> {
+    fn scopes(&self, window: Window, clients: &str) -> Vec<Narrow> {
         // Membership changes have phases too.
-        let has_fault = || (self.number)(&Metric::FaultsHits, &Narrow::default()).is_some();
+        let has_fault = || (self.metric_value)(&Metric::FaultsHits, &Narrow::default()).is_some();
         let windows: &[Window] = match (window, self.has_phases) {
             (Window::Whole, _) | (Window::Before, false) => &[Window::Whole],
             (Window::Before | Window::During | Window::After, true) => &[window],
             (Window::FromFault, true) if has_fault() => &[Window::During, Window::After],
             (Window::During | Window::After | Window::FromFault, _) => &[],
         };
-        windows.iter().map(|window| window.narrow(clients)).collect()
+        windows.iter().map(|window| window.to_filter(clients)).collect()
     }
 
-    fn failures(&self, class: OpClass, scopes: &[Narrow]) -> Option<Events> {
-        sum_of(scopes, |scope| {
-            let count = (self.number)(&class.count_metric(), scope)?;
-            Some(events(1.0 - (self.number)(&class.success_metric(), scope)?, count))
+    fn failures(&self, class: OpClass, scopes: &[Narrow]) -> Option<EventCount> {
+        sum_events(scopes, |scope| {
+            let count = (self.metric_value)(&class.count_metric(), scope)?;
+            Some(events_from_rate(1.0 - (self.metric_value)(&class.success_metric(), scope)?, count))
         })
     }
 
-    fn stale_reads(&self, scopes: &[Narrow]) -> Option<Events> {
-        sum_of(scopes, |scope| {
+    fn stale_reads(&self, scopes: &[Narrow]) -> Option<EventCount> {
+        sum_events(scopes, |scope| {
             let successful_reads =
-                (self.number)(&GETS.count_metric(), scope)? * (self.number)(&GETS.success_metric(), scope)?;
-            Some(events((self.number)(&Metric::StaleFraction, scope)?, successful_reads))
+                (self.metric_value)(&GETS.count_metric(), scope)? * (self.metric_value)(&GETS.success_metric(), scope)?;
+            Some(events_from_rate((self.metric_value)(&Metric::StaleFraction, scope)?, successful_reads))
         })
     }
 }
 
-fn events(rate: f64, operations: f64) -> Events {
-    Events { count: (rate * operations).round() as u64, operations: operations.round() as u64 }
+fn events_from_rate(rate: f64, operations: f64) -> EventCount {
+    EventCount { count: (rate * operations).round() as u64, operations: operations.round() as u64 }
 }
 
 /// Sums events over `scopes`. Returns `None` if no scope had such operations.
-fn sum_of(scopes: &[Narrow], scope_events: impl Fn(&Narrow) -> Option<Events>) -> Option<Events> {
-    let sum = Events::sum(&scopes.iter().filter_map(scope_events).collect::<Vec<_>>());
+fn sum_events(scopes: &[Narrow], scope_events: impl Fn(&Narrow) -> Option<EventCount>) -> Option<EventCount> {
+    let sum = EventCount::sum(&scopes.iter().filter_map(scope_events).collect::<Vec<_>>());
     (sum.operations > 0).then_some(sum)
 }
 
-fn runs_with_any(runs: &[Events]) -> u64 {
+fn count_affected_runs(runs: &[EventCount]) -> u64 {
     runs.iter().filter(|run| run.count > 0).count() as u64
 }
 
 /// Adds the latencies in `scopes` to `pool`, and returns whether there were any.
-fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, scopes: &[Narrow]) -> bool {
+fn add_latencies(pool: &mut LatencyPool, latencies: &Distributions, class: OpClass, scopes: &[Narrow]) -> bool {
     if latencies.latency.is_empty() {
         return false;
     }
     let mut has_any = false;
     for scope in scopes {
         let median = Percentile::from_query(&Query { metric: class.latency_metric(Stat::P50), narrow: scope.clone() });
-        if let Some(ranked) = median.and_then(|median| latencies.times(&median)) {
+        if let Some(ranked) = median.and_then(|median| latencies.ranked_latencies(&median)) {
             pool.ok.add(ranked.ok);
             pool.failed += ranked.failed;
             has_any = true;
@@ -128,55 +128,55 @@ fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, sco
 }
 
 /// Returns the latency metric for successful operations. Multi-gets have only one that includes failures.
-pub(super) fn metric_of_successes(class: OpClass, stat: Stat) -> Metric {
+pub(super) fn success_latency_metric(class: OpClass, stat: Stat) -> Metric {
     class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
 }
 
 /// Rounds to the six decimals of result files. Infinity becomes `None`, which is stored as null.
-fn as_stored(ms: f64) -> Option<f64> {
+fn round_ms(ms: f64) -> Option<f64> {
     if ms.is_finite() { plain(ms).parse().ok() } else { None }
 }
 
-pub(super) fn stored_ends(bounds: Option<(f64, f64)>) -> Vec<Option<f64>> {
-    bounds.map_or(Vec::new(), |(low, high)| vec![as_stored(low), as_stored(high)])
+pub(super) fn round_bounds(bounds: Option<(f64, f64)>) -> Vec<Option<f64>> {
+    bounds.map_or(Vec::new(), |(low, high)| vec![round_ms(low), round_ms(high)])
 }
 
-impl Sums {
-    pub fn new(classes: &'static [OpClass], compares_phases: bool) -> Sums {
-        Sums { classes, has_curves: compares_phases, sample: 1, rows: Vec::new() }
+impl OutcomeAccumulator {
+    pub fn new(classes: &'static [OpClass], compares_phases: bool) -> OutcomeAccumulator {
+        OutcomeAccumulator { classes, compares_phases, sample_factor: 1, rows: Vec::new() }
     }
 
-    pub fn add(&mut self, run: &Run<'_>) {
+    pub fn add_run(&mut self, run: &RunData<'_>) {
         for window in [Window::Whole].into_iter().chain(Window::PHASES) {
             self.add_to_row(window, ALL_CLIENTS, run);
             for clients in &run.clients {
                 self.add_to_row(window, clients, run);
             }
         }
-        if self.has_curves {
+        if self.compares_phases {
             self.add_to_row(Window::FromFault, ALL_CLIENTS, run);
-            self.sample = (run.number)(&Metric::RunSample, &Narrow::default()).unwrap_or(1.0) as u64;
+            self.sample_factor = (run.metric_value)(&Metric::RunSample, &Narrow::default()).unwrap_or(1.0) as u64;
         }
     }
 
-    pub fn add_to_row(&mut self, window: Window, clients: &str, run: &Run<'_>) {
-        let scopes = run.parts(window, clients);
+    pub fn add_to_row(&mut self, window: Window, clients: &str, run: &RunData<'_>) {
+        let scopes = run.scopes(window, clients);
         if scopes.is_empty() {
             return;
         }
         let existing = self.rows.iter().position(|row| row.window == window && row.clients == clients);
         let index = existing.unwrap_or(self.rows.len());
         if existing.is_none() {
-            self.rows.push(RowSum::new(window, clients, self.classes));
+            self.rows.push(RowAccumulator::new(window, clients, self.classes));
         }
-        self.rows[index].add(run, &scopes);
+        self.rows[index].add_run(run, &scopes);
     }
 
     /// Adds the pooled latencies of all runs, for runs that were added without latencies.
     pub fn add_pooled_latencies(&mut self, latencies: &Distributions) {
         for row in &mut self.rows {
             for sum in &mut row.classes {
-                if add_latencies(&mut sum.pool, latencies, sum.class, &[row.window.narrow(&row.clients)]) {
+                if add_latencies(&mut sum.pool, latencies, sum.class, &[row.window.to_filter(&row.clients)]) {
                     sum.pooled_runs = sum.failures.len();
                 }
             }
@@ -184,24 +184,34 @@ impl Sums {
     }
 
     /// Creates empty interval accumulators for the second pass.
-    pub fn intervals(&self) -> Vec<Intervals<'_>> {
+    pub fn interval_accumulators(&self) -> Vec<IntervalAccumulator<'_>> {
         let mut intervals = Vec::new();
         for row in self.rows.iter().filter(|row| row.clients == ALL_CLIENTS) {
-            for sum in row.classes.iter().filter(|sum| SIDES.contains(&sum.class) && sum.is_pooled()) {
+            for sum in row.classes.iter().filter(|sum| QUORUM_OPS.contains(&sum.class) && sum.is_pooled()) {
                 let percentiles = PERCENTILES.map(|stat| sum.quantile(stat, sum.pool.failed));
-                intervals.push(Intervals { window: row.window, class: sum.class, percentiles });
+                intervals.push(IntervalAccumulator { window: row.window, class: sum.class, percentiles });
             }
         }
         intervals
     }
 
-    pub fn outcomes(&self, setting: usize, intervals: &[Intervals<'_>]) -> Vec<Outcome> {
+    pub fn outcomes(&self, setting: usize, intervals: &[IntervalAccumulator<'_>]) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         for row in self.rows.iter().filter(|row| !row.failures.is_empty()) {
-            let mut outcome = row.outcome(setting);
-            if self.has_curves && outcome.is_of_all_clients() {
-                outcome.harms.extend(Harm::of_runs(setting, HarmKind::StaleReads, &row.stale_reads, self.sample));
-                outcome.harms.extend(Harm::of_runs(setting, HarmKind::FailedOperations, &row.failures, self.sample));
+            let mut outcome = row.to_outcome(setting);
+            if self.compares_phases && outcome.covers_all_clients() {
+                outcome.harms.extend(Harm::from_runs(
+                    setting,
+                    HarmKind::StaleReads,
+                    &row.stale_reads,
+                    self.sample_factor,
+                ));
+                outcome.harms.extend(Harm::from_runs(
+                    setting,
+                    HarmKind::FailedOperations,
+                    &row.failures,
+                    self.sample_factor,
+                ));
                 for class_intervals in intervals.iter().filter(|intervals| intervals.window == row.window) {
                     class_intervals.store_in(&mut outcome);
                 }
@@ -212,29 +222,29 @@ impl Sums {
     }
 }
 
-impl Intervals<'_> {
-    pub fn add(&mut self, run: &Run<'_>) {
-        let mut pool = Pool::default();
-        add_latencies(&mut pool, run.latencies, self.class, &run.parts(self.window, ALL_CLIENTS));
+impl IntervalAccumulator<'_> {
+    pub fn add_run(&mut self, run: &RunData<'_>) {
+        let mut pool = LatencyPool::default();
+        add_latencies(&mut pool, run.latencies, self.class, &run.scopes(self.window, ALL_CLIENTS));
         for percentile in &mut self.percentiles {
-            percentile.add(RankedLatencies { ok: &pool.ok, failed: pool.failed });
+            percentile.add_run(RankedLatencies { ok: &pool.ok, failed: pool.failed });
         }
     }
 
     fn store_in(&self, outcome: &mut Outcome) {
         for operations in outcome.operations.iter_mut().filter(|operations| operations.op == self.class.as_str()) {
             for (percentile, stat) in self.percentiles.iter().zip(PERCENTILES) {
-                let cell = percentile.of_latency(&self.class.latency_metric(stat), TAIL);
-                operations.intervals_ms.push(stored_ends(cell.interval));
+                let cell = percentile.to_latency_cell(&self.class.latency_metric(stat), TAIL_95);
+                operations.intervals_ms.push(round_bounds(cell.interval));
             }
         }
     }
 }
 
-impl RowSum {
-    fn new(window: Window, clients: &str, classes: &[OpClass]) -> RowSum {
-        let classes = classes.iter().copied().map(ClassSum::new).collect();
-        RowSum {
+impl RowAccumulator {
+    fn new(window: Window, clients: &str, classes: &[OpClass]) -> RowAccumulator {
+        let classes = classes.iter().copied().map(ClassAccumulator::new).collect();
+        RowAccumulator {
             window,
             clients: clients.into(),
             failures: Vec::new(),
@@ -244,19 +254,19 @@ impl RowSum {
         }
     }
 
-    fn add(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
+    fn add_run(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
         let Some(failures) = run.failures(OPERATIONS, scopes) else { return };
         self.failures.push(failures);
         self.stale_reads.extend(run.stale_reads(scopes));
         self.has_updates |= run.failures(UPDATES, scopes).is_some();
         for sum in &mut self.classes {
-            sum.add(run, scopes);
+            sum.add_run(run, scopes);
         }
     }
 
-    fn outcome(&self, setting: usize) -> Outcome {
-        let failures = Events::sum(&self.failures);
-        let stale_reads = Events::sum(&self.stale_reads);
+    fn to_outcome(&self, setting: usize) -> Outcome {
+        let failures = EventCount::sum(&self.failures);
+        let stale_reads = EventCount::sum(&self.stale_reads);
         Outcome {
             setting,
             window: self.window,
@@ -266,21 +276,26 @@ impl RowSum {
             reads: stale_reads.operations,
             stale: stale_reads.count,
             has_updates: self.has_updates,
-            operations: self.classes.iter().filter(|sum| !sum.failures.is_empty()).map(ClassSum::outcome).collect(),
-            runs_with_failures: runs_with_any(&self.failures),
-            runs_with_stale_reads: runs_with_any(&self.stale_reads),
+            operations: self
+                .classes
+                .iter()
+                .filter(|sum| !sum.failures.is_empty())
+                .map(ClassAccumulator::to_outcome)
+                .collect(),
+            runs_with_failures: count_affected_runs(&self.failures),
+            runs_with_stale_reads: count_affected_runs(&self.stale_reads),
             harms: Vec::new(),
         }
     }
 }
 
-impl ClassSum {
-    fn new(class: OpClass) -> ClassSum {
+impl ClassAccumulator {
+    fn new(class: OpClass) -> ClassAccumulator {
         let first_percentiles = [None; PERCENTILES.len()];
-        ClassSum {
+        ClassAccumulator {
             class,
             failures: Vec::new(),
-            pool: Pool::default(),
+            pool: LatencyPool::default(),
             pooled_runs: 0,
             first_percentiles,
             first_max: None,
@@ -288,13 +303,14 @@ impl ClassSum {
         }
     }
 
-    fn add(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
+    fn add_run(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
         let Some(failures) = run.failures(self.class, scopes) else { return };
         let has_success_metric = self.class.single_op().is_some() || failures.count == 0;
         if let ([], [scope]) = (&self.failures[..], scopes)
             && has_success_metric
         {
-            let rounded_latency = |stat| as_stored((run.number)(&metric_of_successes(self.class, stat), scope)?);
+            let rounded_latency =
+                |stat| round_ms((run.metric_value)(&success_latency_metric(self.class, stat), scope)?);
             self.first_percentiles = PERCENTILES.map(rounded_latency);
             self.first_max = rounded_latency(Stat::Max);
         }
@@ -305,14 +321,14 @@ impl ClassSum {
         }
     }
 
-    fn add_peer_timeouts(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
+    fn add_peer_timeouts(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
         let metric = match self.class {
             super::GETS => Metric::PeerTimeoutReads,
             super::PUTS => Metric::PeerTimeoutWrites,
             _ => return,
         };
         for scope in scopes.iter().filter(|scope| scope.client.is_none()) {
-            self.peer_timeouts += (run.number)(&metric, scope).unwrap_or(0.0) as u64;
+            self.peer_timeouts += (run.metric_value)(&metric, scope).unwrap_or(0.0) as u64;
         }
     }
 
@@ -330,11 +346,11 @@ impl ClassSum {
         if self.pool.ok.count == 0 {
             return None;
         }
-        as_stored(self.quantile(stat, failed).of_latency(&self.class.latency_metric(stat), TAIL).value.ok()?)
+        round_ms(self.quantile(stat, failed).to_latency_cell(&self.class.latency_metric(stat), TAIL_95).value.ok()?)
     }
 
-    fn outcome(&self) -> OperationOutcome {
-        let failures = Events::sum(&self.failures);
+    fn to_outcome(&self) -> OperationOutcome {
+        let failures = EventCount::sum(&self.failures);
         let mut outcome = OperationOutcome {
             op: self.class.as_str().into(),
             count: failures.operations,
@@ -343,7 +359,7 @@ impl ClassSum {
             with_failures_ms: Vec::new(),
             seeds_ms: Vec::new(),
             max_ms: None,
-            runs_with_failures: runs_with_any(&self.failures),
+            runs_with_failures: count_affected_runs(&self.failures),
             intervals_ms: Vec::new(),
             peer_timeouts: self.peer_timeouts,
         };

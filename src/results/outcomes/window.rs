@@ -29,7 +29,7 @@ impl Window {
     }
 
     /// Returns the query filter for this window and these clients.
-    pub fn narrow(self, clients: &str) -> Narrow {
+    pub fn to_filter(self, clients: &str) -> Narrow {
         let window = if self != Window::Whole { Some(self.key().into()) } else { None };
         let client = if clients != super::ALL_CLIENTS { Some(clients.into()) } else { None };
         Narrow { window, client, ..Narrow::default() }

@@ -1,32 +1,32 @@
 //! Builds columns for the window, group or region in which the settings differ most, which totals would hide.
 
-use crate::campaign::advice::latency::Latency;
+use crate::campaign::advice::latency::PooledLatency;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::{Average, Column, DISTINCT_RATIO, StoredCell, column, spread, without_all};
+use super::{Average, Column, DISTINCT_RATIO, StoredCell, max_min_ratio, new_column, normalize_window};
 use crate::campaign::Results;
 use crate::campaign::advice::evidence::ALL;
 use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
-use crate::results::overview::exceeds;
+use crate::results::overview::significantly_exceeds;
 
 pub(super) const DURING: &str = "during";
 const PHASES: [&str; 4] = ["before", DURING, "after", "recovery"];
 
 /// The failure rate that a window must exceed to count as an outage.
-const OUTAGE_MIN: f64 = 0.05;
+const MIN_OUTAGE_RATE: f64 = 0.05;
 
 record! {
     /// A subset of each run's operations, selected by window and by clients.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
     #[non_exhaustive]
-    pub struct WindowAndClients {
+    pub struct ColumnScope {
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: Option<String> [Sparse],
         pub window: String,
@@ -35,24 +35,24 @@ record! {
     }
 }
 
-impl WindowAndClients {
-    fn new(window: Option<&str>, clients: Option<&str>) -> WindowAndClients {
-        WindowAndClients { window: window.unwrap_or(ALL).into(), clients: clients.map(String::from), step: None }
+impl ColumnScope {
+    fn new(window: Option<&str>, clients: Option<&str>) -> ColumnScope {
+        ColumnScope { window: window.unwrap_or(ALL).into(), clients: clients.map(String::from), step: None }
     }
 
-    fn query(&self, metric: Metric) -> Query {
+    fn to_query(&self, metric: Metric) -> Query {
         let narrow = Narrow { window: Some(self.window.clone()), client: self.clients.clone(), ..Narrow::default() };
-        without_all(&Query { metric, narrow })
+        normalize_window(&Query { metric, narrow })
     }
 
-    fn column(&self, metric: Metric, cells: Vec<StoredCell>) -> Column {
-        Column { apart: Some(self.clone()), ..column(&self.query(metric), Average::Pooled, cells) }
+    fn to_column(&self, metric: Metric, cells: Vec<StoredCell>) -> Column {
+        Column { apart: Some(self.clone()), ..new_column(&self.to_query(metric), Average::Pooled, cells) }
     }
 }
 
 /// Returns P50 and P99 columns for gets or puts in the window and clients where the settings differ most, the larger
 /// difference first. Empty if the default window shows nearly as much.
-pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
+pub(super) fn latency_columns(results: &Results) -> io::Result<Vec<Column>> {
     /// Each operation, with the percentile that is compared and the one shown next to it.
     const CANDIDATES: [(MetricOp, [Stat; 2]); 4] = [
         (MetricOp::Get, [Stat::P50, Stat::P99]),
@@ -61,26 +61,26 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
         (MetricOp::Put, [Stat::P99, Stat::P50]),
     ];
 
-    let step = only_step(results)?;
+    let step = sole_step_window(results)?;
     let mut subsets = BTreeSet::new();
     for setting in 0..results.advice.contenders.len() as u32 {
         let Some(distributions) = results.folded.distributions(setting) else { continue };
         for population in distributions.pools.keys() {
             if step.is_none() || population.window != step {
-                subsets.insert(WindowAndClients::new(population.window.as_deref(), population.client.as_deref()));
+                subsets.insert(ColumnScope::new(population.window.as_deref(), population.client.as_deref()));
             }
         }
     }
 
-    let default_subset = WindowAndClients::new(Some(results.advice.latencies.window), None);
+    let default_subset = ColumnScope::new(Some(results.advice.latencies.window), None);
     let default_ratios =
-        CANDIDATES.map(|(op, [compared, _])| spread_of_values(latency_column(results, &default_subset, op, compared)));
+        CANDIDATES.map(|(op, [compared, _])| value_ratio(latency_column(results, &default_subset, op, compared)));
     let mut max_ratio = default_ratios.into_iter().fold(1.0, f64::max);
     let mut best = None;
     // Prefer all clients to a subset, and medians to tails: a later candidate must show a clearly larger difference.
     for subset in &subsets {
         for (op, stats) in CANDIDATES {
-            let ratio = spread_of_values(latency_column(results, subset, op, stats[0]));
+            let ratio = value_ratio(latency_column(results, subset, op, stats[0]));
             if ratio > DISTINCT_RATIO * max_ratio {
                 max_ratio = ratio;
                 best = Some((subset.clone(), op, stats));
@@ -96,33 +96,34 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
     Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
 }
 
-fn latency_column(results: &Results, subset: &WindowAndClients, op: MetricOp, stat: Stat) -> Column {
+fn latency_column(results: &Results, subset: &ColumnScope, op: MetricOp, stat: Stat) -> Column {
     let metric = Metric::LatencyOk(op, stat);
-    let successes_only = Percentile::from_query(&subset.query(metric.clone())).expect("it is a percentile");
-    let with_failures = Percentile::from_query(&subset.query(Metric::Latency(op, stat))).expect("it is a percentile");
+    let successes_only = Percentile::from_query(&subset.to_query(metric.clone())).expect("it is a percentile");
+    let with_failures =
+        Percentile::from_query(&subset.to_query(Metric::Latency(op, stat))).expect("it is a percentile");
 
     let mut cells = vec![StoredCell::default(); results.advice.contenders.len()];
     for (setting, cell) in (0..).zip(&mut cells) {
         let Some(distributions) = results.folded.distributions(setting) else { continue };
-        let Some(ranked) = distributions.times(&with_failures) else { continue };
+        let Some(ranked) = distributions.ranked_latencies(&with_failures) else { continue };
         let failed = ranked.failed as f64 / ranked.total_count() as f64;
         // If most operations fail, show the failure rate, since the few successes are not representative.
         if failed > 0.5 {
             cell.failed = Some(failed);
-        } else if let Some(latency) = Latency::cell_of(&successes_only, distributions) {
+        } else if let Some(latency) = PooledLatency::point_estimate(&successes_only, distributions) {
             *cell = StoredCell::from_cell(&latency);
         }
     }
-    subset.column(metric, cells)
+    subset.to_column(metric, cells)
 }
 
 /// Returns the ratio of a column's maximum to its minimum. Ignores failed cells, since failures have their own columns.
-fn spread_of_values(mut column: Column) -> f64 {
+fn value_ratio(mut column: Column) -> f64 {
     column.cells.retain(|cell| cell.value.is_some());
-    spread(&column.cells, 0.0)
+    max_min_ratio(&column.cells, 0.0)
 }
 
-fn only_step(results: &Results) -> io::Result<Option<String>> {
+fn sole_step_window(results: &Results) -> io::Result<Option<String>> {
     let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
     let [step] = names.filter(|name| !PHASES.contains(name)).collect::<Vec<_>>()[..] else {
         return Ok(None);
@@ -134,7 +135,7 @@ fn only_step(results: &Results) -> io::Result<Option<String>> {
 }
 
 /// Returns a failure column for the window with the highest rate in any setting, unless whole runs show nearly as much.
-pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
+pub(super) fn outage_column(results: &Results) -> io::Result<Option<Column>> {
     let windows = BTreeSet::from_iter(
         (0..results.advice.contenders.len() as u32)
             .flat_map(|setting| results.folded.windows(setting))
@@ -146,58 +147,58 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     // On a tie the last window wins, so put step names last, since they are the most informative.
     let steps = windows.into_iter().filter(|name| !PHASES.contains(name));
     let names: Vec<_> = [DURING].into_iter().chain(steps).collect();
-    let mut sums = vec![vec![Events::default(); results.advice.contenders.len()]; names.len()];
-    results.folded.visit(|run, row| {
+    let mut sums = vec![vec![EventCount::default(); results.advice.contenders.len()]; names.len()];
+    results.folded.for_each_run(|run, row| {
         for (name, sums) in names.iter().zip(&mut sums) {
             let [count, success] = [Metric::Count, Metric::Success]
                 .map(|metric| row.number_in(name, &metric(MetricOp::Ops)).unwrap_or(0.0));
             let sum = &mut sums[run.setting as usize];
-            *sum = Events::sum(&[
+            *sum = EventCount::sum(&[
                 *sum,
-                Events { count: (count * (1.0 - success)).round() as u64, operations: count as u64 },
+                EventCount { count: (count * (1.0 - success)).round() as u64, operations: count as u64 },
             ]);
         }
     })?;
 
     let whole_run_failures = results.advice.harms.iter().filter(|harm| harm.kind == HarmKind::FailedOperations);
-    let threshold = whole_run_failures.map(|harm| DISTINCT_RATIO * harm.fraction).fold(OUTAGE_MIN, f64::max);
-    let worst = names.iter().zip(&sums).max_by(|a, b| greatest_share(a.1).total_cmp(&greatest_share(b.1)));
-    let Some((name, sums)) = worst.filter(|(_, sums)| greatest_share(sums) > threshold) else { return Ok(None) };
+    let threshold = whole_run_failures.map(|harm| DISTINCT_RATIO * harm.fraction).fold(MIN_OUTAGE_RATE, f64::max);
+    let worst = names.iter().zip(&sums).max_by(|a, b| max_rate(a.1).total_cmp(&max_rate(b.1)));
+    let Some((name, sums)) = worst.filter(|(_, sums)| max_rate(sums) > threshold) else { return Ok(None) };
 
-    let mut subset = WindowAndClients::new(Some(name), None);
+    let mut subset = ColumnScope::new(Some(name), None);
     if *name != DURING {
         subset.step = Some(name.to_string());
     }
     Ok(Some(harm_column(HarmKind::FailedOperations, &subset, sums)))
 }
 
-fn greatest_share(by_setting: &[Events]) -> f64 {
+fn max_rate(by_setting: &[EventCount]) -> f64 {
     by_setting.iter().map(|events| events.fraction()).fold(0.0, f64::max)
 }
 
-fn harm_column(kind: HarmKind, subset: &WindowAndClients, by_setting: &[Events]) -> Column {
+fn harm_column(kind: HarmKind, subset: &ColumnScope, by_setting: &[EventCount]) -> Column {
     let rates = by_setting.iter().map(|events| (events.operations > 0).then(|| events.fraction()));
     let cells = rates.map(StoredCell::from_value).collect();
-    Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells) }
+    Column { of: kind.key().into(), ..subset.to_column(Metric::Count(MetricOp::Ops), cells) }
 }
 
 /// Returns failure columns, or else stale-read columns, for the two client groups that differ most in one setting.
-pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
+pub(super) fn group_columns(results: &Results) -> io::Result<Vec<Column>> {
     if !results.folded.has_groups {
         return Ok(Vec::new());
     }
     let settings = results.advice.contenders.len();
     let mut failed = BTreeMap::new();
     let mut stale = BTreeMap::new();
-    results.folded.visit(|run, row| {
+    results.folded.for_each_run(|run, row| {
         for group in &row.groups {
-            let subset = WindowAndClients::new(group.window.as_deref(), Some(&group.name));
+            let subset = ColumnScope::new(group.window.as_deref(), Some(&group.name));
             for (sums, count, operations) in
                 [(&mut failed, group.failed, group.operations), (&mut stale, group.stale, group.reads)]
             {
-                let by_setting = sums.entry(subset.clone()).or_insert_with(|| vec![Events::default(); settings]);
+                let by_setting = sums.entry(subset.clone()).or_insert_with(|| vec![EventCount::default(); settings]);
                 let sum = &mut by_setting[run.setting as usize];
-                *sum = Events::sum(&[*sum, Events { count, operations }]);
+                *sum = EventCount::sum(&[*sum, EventCount { count, operations }]);
             }
         }
     })?;
@@ -213,14 +214,14 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
 
 /// Returns the gap between a setting's most and least harmed clients, and those clients, if the gap is significant.
 fn gap_between_groups(
-    sums: &BTreeMap<WindowAndClients, Vec<Events>>,
+    sums: &BTreeMap<ColumnScope, Vec<EventCount>>,
     setting: usize,
-) -> Option<(f64, [&WindowAndClients; 2])> {
+) -> Option<(f64, [&ColumnScope; 2])> {
     let groups = sums.iter().map(|(subset, by_setting)| (by_setting[setting], subset));
     let active = groups.filter(|(events, _)| events.operations > 0);
     let (max, worst) = active.clone().max_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
     let (min, best) = active.min_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
-    if !exceeds((max.fraction(), max.operations as f64), (min.fraction(), min.operations as f64)) {
+    if !significantly_exceeds((max.fraction(), max.operations as f64), (min.fraction(), min.operations as f64)) {
         return None;
     }
     Some((max.fraction() - min.fraction(), [worst, best]))

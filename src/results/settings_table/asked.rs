@@ -2,29 +2,29 @@
 
 use std::io;
 
-use super::{Average, Column, StoredCell, column, hide_idle};
-use crate::campaign::aggregate::slice::Slice;
+use super::{Average, Column, StoredCell, hide_idle, new_column};
+use crate::campaign::aggregate::slice::MetricSlice;
 use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::statistics::cell::{Cell, Statistic};
-use crate::campaign::statistics::reduction::Rule;
+use crate::campaign::statistics::reduction::ReduceOptions;
 use crate::check::expectation::Query;
 use crate::scenario::Loaded;
 
 impl Column {
     /// Builds the column for a requested metric, even if it has no data.
-    pub(crate) fn of_slice(slice: &Slice) -> Column {
+    pub(crate) fn from_slice(slice: &MetricSlice) -> Column {
         Column {
             asked: true,
-            in_settle: slice.in_settle(),
-            ..Column::from_cells(&slice.query, &slice.cells(Rule::default()))
+            in_settle: slice.omitted_settle_count(),
+            ..Column::from_cells(&slice.query, &slice.cells(ReduceOptions::default()))
         }
     }
 
     /// Builds one column from the cells of a metric in several parts of a run.
-    pub(crate) fn of_parts(slices: &[Slice]) -> Column {
-        let mut column = Column::of_slice(&slices[0]);
+    pub(crate) fn from_slices(slices: &[MetricSlice]) -> Column {
+        let mut column = Column::from_slice(&slices[0]);
         for slice in &slices[1..] {
-            column.cells.extend(Column::of_slice(slice).cells);
+            column.cells.extend(Column::from_slice(slice).cells);
         }
         column
     }
@@ -35,11 +35,11 @@ impl Column {
             Some(Statistic::Mean) => Average::Mean,
             Some(Statistic::Median) | None => Average::Median,
         };
-        column(query, average, settings.iter().map(StoredCell::from_cell).collect())
+        new_column(query, average, settings.iter().map(StoredCell::from_cell).collect())
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.
-    pub(crate) fn join(self, columns: &mut Vec<Column>) {
+    pub(crate) fn merge_into(self, columns: &mut Vec<Column>) {
         let existing =
             columns.iter().position(|existing| (&existing.of, &existing.narrowed) == (&self.of, &self.narrowed));
         let column = match existing.map(|index| columns.remove(index)) {
@@ -53,12 +53,12 @@ impl Column {
     }
 }
 
-fn empty_slices(loaded: &Loaded, queries: &[Query], settings: usize) -> Vec<Slice> {
-    let parts = loaded.parts();
-    queries.iter().map(|query| Slice::new(query, &parts, settings)).collect()
+fn empty_slices(loaded: &Loaded, queries: &[Query], settings: usize) -> Vec<MetricSlice> {
+    let parts = loaded.name_catalog();
+    queries.iter().map(|query| MetricSlice::new(query, &parts, settings)).collect()
 }
 
-pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate) -> io::Result<Vec<Column>> {
+pub(super) fn sweep_columns(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate) -> io::Result<Vec<Column>> {
     if queries.is_empty() {
         return Ok(Vec::new());
     }
@@ -71,12 +71,12 @@ pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate
             slice.add(run.setting as usize, run.seed, &row, &latencies);
         }
     }
-    Ok(slices.iter().map(Column::of_slice).collect())
+    Ok(slices.iter().map(Column::from_slice).collect())
 }
 
 /// For each column that counts work done by nodes, records the part that falls into `settle`, if it is large.
-pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &Aggregate) -> io::Result<()> {
-    let has_settle = loaded.parts().has_settle;
+pub(super) fn record_settle_counts(loaded: &Loaded, columns: &mut [Column], aggregate: &Aggregate) -> io::Result<()> {
+    let has_settle = loaded.name_catalog().has_settle;
     let continues_in_settle = |query: &Query| {
         let metric = &query.metric;
         has_settle && metric.is_additive() && !metric.has_groups() && !metric.is_of_the_whole_run()
@@ -84,22 +84,22 @@ pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &A
     let counts = columns.iter_mut().filter(|column| column.narrowed.is_empty());
     let (queries, counts): (Vec<_>, Vec<_>) =
         counts.filter_map(|column| Some((column.query().filter(continues_in_settle)?, column))).unzip();
-    for (column, sliced) in counts.into_iter().zip(of_sweep(loaded, &queries, aggregate)?) {
+    for (column, sliced) in counts.into_iter().zip(sweep_columns(loaded, &queries, aggregate)?) {
         column.in_settle = sliced.in_settle;
     }
     Ok(())
 }
 
-pub(in crate::results) fn of_run(loaded: &Loaded, run: &Record) -> Vec<Column> {
-    let mut slices = empty_slices(loaded, &loaded.shown.columns, 1);
+pub(in crate::results) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Column> {
+    let mut slices = empty_slices(loaded, &loaded.show_config.columns, 1);
     for slice in &mut slices {
         slice.add(0, 0, &run.row, &run.distributions);
     }
-    without_idle(slices.iter().map(Column::of_slice).collect(), &loaded.shown.columns_by_name)
+    hide_idle_topic_columns(slices.iter().map(Column::from_slice).collect(), &loaded.show_config.columns_by_name)
 }
 
 /// Hides idle columns that were requested only through a topic. `by_name` has the queries of each requested name.
-pub(in crate::results) fn without_idle(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
+pub(in crate::results) fn hide_idle_topic_columns(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
     let mut visible = Vec::new();
     for queries in by_name {
         let is_named = |column: &&Column| column.query().is_some_and(|query| queries.contains(&query));

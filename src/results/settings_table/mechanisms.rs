@@ -14,7 +14,7 @@ use crate::scenario::Loaded;
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(in crate::results) fn mechanisms(
+pub(in crate::results) fn mechanism_columns(
     loaded: &Loaded,
     aggregate: &Aggregate,
     ranked: Option<&Query>,
@@ -23,9 +23,9 @@ pub(in crate::results) fn mechanisms(
     let (axis_metrics, step_metrics) = if loaded.base.has_cases() {
         Default::default()
     } else {
-        (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate))
+        (varying::find_axis_metrics(loaded, aggregate)?, find_step_metrics(loaded, aggregate))
     };
-    let mut queries: Vec<_> = ranked.cloned().collect();
+    let mut queries: Vec<_> = ranked.into_iter().cloned().collect();
     for metric in axis_metrics.iter().map(|(_, metric)| metric).chain(&step_metrics) {
         let query = Query { metric: metric.clone(), narrow: Narrow::default() };
         if !queries.contains(&query) {
@@ -34,7 +34,7 @@ pub(in crate::results) fn mechanisms(
     }
 
     let mut columns = Vec::new();
-    for (query, mut column) in queries.iter().zip(asked::of_sweep(loaded, &queries, aggregate)?) {
+    for (query, mut column) in queries.iter().zip(asked::sweep_columns(loaded, &queries, aggregate)?) {
         // Runs count attempts only if their clients can retry.
         if query.metric == Metric::Tries(MetricOp::Ops) {
             for cell in column.cells.iter_mut().filter(|cell| cell.value.is_none()) {
@@ -42,7 +42,7 @@ pub(in crate::results) fn mechanisms(
             }
         }
         let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
-        if is_needed || column.has_news() {
+        if is_needed || column.has_activity() {
             let leads = axis_metrics.iter().any(|(family, metric)| match family {
                 // A sweep over load or hardware is about latency.
                 MetricFamily::Throughput | MetricFamily::Utilization => false,
@@ -56,7 +56,7 @@ pub(in crate::results) fn mechanisms(
 }
 
 /// Returns the metrics for script steps: recovery after a fault, and data movement after a membership change.
-fn of_steps(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
+fn find_step_metrics(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
     let measured = aggregate.metrics();
     let steps = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
     let candidates =

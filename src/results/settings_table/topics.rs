@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::varying::{Difference, words_of_axes};
+use super::varying::{MetricVariation, axis_path_segments};
 use super::{Column, StoredCell};
 use crate::campaign::aggregate::Aggregate;
 use crate::kernel::sort;
@@ -12,10 +12,10 @@ use crate::scenario::Loaded;
 /// Indicators that a sweep is about a topic, strongest first.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 struct Relevance {
-    is_on_an_axis: bool,
+    is_on_axis: bool,
     is_configured: bool,
     /// The largest max/min ratio among the topic's metrics, excluding counts, which grow with any load.
-    spread: f64,
+    max_ratio: f64,
 }
 
 /// Returns the names of the active topics, most relevant first.
@@ -27,14 +27,14 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
     let mut metrics: Vec<_> = Topic::ALL.iter().flat_map(|topic| topic.metrics()).collect();
     metrics.retain(|metric| measured.contains(metric));
     let mut active = Vec::new();
-    aggregate.of_metrics(&metrics, |metric, numbers| {
+    aggregate.for_each_metric_column(&metrics, |metric, numbers| {
         if numbers.iter().flatten().any(|number| *number > Some(0.0)) {
-            active.push(Difference::of(metric, numbers));
+            active.push(MetricVariation::new(metric, numbers));
         }
     })?;
 
-    let axis_fields = words_of_axes(loaded);
-    let written_fields = loaded.written_cluster_fields();
+    let axis_fields = axis_path_segments(loaded);
+    let written_fields = loaded.explicit_cluster_fields();
     let mut topics = Vec::new();
     for &topic in Topic::ALL {
         let variations: Vec<_> = active.iter().filter(|variation| topic.heading(&variation.metric).is_some()).collect();
@@ -44,11 +44,11 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
         let spreads = variations
             .iter()
             .filter(|variation| variation.metric.kind() != Kind::Count)
-            .map(|variation| variation.spread);
+            .map(|variation| variation.ratio);
         let relevance = Relevance {
-            is_on_an_axis: axis_fields.iter().any(|field| topic.scenario_fields().contains(field)),
+            is_on_axis: axis_fields.iter().any(|field| topic.scenario_fields().contains(field)),
             is_configured: written_fields.iter().any(|field| topic.scenario_fields().contains(&field.as_str())),
-            spread: spreads.fold(1.0, f64::max),
+            max_ratio: spreads.fold(1.0, f64::max),
         };
         topics.push((topic, relevance));
     }
@@ -59,10 +59,10 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
 impl Column {
     /// Returns whether the column was measured, and is zero wherever it was.
     pub(crate) fn is_zero(&self) -> bool {
-        !self.has_news() && self.cells.iter().any(|cell| cell.value == Some(0.0))
+        !self.has_activity() && self.cells.iter().any(|cell| cell.value == Some(0.0))
     }
 
-    pub(super) fn has_news(&self) -> bool {
+    pub(super) fn has_activity(&self) -> bool {
         let is_active = |cell: &StoredCell| cell.value > Some(0.0) || cell.never || cell.runs_unfinished.is_some();
         self.in_settle.is_some() || self.cells.iter().any(is_active)
     }
@@ -72,8 +72,9 @@ impl Column {
 pub(crate) fn hide_idle(columns: &mut [Column]) {
     let mut previous: &[StoredCell] = &[];
     for column in columns.iter_mut() {
-        let is_duplicate = column.cells == previous && column.query().is_some_and(|query| may_repeat(&query.metric));
-        column.is_hidden = is_duplicate || !column.has_news();
+        let is_duplicate =
+            column.cells == previous && column.query().is_some_and(|query| may_duplicate_previous(&query.metric));
+        column.is_hidden = is_duplicate || !column.has_activity();
         previous = &column.cells;
     }
     if !columns.is_empty() && columns.iter().all(|column| column.is_hidden) {
@@ -84,7 +85,7 @@ pub(crate) fn hide_idle(columns: &mut [Column]) {
 
 /// Returns whether a metric usually equals the previous one in its topic, because capacities are equal and each replica
 /// is sent once.
-fn may_repeat(metric: &Metric) -> bool {
+fn may_duplicate_previous(metric: &Metric) -> bool {
     match metric.per_window() {
         Metric::MaxOverMean(kind) | Metric::LoadShare(kind) => kind == LoadKind::LoadPerCapacity,
         other => other == Metric::MovementKeys,

@@ -3,7 +3,7 @@
 use crate::check::expectation::{Expectation, Over, Subject};
 use crate::encoding::record;
 
-const ALL: &str = "all properties";
+const ALL_PROPERTIES: &str = "all properties";
 
 record! {
     /// The metric or the property of an expectation.
@@ -25,7 +25,7 @@ impl ExpectationSubject {
             Subject::Metric { query, .. } => (Some(query.metric.to_string()), None, false),
             Subject::Property { properties, is_all, must_break } => {
                 let named = if *is_all { None } else { properties.iter().flatten().next() };
-                (None, Some(named.map_or(ALL, |property| property.name()).into()), *must_break)
+                (None, Some(named.map_or(ALL_PROPERTIES, |property| property.name()).into()), *must_break)
             }
         };
         ExpectationSubject { metric, property, must_break, is_of_mean: expectation.over == Some(Over::Mean) }
@@ -61,7 +61,7 @@ pub(crate) enum ExpectationKind<'a> {
 #[cfg(feature = "cli")]
 impl ExpectationKind<'_> {
     /// Every property that the configuration guarantees must hold.
-    pub const ALL_HOLD: ExpectationKind<'static> = ExpectationKind::Holds(ALL);
+    pub const ALL_HOLD: ExpectationKind<'static> = ExpectationKind::Holds(ALL_PROPERTIES);
 
     pub fn from_subject(subject: Option<&ExpectationSubject>) -> ExpectationKind<'_> {
         match subject {

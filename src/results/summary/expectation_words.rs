@@ -10,12 +10,12 @@ use crate::encoding::record;
 use crate::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::measure::metrics::Unit;
 use crate::scenario::Setting;
-use crate::scenario::sweep::written_name;
+use crate::scenario::sweep::original_axis_name;
 
 record! {
     /// The formatted parts of an expectation's output line.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub(crate) struct ExpectationWords {
+    pub(crate) struct ExpectationText {
         /// The metric, with its baseline if any: `get.latency.p99, buffer=on / buffer=off`.
         pub measure: String,
         /// The metric alone; empty if its baseline is a different metric. Since format 15.
@@ -41,9 +41,9 @@ record! {
 
 impl SeedValue {
     /// Returns the lowest and highest values across seeds. Empty if the verdict is on a mean or median, which it shows.
-    pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
+    pub fn min_and_max(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
         let Some(expectation) = campaign.expectations.get(judgement.expectation as usize) else { return Vec::new() };
-        let Some([mut low, mut high]) = bound_rule::range_of_seeds(expectation, judgement.setting, runs) else {
+        let Some([mut low, mut high]) = bound_rule::range_across_seeds(expectation, judgement.setting, runs) else {
             return Vec::new();
         };
         // A single region may have violated the bound, with a value outside the range for all clients.
@@ -52,7 +52,7 @@ impl SeedValue {
             high = high.max(worst);
         }
 
-        let lower_bounds = bound_rule::lower_bounds(expectation, judgement.setting, runs);
+        let lower_bounds = bound_rule::lower_bound_range(expectation, judgement.setting, runs);
         let mut extremes = Vec::new();
         for (index, value) in [low, high].into_iter().enumerate() {
             let (sign, shown) = match lower_bounds {
@@ -60,7 +60,7 @@ impl SeedValue {
                 _ => ("", value),
             };
             let seed_judgement = Judgement { value: Some(shown), ..judgement.clone() };
-            if let Some(text) = ExpectationWords::from_judgement(&seed_judgement, campaign) {
+            if let Some(text) = ExpectationText::from_judgement(&seed_judgement, campaign) {
                 extremes.push(SeedValue {
                     value: value.is_finite().then_some(value),
                     words: format!("{sign}{}", text.measured),
@@ -71,20 +71,22 @@ impl SeedValue {
     }
 }
 
-impl ExpectationWords {
+impl ExpectationText {
     /// Returns `None` for a property expectation.
-    pub fn from_judgement(judgement: &Judgement, campaign: &Campaign) -> Option<ExpectationWords> {
+    pub fn from_judgement(judgement: &Judgement, campaign: &Campaign) -> Option<ExpectationText> {
         let expectation = campaign.expectations.get(judgement.expectation as usize)?;
         let Subject::Metric { query, versus, bounds, within } = &expectation.subject else { return None };
         let index = expectation.settings.binary_search(&judgement.setting).ok()?;
         let bounds: Vec<_> =
             bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, index)?))).collect();
-        let mut text = ExpectationWords {
+        let mut text = ExpectationText {
             measure: query.to_string(),
             query: query.to_string(),
             compared_axes: Vec::new(),
-            measured: judgement.value.map_or(String::new(), |value| measured(value, &bounds, *within, judgement.unit)),
-            target: target(&bounds, *within, judgement.unit) + &over_seeds(expectation.over),
+            measured: judgement
+                .value
+                .map_or(String::new(), |value| format_measured(value, &bounds, *within, judgement.unit)),
+            target: format_target(&bounds, *within, judgement.unit) + &aggregation_suffix(expectation.over),
         };
         let is_latency = query.metric.distribution().is_some_and(|samples| samples.op_class().is_some());
         if is_latency && judgement.value == Some(f64::INFINITY) {
@@ -93,12 +95,12 @@ impl ExpectationWords {
         if let Some(versus) = versus {
             let setting = |index: u32| campaign.loaded.settings.get(index as usize);
             let settings = [setting(judgement.setting)?, setting(versus.settings[index]?)?];
-            text.name_baseline([query, &versus.query], settings, versus.comparison);
+            text.append_baseline([query, &versus.query], settings, versus.comparison);
         }
         Some(text)
     }
 
-    fn name_baseline(&mut self, queries: [&Query; 2], [current, baseline]: [&Setting; 2], comparison: Comparison) {
+    fn append_baseline(&mut self, queries: [&Query; 2], [current, baseline]: [&Setting; 2], comparison: Comparison) {
         let sign = if comparison == Comparison::Ratio { "/" } else { "−" };
         if queries[0] != queries[1] {
             self.query.clear();
@@ -112,7 +114,7 @@ impl ExpectationWords {
         for (current, baseline) in pairs {
             self.measure += &format!(
                 ", {}={} {sign} {}",
-                written_name(&current.axis),
+                original_axis_name(&current.axis),
                 current.value.label(),
                 baseline.value.label()
             );
@@ -122,16 +124,16 @@ impl ExpectationWords {
 }
 
 /// Returns the divisor, unit and suffix for printing a value. Long durations are printed in seconds.
-fn scale(value: f64, unit: Unit) -> (f64, Unit, &'static str) {
+fn display_scale(value: f64, unit: Unit) -> (f64, Unit, &'static str) {
     if unit == Unit::Ms && value.is_finite() && value.abs() >= 1e3 { (1e3, Unit::Ratio, " s") } else { (1.0, unit, "") }
 }
 
-fn exact(value: f64, unit: Unit) -> String {
-    let (divisor, unit, suffix) = scale(value, unit);
+fn format_exact(value: f64, unit: Unit) -> String {
+    let (divisor, unit, suffix) = display_scale(value, unit);
     exact_with_unit(value / divisor, unit) + suffix
 }
 
-fn measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
+fn format_measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
     let limits = bounds.iter().flat_map(|(kind, limit)| match (kind, within) {
         (BoundKind::CloseTo, Some(Within::Absolute(tolerance))) => [limit - tolerance, limit + tolerance],
         (BoundKind::CloseTo, Some(Within::Relative(tolerance))) => {
@@ -140,21 +142,21 @@ fn measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, uni
         _ => [*limit; 2],
     });
     let nearest = limits.min_by(|a, b| (a - value).abs().total_cmp(&(b - value).abs())).unwrap_or(value);
-    let (divisor, unit, suffix) = scale(value, unit);
+    let (divisor, unit, suffix) = display_scale(value, unit);
     distinct_from_limit(value / divisor, nearest / divisor, unit) + suffix
 }
 
-fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
-    let format_bound = |(kind, limit): &(BoundKind, f64)| match (kind, within, exact(*limit, unit)) {
+fn format_target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
+    let format_bound = |(kind, limit): &(BoundKind, f64)| match (kind, within, format_exact(*limit, unit)) {
         (BoundKind::CloseTo, Some(Within::Absolute(tolerance)), limit) => {
-            format!("{limit} ± {}", exact(tolerance, unit))
+            format!("{limit} ± {}", format_exact(tolerance, unit))
         }
         // For a fraction, print an absolute tolerance, since a relative percentage would be read as percentage points.
         (BoundKind::CloseTo, Some(Within::Relative(tolerance)), text) if unit == Unit::Fraction => {
-            format!("{text} ± {}", exact(tolerance * limit.abs(), unit))
+            format!("{text} ± {}", format_exact(tolerance * limit.abs(), unit))
         }
         (BoundKind::CloseTo, Some(Within::Relative(tolerance)), limit) => {
-            format!("{limit} ± {}", exact(tolerance, Unit::Fraction))
+            format!("{limit} ± {}", format_exact(tolerance, Unit::Fraction))
         }
         (BoundKind::CloseTo, Some(Within::StandardErrors(tolerance)), limit) => {
             format!("{limit} ± {} standard errors", compact_number(tolerance))
@@ -169,13 +171,13 @@ fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> St
     };
     match bounds {
         [(BoundKind::AtLeast, min), (BoundKind::AtMost, max)] => {
-            format!("{} to {}", exact(*min, unit), exact(*max, unit))
+            format!("{} to {}", format_exact(*min, unit), format_exact(*max, unit))
         }
         _ => bounds.iter().map(format_bound).collect::<Vec<_>>().join(" and "),
     }
 }
 
-fn over_seeds(over: Option<Over>) -> String {
+fn aggregation_suffix(over: Option<Over>) -> String {
     match over {
         None | Some(Over::Each) => String::new(),
         Some(Over::Mean) => " (mean)".into(),

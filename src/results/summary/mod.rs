@@ -39,7 +39,7 @@ use crate::campaign::runs::unfinished::UnfinishedTime;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::HasNotices;
-use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
+use crate::encoding::{Encoded, Named, SchemaMismatch, keyed, record};
 use crate::measure::Metric;
 use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::Unit;
@@ -47,20 +47,20 @@ use crate::measure::number::plain;
 use crate::protocol::config::Quorum;
 use crate::scenario::show::options::FigureOptions;
 
-pub(crate) const SUMMARY: &str = "summary.json";
+pub(crate) const SUMMARY_FILE: &str = "summary.json";
 
 /// The summary of a result directory.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Summary {
-    Run(Box<SummaryOfRun>),
-    Sweep(Box<SummaryOfSweep>),
+    Run(Box<SingleRunSummary>),
+    Sweep(Box<SweepSummary>),
 }
 
 record! {
     /// The metrics and verdicts of one run.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct SummaryOfRun {
+    pub struct SingleRunSummary {
         /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
         pub scenario: String,
@@ -80,7 +80,7 @@ record! {
         pub samples: Named<u64>,
         pub faults: Vec<FaultOutcome>,
         pub steps: Vec<StepOutcome>,
-        pub expect: Vec<ExpectationOfRun>,
+        pub expect: Vec<RunExpectation>,
         /// The requested checks that have no verdict. Since format 13.
         pub(crate) left_out: Vec<Omission> [Sparse],
         /// The properties that the run was checked for.
@@ -89,7 +89,7 @@ record! {
         /// The notices in this file that get special treatment in output, by kind. Since format 8.
         pub(crate) notice_kinds: NoticeKinds [Sparse],
         /// The guarantees that the configuration gives its clients.
-        pub guarantees: Vec<PropertyGuarantee> [Later],
+        pub guarantees: Vec<PropertyGuarantee> [Defaulted],
         /// The scenario's description.
         pub about: String [Sparse],
         /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
@@ -187,7 +187,7 @@ record! {
     /// The verdict on an expectation in a single run.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct ExpectationOfRun {
+    pub struct RunExpectation {
         pub text: String,
         pub value: Option<Value> [Sparse],
         pub unit: Option<Unit> [Sparse],
@@ -198,7 +198,7 @@ record! {
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        pub(crate) words: Option<expectation_words::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
@@ -224,7 +224,7 @@ record! {
     /// The settings, verdicts and advice of a sweep.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct SummaryOfSweep {
+    pub struct SweepSummary {
         /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
         pub scenario: String,
@@ -234,11 +234,11 @@ record! {
         pub seeds: Vec<u64>,
         /// The confidence level of the interval for a median across all seeds.
         pub level: Option<f64> [Sparse],
-        pub axes: Vec<AxisOfSweep>,
-        pub settings: Vec<SettingOfSweep>,
+        pub axes: Vec<AxisSummary>,
+        pub settings: Vec<SettingSummary>,
         /// Combinations of axis values that are not a valid scenario.
         pub skipped: Vec<SkippedSetting>,
-        pub expect: Vec<ExpectationOfSweep>,
+        pub expect: Vec<SweepExpectation>,
         /// The requested checks that have no verdict, other than `skipped`. Since format 13.
         pub(crate) left_out: Vec<Omission> [Sparse],
         /// The Pareto frontier, if any settings compete.
@@ -251,7 +251,7 @@ record! {
         /// The notices in this file that get special treatment in output, by kind. Since format 8.
         pub(crate) notice_kinds: NoticeKinds [Sparse],
         /// Sorted by setting, then by kind.
-        pub harms: Vec<Harm> [Later],
+        pub harms: Vec<Harm> [Defaulted],
         /// The recommendation, if there are bounds.
         pub answer: Option<Answer> [Sparse],
         /// Whether views omit `answer`, because no choice was requested and there are too few seeds for one. Since
@@ -309,7 +309,7 @@ record! {
     /// An axis of a sweep.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct AxisOfSweep {
+    pub struct AxisSummary {
         pub name: String,
         pub values: Vec<String>,
         /// For rates, durations and sizes: `per_s`, `ms`, `bytes` or `bytes_per_s`.
@@ -327,7 +327,7 @@ record! {
     /// A setting of a sweep.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct SettingOfSweep {
+    pub struct SettingSummary {
         pub setting: usize,
         /// The setting's value on each axis.
         pub values: Named<String>,
@@ -339,10 +339,10 @@ record! {
         /// Present if R or W is a consistency level.
         pub levels: Option<Levels> [Sparse],
         /// The guarantees that the configuration gives its clients.
-        pub guarantees: Vec<PropertyGuarantee> [Later],
+        pub guarantees: Vec<PropertyGuarantee> [Defaulted],
         /// `N=3 R=1 W=2`, and `axis=value` for other axes.
-        pub name: String [Later],
-        pub runs: usize [Later],
+        pub name: String [Defaulted],
+        pub runs: usize [Defaulted],
         /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
         pub other_harms: Named<u64> [Sparse],
         /// The number of runs with each of those harms. Since format 14.
@@ -411,7 +411,7 @@ record! {
     /// The verdict on an expectation in one setting.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
-    pub struct ExpectationOfSweep {
+    pub struct SweepExpectation {
         pub text: String,
         pub setting: usize,
         pub value: Value,
@@ -421,13 +421,13 @@ record! {
         pub because: String,
         pub claim: Option<String>,
         /// The zero-based index of the expectation in the scenario.
-        pub expectation: usize [Later],
+        pub expectation: usize [Defaulted],
         /// The first seed that violated it. Since format 8.
         pub seed: Option<u64> [Sparse],
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        pub(crate) words: Option<expectation_words::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
@@ -466,11 +466,11 @@ pub(crate) fn schema() -> Json {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "dynamo-sim results",
         "anyOf": [{ "$ref": "#/$defs/manifest" }, { "$ref": "#/$defs/run" }, { "$ref": "#/$defs/sweep" }],
-        "$defs": { "manifest": ManifestFile::schema(), "run": SummaryOfRun::schema(), "sweep": SummaryOfSweep::schema() },
+        "$defs": { "manifest": ManifestFile::schema(), "run": SingleRunSummary::schema(), "sweep": SweepSummary::schema() },
     })
 }
 
-impl SummaryOfRun {
+impl SingleRunSummary {
     pub(crate) fn withdraw_violated_guarantees(&mut self) {
         let mut guarantees = std::mem::take(&mut self.guarantees);
         let notices = withdraw(&mut guarantees, &|property| {
@@ -482,20 +482,20 @@ impl SummaryOfRun {
     }
 
     /// Returns the count of a harm, if it occurred.
-    pub(crate) fn harm(&self, kind: CheckHarmKind) -> Option<u64> {
+    pub(crate) fn harm_count(&self, kind: CheckHarmKind) -> Option<u64> {
         Some(kind.events(&|metric| self.metric(metric))?.count).filter(|count| *count > 0)
     }
 
     /// Returns a whole-run metric, if it has a value.
     pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
-        self.metrics.get(&metric.column())?.number()
+        self.metrics.get(&metric.column())?.as_f64()
     }
 }
 
-impl SettingOfSweep {
+impl SettingSummary {
     /// Returns a label such as `N=3` or `N=3 per region`.
     pub(crate) fn n_label(&self) -> String {
-        format!("N={}", crate::campaign::copies_label(self.n, &self.per_region))
+        format!("N={}", crate::campaign::replica_count_label(self.n, &self.per_region))
     }
 
     /// Adds a run's `divergent_keys.end` to `keys_in_repair`, unless the run counts them as lasting.
@@ -513,8 +513,8 @@ impl SettingOfSweep {
     }
 
     /// Returns the kinds in `other_harms`, with their totals.
-    pub(crate) fn other_damage(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
-        CheckHarmKind::others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
+    pub(crate) fn other_harm_totals(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
+        CheckHarmKind::non_headline().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
     }
 
     /// Returns whether the configuration rules out a harm.
@@ -549,15 +549,19 @@ impl Summary {
 impl SkippedSetting {
     pub(crate) fn omission(&self) -> Omission {
         let values: Vec<_> = self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
-        Omission::new(&values.join(", "), &self.because, crate::campaign::verdicts::checklist::Excuse::Invalid)
+        Omission::new(
+            &values.join(", "),
+            &self.because,
+            crate::campaign::verdicts::checklist::OmissionKind::InvalidSetting,
+        )
     }
 }
 
-impl SummaryOfSweep {
+impl SweepSummary {
     /// Returns the first violating runs, whose commands are shown in output and reports. A sweep that seeks a
     /// recommendation expects violations, so one is enough.
     #[cfg(feature = "cli")]
-    pub(crate) fn runs_to_repeat(&self) -> impl Iterator<Item = &ViolatingRun> {
+    pub(crate) fn runs_to_replay(&self) -> impl Iterator<Item = &ViolatingRun> {
         self.violating_runs.iter().take(if self.answer.is_none() || self.is_answer_hidden { 3 } else { 1 })
     }
 
@@ -582,9 +586,9 @@ impl SummaryOfSweep {
     }
 
     /// Returns the summary for display, without `answer` if that is hidden.
-    pub(crate) fn as_shown(&self) -> Cow<'_, SummaryOfSweep> {
+    pub(crate) fn for_display(&self) -> Cow<'_, SweepSummary> {
         if self.is_answer_hidden {
-            Cow::Owned(SummaryOfSweep { answer: None, ..self.clone() })
+            Cow::Owned(SweepSummary { answer: None, ..self.clone() })
         } else {
             Cow::Borrowed(self)
         }
@@ -599,19 +603,19 @@ impl SummaryOfSweep {
 
     /// Returns whether any operation failed or never ended.
     pub(crate) fn has_failures(&self) -> bool {
-        self.harms.iter().any(|harm| harm.kind.in_catalogue() == CheckHarmKind::FailedOperations && harm.total > 0)
+        self.harms.iter().any(|harm| harm.kind.to_check_kind() == CheckHarmKind::FailedOperations && harm.total > 0)
     }
 
     /// Returns the total of a failure reason, loss cause or rarer harm across all runs, or `None` for 0.
     pub(crate) fn total(&self, metric: &Metric) -> Option<f64> {
-        self.totals.get(&metric.column())?.number()
+        self.totals.get(&metric.column())?.as_f64()
     }
     pub(crate) fn has_cases(&self) -> bool {
         self.axes.iter().any(|axis| axis.cases)
     }
 
     /// Returns the name of a setting.
-    pub(crate) fn name_of(&self, setting: usize) -> &str {
+    pub(crate) fn setting_name(&self, setting: usize) -> &str {
         self.settings.get(setting).map_or("", |setting| &setting.name)
     }
 
@@ -642,7 +646,7 @@ fn frontier_sentences(frontier: &Frontier) -> Vec<String> {
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Value {
     /// A count or a number of bytes.
-    Whole(i64),
+    Integer(i64),
     /// A number with at most six decimals.
     Decimal(f64),
     /// Too few samples, or a duration that never ended.
@@ -650,18 +654,18 @@ pub enum Value {
 }
 
 impl Value {
-    pub fn of(value: Option<f64>, unit: Unit) -> Value {
+    pub fn new(value: Option<f64>, unit: Unit) -> Value {
         let Some(value) = value.filter(|value| value.is_finite()) else { return Value::Unknown };
         let text = if unit == Unit::Risk { format!("{value:.5e}") } else { plain(value) };
         match text.parse() {
-            Ok(integer) if matches!(unit, Unit::Count | Unit::Bytes) => Value::Whole(integer),
+            Ok(integer) if matches!(unit, Unit::Count | Unit::Bytes) => Value::Integer(integer),
             _ => text.parse().map_or(Value::Unknown, Value::Decimal),
         }
     }
 
-    pub fn number(self) -> Option<f64> {
+    pub fn as_f64(self) -> Option<f64> {
         match self {
-            Value::Whole(integer) => Some(integer as f64),
+            Value::Integer(integer) => Some(integer as f64),
             Value::Decimal(decimal) => Some(decimal),
             Value::Unknown => None,
         }
@@ -669,7 +673,7 @@ impl Value {
 }
 
 /// Rounds a duration or fraction to the six decimals of result files.
-pub(super) fn with_six_decimals(value: f64) -> f64 {
+pub(super) fn round_to_six_decimals(value: f64) -> f64 {
     plain(value).parse().unwrap_or(value)
 }
 
@@ -678,15 +682,15 @@ impl Encoded for Value {
 
     fn encode(&self) -> Json {
         match self {
-            Value::Whole(integer) => json!(integer),
+            Value::Integer(integer) => json!(integer),
             Value::Decimal(decimal) => decimal.encode(),
             Value::Unknown => Json::Null,
         }
     }
 
-    fn decode(json: &Json) -> Result<Value, Mismatch> {
-        let number = json.as_i64().map(Value::Whole).or(json.as_f64().map(Value::Decimal));
-        number.or(json.is_null().then_some(Value::Unknown)).ok_or(Mismatch::of("a number"))
+    fn decode(json: &Json) -> Result<Value, SchemaMismatch> {
+        let number = json.as_i64().map(Value::Integer).or(json.as_f64().map(Value::Decimal));
+        number.or(json.is_null().then_some(Value::Unknown)).ok_or(SchemaMismatch::new("a number"))
     }
 
     fn schema() -> Json {
@@ -698,10 +702,10 @@ impl Encoded for Verdict {
     const HAS_NULL: bool = true;
 
     fn encode(&self) -> Json {
-        of_run::held(*self).encode()
+        of_run::verdict_to_bool(*self).encode()
     }
 
-    fn decode(json: &Json) -> Result<Verdict, Mismatch> {
+    fn decode(json: &Json) -> Result<Verdict, SchemaMismatch> {
         Ok(match Option::decode(json)? {
             Some(true) => Verdict::Held,
             Some(false) => Verdict::Broken,
@@ -727,5 +731,5 @@ const fn quorum_key(quorum: Quorum) -> &'static str {
     }
 }
 
-dynamo_sim_core::has_notices!(SummaryOfRun);
-dynamo_sim_core::has_notices!(SummaryOfSweep);
+dynamo_sim_core::has_notices!(SingleRunSummary);
+dynamo_sim_core::has_notices!(SweepSummary);

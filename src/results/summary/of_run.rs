@@ -5,19 +5,21 @@ use crate::campaign::verdicts::under_way;
 use crate::results::setup::Setup;
 use serde_json::Value as Json;
 
-use super::expectation_words::ExpectationWords;
-use super::{ExpectationOfRun, FaultOutcome, PropertyOutcome, StepOutcome, SummaryOfRun, Value, with_six_decimals};
+use super::expectation_words::ExpectationText;
+use super::{
+    FaultOutcome, PropertyOutcome, RunExpectation, SingleRunSummary, StepOutcome, Value, round_to_six_decimals,
+};
 use crate::campaign::aggregate::Record;
 use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::names::{group_names, step_name};
-use crate::campaign::runs::notices::recovery::is_cut_short;
+use crate::campaign::runs::notices::recovery::ended_during_recovery;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::series::FaultSpan;
 use crate::campaign::runs::unfinished::{self, unfinished_times};
 use crate::campaign::verdicts::expect;
 use crate::campaign::verdicts::expect::Inspection;
-use crate::campaign::verdicts::untested::Tested;
+use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::campaign::{Campaign, Status};
 use crate::check::expectation::Subject;
 use crate::check::{Finding, Judgement, Verdict};
@@ -55,17 +57,21 @@ pub struct RunDescription<'a> {
 
 /// Encodes a number for result files: an integer for counts and bytes, and a decimal otherwise.
 pub fn number(value: f64, unit: Unit) -> Json {
-    Value::of(Some(value), unit).encode()
+    Value::new(Some(value), unit).encode()
 }
 
 /// Returns the metrics of a scope that `filter` accepts.
-pub(in crate::results) fn metrics(measured: &Measured, scope: &Scope, filter: fn(&Metric) -> bool) -> Named<Value> {
+pub(in crate::results) fn scope_metrics(
+    measured: &Measured,
+    scope: &Scope,
+    filter: fn(&Metric) -> bool,
+) -> Named<Value> {
     let values = measured.values_where(scope, filter).into_iter();
-    values.map(|(metric, value)| (metric.column(), Value::of(value.number(), metric.unit()))).collect()
+    values.map(|(metric, value)| (metric.column(), Value::new(value.number(), metric.unit()))).collect()
 }
 
 /// Converts a verdict to its stored form, which is `null` if inconclusive.
-pub(crate) fn held(verdict: Verdict) -> Option<bool> {
+pub(crate) fn verdict_to_bool(verdict: Verdict) -> Option<bool> {
     match verdict {
         Verdict::Held => Some(true),
         Verdict::Broken => Some(false),
@@ -74,7 +80,7 @@ pub(crate) fn held(verdict: Verdict) -> Option<bool> {
 }
 
 /// Returns whether a metric describes the nodes as a group, and so has no value for a single node.
-fn is_of_nodes_together(metric: &Metric) -> bool {
+fn is_cluster_wide_metric(metric: &Metric) -> bool {
     matches!(
         metric,
         Metric::Efficiency(_)
@@ -93,54 +99,54 @@ fn is_of_nodes_together(metric: &Metric) -> bool {
     )
 }
 
-fn is_of_a_client(metric: &Metric) -> bool {
+fn is_client_metric(metric: &Metric) -> bool {
     let is_global = matches!(metric, Metric::RoutingExtraHops | Metric::RoutingMisrouted | Metric::RoutingRedirects);
     metric.narrowing() == Narrowing::Client && !is_global
 }
 
-fn is_of_a_node(metric: &Metric) -> bool {
-    metric.narrowing() == Narrowing::Node && !is_of_nodes_together(metric)
+fn is_node_metric(metric: &Metric) -> bool {
+    metric.narrowing() == Narrowing::Node && !is_cluster_wide_metric(metric)
 }
 
 /// Builds the complete summary of one run of a campaign.
 ///
 /// # Panics
 /// Panics if the run did not keep its measurements.
-pub(crate) fn of_campaign(
+pub(crate) fn build_summary(
     campaign: &Campaign,
     notices: &[String],
     config: &RunConfig,
     run: &RunResult,
     judgements: &[Judgement],
-) -> SummaryOfRun {
+) -> SingleRunSummary {
     let Campaign { loaded, expectations, .. } = campaign;
     let setting = &loaded.settings[run.setting as usize];
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
     let description =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
-    let opportunities = Tested { expectations, of_setting: &|_| run.opportunities() };
-    let base_summary = of_run(&description, config, run);
-    let with_subject = |judgement: &Judgement| ExpectationOfRun {
+    let opportunities = OpportunityCheck { expectations, opportunities: &|_| run.opportunities() };
+    let base_summary = build_base_summary(&description, config, run);
+    let with_subject = |judgement: &Judgement| RunExpectation {
         subject: expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
-        words: expectation_words(judgement, campaign, &base_summary),
+        words: expectation_text(judgement, campaign, &base_summary),
         decision: Some(opportunities.decision(judgement)),
-        ..expectation(judgement)
+        ..summarize_expectation(judgement)
     };
-    let mut summary = SummaryOfRun {
+    let mut summary = SingleRunSummary {
         expect: judgements.iter().filter(|judgement| judgement.setting == run.setting).map(with_subject).collect(),
         notices: Vec::new(),
-        columns: match loaded.shown.columns[..] {
+        columns: match loaded.show_config.columns[..] {
             [] => Vec::new(),
-            _ => asked::of_run(loaded, &Record::of(config, run)),
+            _ => asked::run_columns(loaded, &Record::from_run(config, run)),
         },
-        figures: loaded.shown.figures.clone(),
-        styles: loaded.shown.styles.clone(),
-        has_show: loaded.shown.is_declared(),
+        figures: loaded.show_config.figures.clone(),
+        styles: loaded.show_config.styles.clone(),
+        has_show: loaded.show_config.is_declared(),
         tail: super::tail_bands::summarize_run(loaded, run),
         guarantees: guarantees(&setting.spec),
         about: loaded.about.clone(),
-        origins: origins(&setting.spec),
+        origins: value_origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
         assumes_one_worker: loaded.assumes_one_worker,
         setup: Some(Setup::new(loaded, &[&setting.spec], &[run.seed])),
@@ -152,7 +158,7 @@ pub(crate) fn of_campaign(
         summary.status = checklist.status(summary.status);
         summary.left_out = checklist.omissions;
     }
-    let summaries = RunSummaries::collect(&campaign.checks, [run.kept()]);
+    let summaries = RunSummaries::from_runs(&campaign.checks, [run.summary()]);
     let bound_notices = under_way::notices(loaded, expectations, &summaries, judgements);
     summary.add_notices([loaded.typed(notices), run.end.typed_notices(), bound_notices].concat());
     summary.withdraw_violated_guarantees();
@@ -160,17 +166,17 @@ pub(crate) fn of_campaign(
 }
 
 /// Formats an expectation. For a duration that never ended, a single run can report the elapsed time.
-fn expectation_words(judgement: &Judgement, campaign: &Campaign, run: &SummaryOfRun) -> Option<ExpectationWords> {
-    let mut text = ExpectationWords::from_judgement(judgement, campaign)?;
+fn expectation_text(judgement: &Judgement, campaign: &Campaign, run: &SingleRunSummary) -> Option<ExpectationText> {
+    let mut text = ExpectationText::from_judgement(judgement, campaign)?;
     if let Subject::Metric { query, versus: None, .. } = &campaign.expectations[judgement.expectation as usize].subject
         && let Some(time) = unfinished::find(&run.unfinished_times, query)
     {
-        text.measured = time.words();
+        text.measured = time.label();
     }
     Some(text)
 }
 
-pub(in crate::results) fn origins(spec: &Spec) -> Named<String> {
+pub(in crate::results) fn value_origins(spec: &Spec) -> Named<String> {
     let origin_name = |origin| Decode::encode(origin).as_str().unwrap_or_default().to_string();
     spec.origins.iter().map(|(path, origin)| (path.to_string(), origin_name(origin))).collect()
 }
@@ -180,43 +186,47 @@ pub(in crate::results) fn assumed_delays(spec: &Spec) -> Vec<String> {
 }
 
 /// Builds a run's summary with the status from its verdicts. Fields that need the scenario are left empty.
-pub(crate) fn of_run(description: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
+pub(crate) fn build_base_summary(
+    description: &RunDescription<'_>,
+    config: &RunConfig,
+    run: &RunResult,
+) -> SingleRunSummary {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
     let whole_run = Scope::default();
     let windows = config.windows.iter().enumerate().skip(1).filter(|(index, _)| measured.was_open(*index as u32));
     let windows = windows.map(|(index, window)| {
         let scope = Scope { window: index as u32, ..Scope::default() };
-        (window.name.clone(), metrics(measured, &scope, |metric| !metric.is_of_the_whole_run()))
+        (window.name.clone(), scope_metrics(measured, &scope, |metric| !metric.is_of_the_whole_run()))
     });
     let clients = group_names(config).enumerate().map(|(index, name)| {
         let scope = Scope { client: Some(GroupId(index as u16)), ..Scope::default() };
-        (name.into(), metrics(measured, &scope, is_of_a_client))
+        (name.into(), scope_metrics(measured, &scope, is_client_metric))
     });
     let nodes = config.node_names.iter().enumerate().map(|(index, name)| {
         let scope = Scope { nodes: Some(vec![NodeId(index as u32)]), ..Scope::default() };
-        (name.clone(), metrics(measured, &scope, is_of_a_node))
+        (name.clone(), scope_metrics(measured, &scope, is_node_metric))
     });
     let judgements = || description.judgements.iter().filter(|judgement| judgement.setting == run.setting);
     let recoveries = if config.awaits_recovery() { &measured.end().recoveries[..] } else { &[] };
-    let table = sources::run_table(config, measured);
-    SummaryOfRun {
+    let table = sources::build_run_table(config, measured);
+    SingleRunSummary {
         format: 1,
         scenario: description.scenario.into(),
         seed: run.seed,
         digest: format!("{:032x}", run.end.digest),
-        status: Status::of(judgements(), run.has_broken_step()),
-        virtual_ms: with_six_decimals(run.end.ended_at.as_ms()),
+        status: Status::from_judgements(judgements(), run.has_violated_step()),
+        virtual_ms: round_to_six_decimals(run.end.ended_at.as_ms()),
         setting: Named(description.setting.to_vec()),
-        metrics: metrics(measured, &whole_run, |_| true),
+        metrics: scope_metrics(measured, &whole_run, |_| true),
         windows: windows.collect(),
         clients: clients.collect(),
         nodes: nodes.collect(),
         samples: Named(measured.samples(&whole_run)),
-        faults: run.end.faults.iter().map(|span| fault(config, span, measured, recoveries)).collect(),
-        steps: run.end.steps.iter().map(|result| step(config, result)).collect(),
-        expect: judgements().map(expectation).collect(),
+        faults: run.end.faults.iter().map(|span| summarize_fault(config, span, measured, recoveries)).collect(),
+        steps: run.end.steps.iter().map(|result| summarize_step(config, result)).collect(),
+        expect: judgements().map(summarize_expectation).collect(),
         left_out: Vec::new(),
-        properties: description.properties.iter().map(property).collect(),
+        properties: description.properties.iter().map(summarize_property).collect(),
         notices: [description.notices, &run.end.notices].concat(),
         notice_kinds: run.end.notice_kinds.clone(),
         guarantees: Vec::new(),
@@ -231,19 +241,24 @@ pub(crate) fn of_run(description: &RunDescription<'_>, config: &RunConfig, run: 
         has_show: false,
         tail: None,
         setup: None,
-        outcomes: sources::as_stored(table),
+        outcomes: sources::filter_for_storage(table),
         unfinished_times: unfinished_times(config, run, measured),
         replicas: measured.sync_status().map(Into::into),
-        script: super::script::of_run(config, &run.end),
+        script: super::script::run_transcript(config, &run.end),
         shaded: if config.series.is_empty() && measured.end().moves.is_empty() {
             Vec::new()
         } else {
-            FaultSpan::all(config, measured)
+            FaultSpan::collect_from_run(config, measured)
         },
     }
 }
 
-fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoveries: &[RecoveryResult]) -> FaultOutcome {
+fn summarize_fault(
+    config: &RunConfig,
+    fault: &FaultResult,
+    measured: &Measured,
+    recoveries: &[RecoveryResult],
+) -> FaultOutcome {
     // Use a binary search: recoveries are sorted by start time, and there may be a million.
     let first = recoveries.partition_point(|recovery| Some(recovery.from) < fault.to);
     let mut starting_at_end = recoveries[first..].iter().take_while(|recovery| Some(recovery.from) == fault.to);
@@ -254,9 +269,9 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
     };
     FaultOutcome {
         step: step_name(config, fault.step),
-        kind: config.steps.get(fault.step as usize).map_or("fault", |step| kind(&step.action)).into(),
-        from_ms: with_six_decimals(fault.from.as_ms()),
-        to_ms: fault.to.map(|to| with_six_decimals(to.as_ms())),
+        kind: config.steps.get(fault.step as usize).map_or("fault", |step| action_name(&step.action)).into(),
+        from_ms: round_to_six_decimals(fault.from.as_ms()),
+        to_ms: fault.to.map(|to| round_to_six_decimals(to.as_ms())),
         hits: fault.hits,
         holds_messages: config.network.connections.is_some()
             && config
@@ -268,11 +283,11 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
             _ => false,
         }),
         failures: Some(measured.failures_during(fault) * measured.sample()),
-        recovery_ms: measured.recovery_from(fault).map(|duration| Value::of(duration.number(), Unit::Ms)),
-        sync_ms: measured.sync_time_after(fault).map(|duration| Value::of(duration.number(), Unit::Ms)),
-        cut_short: is_cut_short(config, measured, fault),
+        recovery_ms: measured.recovery_from(fault).map(|duration| Value::new(duration.number(), Unit::Ms)),
+        sync_ms: measured.sync_time_after(fault).map(|duration| Value::new(duration.number(), Unit::Ms)),
+        cut_short: ended_during_recovery(config, measured, fault),
         recovered_ms: recovery
-            .map(|recovery| Value::of(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),
+            .map(|recovery| Value::new(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),
         nodes: nodes.iter().map(|node| config.node_names[node.index()].clone()).collect(),
         failures_begun_before: measured.failures_begun_before(fault) * measured.sample(),
         in_warmup: fault.from < config.warmup,
@@ -280,7 +295,7 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
 }
 
 /// Returns the name of an action in result files.
-fn kind(action: &Action) -> &'static str {
+fn action_name(action: &Action) -> &'static str {
     match action {
         Action::Operation(_) => "operation",
         Action::Inspect(_) => "inspect",
@@ -294,7 +309,7 @@ fn kind(action: &Action) -> &'static str {
     }
 }
 
-fn step(config: &RunConfig, step: &StepResult) -> StepOutcome {
+fn summarize_step(config: &RunConfig, step: &StepResult) -> StepOutcome {
     let is_read = matches!(
         config.steps.get(step.step as usize).map(|step| &step.action),
         Some(Action::Operation(operation)) if operation.kind == ScriptedKind::Get
@@ -303,7 +318,7 @@ fn step(config: &RunConfig, step: &StepResult) -> StepOutcome {
         step: step_name(config, step.step),
         outcome: step.outcome.map(|outcome| outcome.word().into()),
         values: (is_read || !step.values.is_empty()).then(|| step.values.clone()),
-        latency_ms: step.latency.map(|latency| with_six_decimals(latency.as_ms())),
+        latency_ms: step.latency.map(|latency| round_to_six_decimals(latency.as_ms())),
         coordinator: step.coordinator.and_then(|node| config.node_names.get(node.index()).cloned()),
         stale: step.stale,
         held: step.broken.as_ref().map(Vec::is_empty),
@@ -312,10 +327,10 @@ fn step(config: &RunConfig, step: &StepResult) -> StepOutcome {
     }
 }
 
-fn expectation(judgement: &Judgement) -> ExpectationOfRun {
-    ExpectationOfRun {
+fn summarize_expectation(judgement: &Judgement) -> RunExpectation {
+    RunExpectation {
         text: judgement.text.clone(),
-        value: judgement.value.map(|value| Value::of(Some(value), judgement.unit)),
+        value: judgement.value.map(|value| Value::new(Some(value), judgement.unit)),
         unit: judgement.value.map(|_| judgement.unit),
         held: judgement.verdict,
         decision: None,
@@ -327,7 +342,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
     }
 }
 
-fn property(inspection: &Inspection) -> PropertyOutcome {
+fn summarize_property(inspection: &Inspection) -> PropertyOutcome {
     let (violations, detail) = match &inspection.finding {
         Finding::Held => (Some(0), None),
         Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),

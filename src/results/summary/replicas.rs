@@ -1,6 +1,6 @@
 //! The stored form of [`SyncStatus`].
 
-use super::with_six_decimals;
+use super::round_to_six_decimals;
 use crate::encoding::{keyed, record};
 pub(crate) use crate::measure::sync::SyncState;
 use crate::measure::sync::SyncStatus;
@@ -22,7 +22,7 @@ record! {
 
 impl From<SyncStatus> for ReplicaStatus {
     fn from(status: SyncStatus) -> ReplicaStatus {
-        let elapsed_ms = with_six_decimals(status.elapsed.as_ms());
+        let elapsed_ms = round_to_six_decimals(status.elapsed.as_ms());
         ReplicaStatus { state: status.state, elapsed_ms, keys_behind: status.keys_behind }
     }
 }

@@ -1,6 +1,6 @@
 //! Builds the transcript of a short script, which lists each step with its result.
 
-use super::with_six_decimals;
+use super::round_to_six_decimals;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
@@ -16,8 +16,8 @@ use dynamo_sim_data::narration::formatting::format_outcome;
 use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
 
 /// A sweep stores its scripts if it has at most this many settings, each with one run of at most `MAX_EVENTS` events.
-const SETTINGS_MAX: usize = 4;
-const EVENTS_MAX: f64 = 100_000.0;
+const MAX_SETTINGS: usize = 4;
+const MAX_EVENTS: f64 = 100_000.0;
 
 record! {
     /// A step of a short script.
@@ -35,7 +35,7 @@ record! {
     }
 }
 
-pub(super) fn of_run(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
+pub(super) fn run_transcript(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
     end.transcript.iter().map(|entry| script_line(config, end, entry)).collect()
 }
 
@@ -46,7 +46,7 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
     let inspection = if observed.is_empty() { "no copy".into() } else { observed.clone() };
     let (action, result) = match &config.steps[*step as usize].action {
         Action::Operation(operation) => {
-            (request(names, operation, step_result), response(operation, step_result, observed))
+            (format_request(names, operation, step_result), format_response(operation, step_result, observed))
         }
         Action::Inspect(Inspect::Key(key)) => (format!("inspect {}", names.key(*key)), inspection),
         Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), inspection),
@@ -58,7 +58,7 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
     };
     ScriptLine {
         step: names.step(*step),
-        at_ms: with_six_decimals(started_at.as_ms()),
+        at_ms: round_to_six_decimals(started_at.as_ms()),
         action,
         result: escape_control_chars(&result).into(),
         held: step_result.and_then(|result| result.broken.as_ref()).map(Vec::is_empty),
@@ -67,20 +67,24 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
 
 /// Returns the transcript of a setting's script. It would dominate a small run's journal line, so it is not stored and
 /// the run is repeated. Empty if the repeated run has a different digest, as with another build.
-pub(in crate::results) fn of_setting(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Vec<ScriptLine> {
+pub(in crate::results) fn setting_transcript(
+    campaign: &Campaign,
+    aggregate: &Aggregate,
+    setting: usize,
+) -> Vec<ScriptLine> {
     let settings = &campaign.loaded.settings;
-    let is_small = settings.len() <= SETTINGS_MAX && aggregate.count() == settings.len();
+    let is_small = settings.len() <= MAX_SETTINGS && aggregate.count() == settings.len();
     if !is_small || settings[setting].spec.script.is_empty() {
         return Vec::new();
     }
-    repeated_lines(campaign, aggregate, setting).unwrap_or_default()
+    rerun_for_transcript(campaign, aggregate, setting).unwrap_or_default()
 }
 
 /// Repeats a setting's only run to get its transcript, if that is cheap and reproduces the run.
-fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Option<Vec<ScriptLine>> {
-    let run = aggregate.runs_of(setting as u32).next()?;
+fn rerun_for_transcript(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Option<Vec<ScriptLine>> {
+    let run = aggregate.setting_runs(setting as u32).next()?;
     let events = aggregate.whole_row(run).ok()?.number(&Metric::RunEvents)?;
-    if events > EVENTS_MAX {
+    if events > MAX_EVENTS {
         return None;
     }
     let (config, _) = campaign.config(setting, run.seed).ok()?;
@@ -88,11 +92,11 @@ fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) ->
         return None;
     }
     let end = crate::cluster::run(&config, &mut []);
-    (end.digest == run.digest).then(|| of_run(&config, &end))
+    (end.digest == run.digest).then(|| run_transcript(&config, &end))
 }
 
 /// Formats a request, such as `ann: put K = v1 via A`.
-fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&StepResult>) -> String {
+fn format_request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&StepResult>) -> String {
     let text = |index: &u32| quote_if_needed(&names.config.texts[*index as usize]);
     let signed =
         |sign: char, items: &[u32]| String::from_iter(items.iter().map(|item| format!(" {sign}{}", text(item))));
@@ -111,7 +115,7 @@ fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&St
 }
 
 /// Formats a response, such as `v0 {A: 1} in 2 ms, stale`.
-fn response(operation: &ScriptedOp, result: Option<&StepResult>, observed: &str) -> String {
+fn format_response(operation: &ScriptedOp, result: Option<&StepResult>, observed: &str) -> String {
     let Some(StepResult { outcome: Some(outcome), latency, stale, .. }) = result else { return "no response".into() };
     let description = match (outcome, &operation.kind) {
         (Outcome::Ok, ScriptedKind::Get) if observed.is_empty() => "not found".into(),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::round_to_six_decimals;
 use super::tail::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
-use super::with_six_decimals;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::verdicts::sampled::is_sample;
+use crate::campaign::verdicts::sampled::is_sampled;
 use crate::measure::metrics::OpClass;
 use crate::measure::tail::{OperationSums, TailSums};
 use crate::scenario::name_table::NameTable;
@@ -27,20 +27,20 @@ pub(in crate::results) fn summarize_sweep(loaded: &Loaded, aggregate: &Aggregate
     let mut summary = empty_summary(loaded)?;
     for setting in &loaded.settings {
         let Some(distributions) = aggregate.distributions(setting.number) else { continue };
-        let runs = aggregate.runs_of(setting.number).filter(|run| run.failed.is_none()).count();
+        let runs = aggregate.setting_runs(setting.number).filter(|run| run.failed.is_none()).count();
         add_setting(&mut summary, setting, &distributions.tail, runs as u64);
     }
     Some(summary)
 }
 
 fn empty_summary(loaded: &Loaded) -> Option<TailSummary> {
-    let shown = &loaded.shown;
+    let shown = &loaded.show_config;
     shown.records_tail.then(|| TailSummary { shown_windows: shown.tail_windows.clone(), ..TailSummary::default() })
 }
 
 fn add_setting(summary: &mut TailSummary, setting: &Setting, sums: &TailSums, runs: u64) {
     let index = setting.number as usize;
-    if is_sample(&setting.spec) {
+    if is_sampled(&setting.spec) {
         return summary.sampled_settings.push(index);
     }
     if sums.runs != runs {
@@ -61,21 +61,21 @@ fn add_setting(summary: &mut TailSummary, setting: &Setting, sums: &TailSums, ru
                 operation: class.as_str().into(),
                 succeeded: selected.succeeded(),
                 failed: selected.failed,
-                bands: BANDS.iter().filter_map(|&one_in| band(&selected, one_in, &node_names)).collect(),
+                bands: BANDS.iter().filter_map(|&one_in| build_band(&selected, one_in, &node_names)).collect(),
             });
         }
     }
 }
 
-fn band(sums: &OperationSums, one_in: u64, node_names: &[&str]) -> Option<LatencyBand> {
+fn build_band(sums: &OperationSums, one_in: u64, node_names: &[&str]) -> Option<LatencyBand> {
     let band = sums.slowest_band(one_in)?;
-    let mean_ms = |time_ns: u128| with_six_decimals(time_ns as f64 / band.operations as f64 / 1e6);
+    let mean_ms = |time_ns: u128| round_to_six_decimals(time_ns as f64 / band.operations as f64 / 1e6);
     let components = band.components.iter().map(|total| ComponentTime {
         component: total.component,
         mean_ms: mean_ms(total.time_ns),
         largest_in: total.dominant_count,
         node: total.top_node.and_then(|(node, _)| node_names.get(node.index())).map(ToString::to_string),
-        node_fraction: total.top_node.map(|(_, time_ns)| with_six_decimals(time_ns as f64 / total.time_ns as f64)),
+        node_fraction: total.top_node.map(|(_, time_ns)| round_to_six_decimals(time_ns as f64 / total.time_ns as f64)),
     });
     Some(LatencyBand {
         slowest: 1.0 / one_in as f64,

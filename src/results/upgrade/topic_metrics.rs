@@ -2,19 +2,19 @@
 
 use crate::measure::Metric;
 use crate::measure::metrics::{HintCount, HintTotal, Topic};
-use crate::results::summary::{SummaryOfRun, Value};
+use crate::results::summary::{SingleRunSummary, Value};
 
-pub(super) fn add(run: &mut SummaryOfRun) {
+pub(super) fn add_topic_metrics(run: &mut SingleRunSummary) {
     for metric in Topic::ALL.iter().flat_map(|topic| topic.metrics()) {
-        if let Some(number) = derive(run, &metric) {
-            run.metrics.0.push((metric.column(), Value::of(Some(number), metric.unit())));
+        if let Some(number) = derive_metric(run, &metric) {
+            run.metrics.0.push((metric.column(), Value::new(Some(number), metric.unit())));
         }
     }
 }
 
 /// Returns `None` for a metric that such runs store themselves, or lack the data for.
-fn derive(run: &SummaryOfRun, metric: &Metric) -> Option<f64> {
-    let in_window = |window: &str, metric: &Metric| run.windows.get(window)?.get(&metric.column())?.number();
+fn derive_metric(run: &SingleRunSummary, metric: &Metric) -> Option<f64> {
+    let in_window = |window: &str, metric: &Metric| run.windows.get(window)?.get(&metric.column())?.as_f64();
     if let Some(count) = metric.summed_count() {
         if *metric == Metric::HintsTotal(HintTotal::PastWindow) {
             // Runs store this count even if hints are off.

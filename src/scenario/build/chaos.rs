@@ -15,38 +15,38 @@ use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::{self as from, DistSpec};
 
 /// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
-const SKEWED_CLIENTS: u64 = 1 << 32;
+const SKEWED_CLIENTS_STREAM: u64 = 1 << 32;
 
 /// Returns whether `chaos.down_at_once` suppresses a fault for any of `seeds`.
 pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
     seeds.iter().any(|seed| {
         let mut builder = Builder::new(spec, *seed, files);
         // The largest N, which limits the leaves, may be that of a client group.
-        builder.place_keys();
-        builder.set_cluster_profile();
-        builder.groups();
-        let config = spec.chaos.as_ref().and_then(|chaos| builder.chaos_config(chaos));
-        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|faults| faults.skipped > 0)
+        builder.register_keys();
+        builder.register_cluster_quorums();
+        builder.build_groups();
+        let config = spec.chaos.as_ref().and_then(|chaos| builder.build_chaos_config(chaos));
+        config.and_then(|config| builder.sample_faults(&config)).is_some_and(|faults| faults.skipped > 0)
     })
 }
 
 impl Builder<'_> {
     /// Samples the faults of the run. Returns `None` if there would be too many.
-    fn draw_faults(&mut self, config: &to::ChaosConfig) -> Option<to::DrawnFaults> {
-        let members = self.members();
+    fn sample_faults(&mut self, config: &to::ChaosConfig) -> Option<to::DrawnFaults> {
+        let members = self.initial_members();
         let spares =
             (0..self.name_table.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
-        let nodes = Candidates { members, spares, seeds: self.seeds(), n };
+        let nodes = Candidates { members, spares, seeds: self.seed_nodes(), n };
         to::draw_with_skip_count(config, self.seed, &nodes)
     }
 
     /// Builds the chaos steps for this seed.
-    pub(super) fn chaos(&mut self) -> Vec<Step> {
+    pub(super) fn build_chaos_steps(&mut self) -> Vec<Step> {
         let Some(chaos) = &self.spec.chaos else { return Vec::new() };
-        let Some(config) = self.chaos_config(chaos) else { return Vec::new() };
-        let Some(mut faults) = self.draw_faults(&config) else {
-            self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
+        let Some(config) = self.build_chaos_config(chaos) else { return Vec::new() };
+        let Some(mut faults) = self.sample_faults(&config) else {
+            self.record_error("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };
         if faults.skipped > 0 {
@@ -76,7 +76,7 @@ impl Builder<'_> {
                 .chain(self.name_table.scripted.iter().map(|_| true));
             groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(index, _)| GroupId(index as u16)));
         }
-        let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS);
+        let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS_STREAM);
         if !groups.is_empty() {
             for step in steps.iter_mut() {
                 let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };
@@ -89,8 +89,8 @@ impl Builder<'_> {
     }
 
     /// Builds the chaos configuration, or returns `None` if the section has errors.
-    fn chaos_config(&mut self, chaos: &from::Chaos) -> Option<to::ChaosConfig> {
-        let errors_before = self.wrong.len();
+    fn build_chaos_config(&mut self, chaos: &from::Chaos) -> Option<to::ChaosConfig> {
+        let errors_before = self.errors.len();
         let from = chaos.from.unwrap_or(self.spec.warmup);
         let to = chaos.to.or(self.spec.duration).unwrap_or(from);
         let config = to::ChaosConfig {
@@ -99,7 +99,7 @@ impl Builder<'_> {
             present: chaos.present.0,
             down_at_once: chaos.down_at_once,
             crash: chaos.crash.as_on().map(|crash| to::Crash {
-                occurs: self.occurs("crash", &crash.every, Some(&crash.for_), &crash.among),
+                occurs: self.build_occurrence("crash", &crash.every, Some(&crash.for_), &crash.among),
                 announced: crash.announced.0,
                 disk: vec![
                     (DiskFate::Kept, crash.disk.kept),
@@ -107,14 +107,17 @@ impl Builder<'_> {
                     (DiskFate::Lost, crash.disk.lost),
                 ],
             }),
-            pause: chaos.pause.as_on().map(|pause| self.occurs("pause", &pause.every, Some(&pause.for_), &pause.among)),
+            pause: chaos
+                .pause
+                .as_on()
+                .map(|pause| self.build_occurrence("pause", &pause.every, Some(&pause.for_), &pause.among)),
             slow: chaos.slow.as_on().map(|slow| to::Slow {
-                occurs: self.occurs("slow", &slow.every, Some(&slow.for_), &slow.among),
+                occurs: self.build_occurrence("slow", &slow.every, Some(&slow.for_), &slow.among),
                 storage: slow.storage,
                 network: slow.network,
             }),
             cut: chaos.cut.as_on().map(|cut| to::Cut {
-                occurs: self.occurs("cut", &cut.every, Some(&cut.for_), &cut.among),
+                occurs: self.build_occurrence("cut", &cut.every, Some(&cut.for_), &cut.among),
                 shapes: vec![
                     (to::Shape::Halves, cut.shapes.halves),
                     (to::Shape::Isolate, cut.shapes.isolate),
@@ -124,48 +127,51 @@ impl Builder<'_> {
                 ],
             }),
             link: chaos.link.as_on().map(|link| to::Link {
-                occurs: self.occurs("link", &link.every, Some(&link.for_), &link.among),
+                occurs: self.build_occurrence("link", &link.every, Some(&link.for_), &link.among),
                 degrade: Degrade {
                     loss: link.loss.0,
                     duplicate: link.duplicate.0,
                     slower: link.slower.unwrap_or(1.0),
-                    extra: link.extra.as_ref().map_or(Dist::Constant(0), |extra| self.dist("chaos.link.extra", extra)),
+                    extra: link
+                        .extra
+                        .as_ref()
+                        .map_or(Dist::Constant(0), |extra| self.build_dist("chaos.link.extra", extra)),
                 },
             }),
             skew: chaos.skew.as_on().map(|skew| to::Skew {
-                occurs: self.occurs("skew", &skew.every, Some(&skew.for_), &skew.among),
-                by: self.dist("chaos.skew.by", &skew.by),
+                occurs: self.build_occurrence("skew", &skew.every, Some(&skew.for_), &skew.among),
+                by: self.build_dist("chaos.skew.by", &skew.by),
             }),
             wipe: chaos.wipe.as_on().map(|wipe| to::Wipe {
-                occurs: self.occurs("wipe", &wipe.every, None, &wipe.among),
+                occurs: self.build_occurrence("wipe", &wipe.every, None, &wipe.among),
                 fraction: wipe.fraction.0,
             }),
-            join: chaos.join.as_on().map(|join| self.occurs("join", &join.every, None, &join.among)),
-            leave: chaos.leave.as_on().map(|leave| self.occurs("leave", &leave.every, None, &leave.among)),
+            join: chaos.join.as_on().map(|join| self.build_occurrence("join", &join.every, None, &join.among)),
+            leave: chaos.leave.as_on().map(|leave| self.build_occurrence("leave", &leave.every, None, &leave.among)),
         };
-        (self.wrong.len() == errors_before).then_some(config)
+        (self.errors.len() == errors_before).then_some(config)
     }
 
-    fn occurs(
+    fn build_occurrence(
         &mut self,
         class: &str,
         every: &DistSpec<Span>,
         duration: Option<&DistSpec<Span>>,
         among: &Selector,
     ) -> Occurrence {
-        let every = self.dist(&format!("chaos.{class}.every"), every);
+        let every = self.build_dist(&format!("chaos.{class}.every"), every);
         if every.mean() < 1.0 && every.compile().is_zero() {
-            self.fail(&format!("chaos.{class}.every"), "must be greater than 0");
+            self.record_error(&format!("chaos.{class}.every"), "must be greater than 0");
         }
         // With "all", each fault class picks its own eligible nodes: a spare, for example, has no data to lose.
         let (among, clients) = match among.0[..] {
             [Select::All] => (None, Vec::new()),
             // A skew is always sampled for some node, even if it will be applied only to clients.
             _ if class == "skew" && among.0.iter().all(|term| matches!(term, Select::Client(_) | Select::Clients)) => {
-                (None, self.selected("chaos.skew.among", among).1)
+                (None, self.resolve_selector("chaos.skew.among", among).1)
             }
             _ => {
-                let (nodes, clients) = self.nodes_and_clients(&format!("chaos.{class}.among"), among);
+                let (nodes, clients) = self.resolve_nodes_and_clients(&format!("chaos.{class}.among"), among);
                 (Some(nodes), clients)
             }
         };
@@ -173,7 +179,7 @@ impl Builder<'_> {
             every,
             lasts: duration.map_or_else(
                 || Occurrence::default().lasts,
-                |duration| self.dist(&format!("chaos.{class}.for"), duration),
+                |duration| self.build_dist(&format!("chaos.{class}.for"), duration),
             ),
             among,
             clients,

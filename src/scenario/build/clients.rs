@@ -4,22 +4,22 @@ use super::Builder;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::scenario::files::TimedTrace;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::spec as from;
 use crate::workload::config as to;
 
 impl Builder<'_> {
     /// Builds all client groups, in file order.
-    pub(super) fn groups(&mut self) -> Vec<to::GroupConfig> {
+    pub(super) fn build_groups(&mut self) -> Vec<to::GroupConfig> {
         let spec = self.spec;
-        spec.clients.iter().enumerate().map(|(index, group)| self.group(index, group)).collect()
+        spec.clients.iter().enumerate().map(|(index, group)| self.build_group(index, group)).collect()
     }
 
-    fn group(&mut self, index: usize, group: &from::ClientGroup) -> to::GroupConfig {
+    fn build_group(&mut self, index: usize, group: &from::ClientGroup) -> to::GroupConfig {
         let path = format!("clients.{}", group.name);
         let stop = group.stop.or(self.spec.duration).map_or(SimTime::MAX, |stop| SimTime(stop.0));
-        let arrival = self.arrival(&path, group);
-        let weakest = self.weakest(group);
+        let arrival = self.build_arrival(&path, group);
+        let weakest = self.weakest_quorums(group);
         to::GroupConfig {
             name: group.name.to_string(),
             sessions: group.count,
@@ -28,22 +28,22 @@ impl Builder<'_> {
             // A group does not outlive the run.
             stop: stop.min(self.spec.duration.map_or(SimTime::MAX, |duration| SimTime(duration.0))),
             operations: group.operations.0,
-            keys: self.key_choice(&arrival, group),
+            keys: self.build_key_choice(&arrival, group),
             arrival,
             first_key: self.first_key(group),
             preload: group.preload,
-            mix: mix(&group.mix),
-            read_after: self.dist(&format!("{path}.read_after"), &group.read_after),
+            mix: operation_weights(&group.mix),
+            read_after: self.build_dist(&format!("{path}.read_after"), &group.read_after),
             data: group.data,
-            merge: self.plugin(&self.files.policies.merges, group.merge_policy.as_ref()),
-            value_size: self.dist(&format!("{path}.value_size"), &group.value_size),
+            merge: self.resolve_plugin(&self.files.policies.merges, group.merge_policy.as_ref()),
+            value_size: self.build_dist(&format!("{path}.value_size"), &group.value_size),
             context: group.context,
-            routing: self.routing(&path, &group.routing),
-            profile: self.profile(&path, weakest),
-            levels: self.levels(&path, group, weakest),
+            routing: self.build_routing(&path, &group.routing),
+            profile: self.register_quorums(&path, weakest),
+            levels: self.build_level_policy(&path, group, weakest),
             timeout: group.timeout.0,
-            retries: u32::from(self.byte(&path, "retries", group.retries)),
-            driver: driver(group),
+            retries: u32::from(self.checked_u8(&path, "retries", group.retries)),
+            driver: build_driver(group),
             one_at_a_time: group.one_at_a_time,
             trace_overlaps: group.trace_overlaps == Some(true),
             fan_out: group.fan_out,
@@ -51,39 +51,43 @@ impl Builder<'_> {
     }
 
     /// Returns the group's quorum settings whose R and W require the fewest responses.
-    fn weakest(&self, group: &from::ClientGroup) -> QuorumOverride {
-        let replicas = Replicas::of(self.spec, &self.name_table);
-        let counts = |quorums: &QuorumOverride| replicas.answers(*quorums).map(|responses| responses.count);
-        QuorumOverride::all_of_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
+    fn weakest_quorums(&self, group: &from::ClientGroup) -> QuorumOverride {
+        let replicas = ReplicationFactors::new(self.spec, &self.name_table);
+        let counts = |quorums: &QuorumOverride| replicas.required_responses(*quorums).map(|responses| responses.count);
+        QuorumOverride::all_from_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
     }
 
-    fn levels(
+    fn build_level_policy(
         &mut self,
         path: &str,
         group: &from::ClientGroup,
         weakest: QuorumOverride,
     ) -> Option<to::LevelPolicyConfig> {
-        let policy = self.plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
-        let per_level = QuorumOverride::listed(group);
+        let policy = self.resolve_plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
+        let per_level = QuorumOverride::per_level(group);
         let replication = &self.spec.cluster.replication;
-        let replicas = Replicas::of(self.spec, &self.name_table);
+        let replicas = ReplicationFactors::new(self.spec, &self.name_table);
         let name = |side: usize, quorums: &QuorumOverride| match [quorums.r, quorums.w][side] {
-            (None, None) => from::ListedLevel(
-                Some(replicas.answers(*quorums)[side].count),
+            (None, None) => from::CandidateLevel(
+                Some(replicas.required_responses(*quorums)[side].count),
                 [replication.read_level, replication.write_level][side],
             )
-            .name(),
-            (count, level) => from::ListedLevel(count, level).name(),
+            .consistency_level(),
+            (count, level) => from::CandidateLevel(count, level).consistency_level(),
         };
         let candidates = [0, 1].map(|side| per_level[side].iter().map(|quorums| name(side, quorums)).collect());
-        let reads =
-            per_level[0].iter().map(|quorums| self.profile(path, QuorumOverride { r: quorums.r, ..weakest })).collect();
-        let writes =
-            per_level[1].iter().map(|quorums| self.profile(path, QuorumOverride { w: quorums.w, ..weakest })).collect();
+        let reads = per_level[0]
+            .iter()
+            .map(|quorums| self.register_quorums(path, QuorumOverride { r: quorums.r, ..weakest }))
+            .collect();
+        let writes = per_level[1]
+            .iter()
+            .map(|quorums| self.register_quorums(path, QuorumOverride { w: quorums.w, ..weakest }))
+            .collect();
         Some(to::LevelPolicyConfig { policy, candidates, profiles: [reads, writes] })
     }
 
-    fn arrival(&mut self, path: &str, group: &from::ClientGroup) -> to::Arrival {
+    fn build_arrival(&mut self, path: &str, group: &from::ClientGroup) -> to::Arrival {
         match &group.arrival {
             from::Arrival::Open(open) => to::Arrival::Open {
                 rate: open.rate.events / open.rate.per.0 as f64,
@@ -100,17 +104,17 @@ impl Builder<'_> {
                     .collect(),
             },
             from::Arrival::Closed(closed) => {
-                to::Arrival::Closed { think: self.dist(&format!("{path}.arrival.closed.think"), &closed.think) }
+                to::Arrival::Closed { think: self.build_dist(&format!("{path}.arrival.closed.think"), &closed.think) }
             }
             from::Arrival::Trace(trace) => {
                 let recorded = &self.files.traces[&trace.file];
                 let keys = recorded.keys.iter().map(|key| self.keys.id(key).unwrap_or(KeyId(0)));
-                to::Arrival::Trace(TimedTrace::new(recorded, group).replayed(trace, keys.collect()))
+                to::Arrival::Trace(TimedTrace::new(recorded, group).to_workload(trace, keys.collect()))
             }
         }
     }
 
-    fn key_choice(&self, arrival: &to::Arrival, group: &from::ClientGroup) -> to::KeyChoice {
+    fn build_key_choice(&self, arrival: &to::Arrival, group: &from::ClientGroup) -> to::KeyChoice {
         if let to::Arrival::Trace(trace) = arrival {
             let mut keys = trace.keys.to_vec();
             keys.sort_unstable();
@@ -133,13 +137,13 @@ impl Builder<'_> {
         }
     }
 
-    fn routing(&mut self, path: &str, routing: &from::Routing) -> to::Routing {
+    fn build_routing(&mut self, path: &str, routing: &from::Routing) -> to::Routing {
         match routing {
             from::Routing::LoadBalancer(balancer) => to::Routing::LoadBalancer {
                 among: match &balancer.among {
                     from::Among::Near => None,
                     from::Among::Of(selector) => {
-                        Some(self.nodes(&format!("{path}.routing.load_balancer.among"), selector))
+                        Some(self.resolve_nodes(&format!("{path}.routing.load_balancer.among"), selector))
                     }
                 },
                 pick: balancer.pick,
@@ -151,7 +155,7 @@ impl Builder<'_> {
     }
 }
 
-fn driver(group: &from::ClientGroup) -> to::Driver {
+fn build_driver(group: &from::ClientGroup) -> to::Driver {
     use from::Routing::{ClientDriven, RingAware};
     to::Driver {
         stays_local: matches!(&group.routing, RingAware(ring) | ClientDriven(ring) if ring.among == from::Reach::Near),
@@ -169,7 +173,7 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
         },
         unresponsive_limits: match &group.failures_known {
             from::FailuresKnown::AtOnce => to::UnresponsiveLimits::default(),
-            from::FailuresKnown::ByEffects(effects) => effects.driver.patience(group.timeout.0),
+            from::FailuresKnown::ByEffects(effects) => effects.driver.unresponsive_limits(group.timeout.0),
         },
         retry: group.retry_rule.clone(),
         hedge: group.hedge,
@@ -179,7 +183,7 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
 }
 
 /// Returns the operation kinds that have a positive weight, with their weights.
-fn mix(mix: &from::Mix) -> Vec<(to::OperationKind, f64)> {
+fn operation_weights(mix: &from::Mix) -> Vec<(to::OperationKind, f64)> {
     let weights = [
         (to::OperationKind::Get, mix.get),
         (to::OperationKind::Update, mix.update),

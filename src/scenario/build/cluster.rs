@@ -5,33 +5,33 @@ use crate::kernel::time::Span;
 use crate::protocol::config as to;
 use crate::protocol::plugin::Plugin;
 use crate::ring;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::policies::Registry;
 use crate::scenario::spec as from;
 use crate::version::Scheme;
 
 impl Builder<'_> {
     /// Registers the cluster-wide N, R and W as the quorum settings with id 0.
-    pub(super) fn set_cluster_profile(&mut self) {
-        self.profile("cluster.replication", QuorumOverride::default());
+    pub(super) fn register_cluster_quorums(&mut self) {
+        self.register_quorums("cluster.replication", QuorumOverride::default());
     }
 
     /// Returns the replication factor of each region, or an empty vector unless replication is per region.
-    pub(super) fn per_region(&self) -> Vec<u32> {
-        Replicas::of(self.spec, &self.name_table).per_region
+    pub(super) fn replicas_per_region(&self) -> Vec<u32> {
+        ReplicationFactors::new(self.spec, &self.name_table).per_region
     }
 
     /// Returns the id of the quorum settings of a group or a step. Equal settings share an id.
-    pub(super) fn profile(&mut self, path: &str, overrides: QuorumOverride) -> to::QuorumSettingsId {
+    pub(super) fn register_quorums(&mut self, path: &str, overrides: QuorumOverride) -> to::QuorumSettingsId {
         let cluster = &self.spec.cluster;
-        let [r, w] = Replicas::of(self.spec, &self.name_table).answers(overrides);
+        let [r, w] = ReplicationFactors::new(self.spec, &self.name_table).required_responses(overrides);
         let profile = to::QuorumSettings {
-            n: self.byte(path, "n", overrides.n.unwrap_or(cluster.replication.n)),
-            r: self.byte(path, "r", r.count),
-            w: self.byte(path, "w", w.count),
+            n: self.checked_u8(path, "n", overrides.n.unwrap_or(cluster.replication.n)),
+            r: self.checked_u8(path, "r", r.count),
+            w: self.checked_u8(path, "w", w.count),
             quorum: overrides.quorum.unwrap_or(cluster.replication.quorum),
             timeout: cluster.coordination.timeout.0,
-            put_timeout: cluster.coordination.timeout_of_puts(),
+            put_timeout: cluster.coordination.write_timeout(),
             read_level: r.level,
             write_level: w.level,
         };
@@ -42,7 +42,7 @@ impl Builder<'_> {
         match u16::try_from(index) {
             Ok(index) => to::QuorumSettingsId(index),
             Err(_) => {
-                self.fail(path, "more than 65 536 different combinations of n, r and w");
+                self.record_error(path, "more than 65 536 different combinations of n, r and w");
                 to::QuorumSettingsId(0)
             }
         }
@@ -50,7 +50,7 @@ impl Builder<'_> {
 
     /// Builds the configuration shared by all nodes. Call this last, because client groups and steps register further
     /// quorum settings.
-    pub(super) fn node(&mut self) -> to::Config {
+    pub(super) fn build_node_config(&mut self) -> to::Config {
         let cluster = &self.spec.cluster;
         let replication = &cluster.replication;
         let policies = &self.files.policies;
@@ -59,20 +59,20 @@ impl Builder<'_> {
         } else {
             None
         };
-        let detection = self.plugin(&policies.detectors, detector_policy);
+        let detection = self.resolve_plugin(&policies.detectors, detector_policy);
         let period =
             detection.as_ref().map(|policy| Span(policy.inspect(|detector| detector.period()).as_nanos() as u64));
         to::Config {
             seed: self.seed,
-            n: self.byte("cluster.replication", "n", replication.n),
-            per_region: self.per_region(),
+            n: self.checked_u8("cluster.replication", "n", replication.n),
+            per_region: self.replicas_per_region(),
             pending: replication.pending,
             reads: cluster.reads,
-            selection: self.plugin(&policies.selections, cluster.order_policy.as_ref()),
+            selection: self.resolve_plugin(&policies.selections, cluster.order_policy.as_ref()),
             profiles: self.profiles.clone(),
             stand_in_acks: replication.stand_in_acks,
             own_ack: replication.own_ack,
-            versioning: versioning(&cluster.versioning),
+            versioning: build_versioning(&cluster.versioning),
             coordination: to::Coordination {
                 write_coordinator: cluster.coordination.write_coordinator,
                 peer_timeout: cluster.coordination.peer_timeout.0,
@@ -82,7 +82,7 @@ impl Builder<'_> {
                 remote_writes: cluster.coordination.remote_writes,
                 crashed_peers: cluster.coordination.crashed_peers,
                 own_copy: cluster.coordination.own_copy,
-                admission: cluster.coordination.admission.config(),
+                admission: cluster.coordination.admission.to_config(),
                 propagates_deadline: cluster.coordination.propagates_deadline,
                 writes_fail_fast: cluster.coordination.writes_fail_fast,
                 max_siblings: cluster.coordination.max_siblings.0,
@@ -90,39 +90,39 @@ impl Builder<'_> {
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),
             anti_entropy: cluster.anti_entropy.as_on().copied().or_else(|| self.scripted_anti_entropy()),
-            membership: self.membership(),
+            membership: self.build_membership(),
             detector: period.map_or(cluster.detector, |every| to::Detector::Policy { every }),
             detection,
             transfer: cluster.transfer,
             moves_bulk: false,
             deletes: cluster.deletes,
-            storage: self.storage(),
+            storage: self.build_storage(),
             cpu: cluster.cpu,
             capacity: self.name_table.nodes.iter().map(|node| node.capacity).collect(),
         }
     }
 
     /// Looks up `policy`, if there is one, in `registry`. Records an error if it is unknown.
-    pub(super) fn plugin<T: ?Sized + 'static>(
+    pub(super) fn resolve_plugin<T: ?Sized + 'static>(
         &mut self,
         registry: &Registry<T>,
         policy: Option<&from::NamedPolicy>,
     ) -> Option<Plugin<T>> {
         let plugin = registry.plugin(policy?);
         if plugin.is_none() {
-            self.fail(&policy?.form(), "unknown policy");
+            self.record_error(&policy?.variant_name(), "unknown policy");
         }
         plugin
     }
 
-    fn membership(&mut self) -> to::Membership {
+    fn build_membership(&mut self) -> to::Membership {
         let membership = &self.spec.cluster.membership;
         to::Membership {
             gossip_every: membership.gossip_every.0,
             mode: membership.mode,
             fan_out: membership.fan_out,
             rounds: membership.rounds,
-            seeds: self.seeds(),
+            seeds: self.seed_nodes(),
             replaced_nodes: membership.replaced_nodes,
             commands: membership.commands,
             after_restart: membership.after_restart,
@@ -137,24 +137,24 @@ impl Builder<'_> {
         }
     }
 
-    fn storage(&mut self) -> to::Storage {
+    fn build_storage(&mut self) -> to::Storage {
         let storage = &self.spec.cluster.storage;
-        let [_, write_workers] = storage.workers_by_side();
+        let [_, write_workers] = storage.read_write_workers();
         to::Storage {
-            read: self.dist("cluster.storage.read", &storage.read),
-            write: self.dist("cluster.storage.write", &storage.write),
+            read: self.build_dist("cluster.storage.read", &storage.read),
+            write: self.build_dist("cluster.storage.write", &storage.write),
             workers: storage.workers.0,
             workers_per_partition: storage.workers_per == from::WorkersPer::Partition,
             stages: (storage.workers_per == from::WorkersPer::Stage).then(|| to::Stages::new(write_workers)),
             queue: storage.queue,
             flush: storage.flush,
             buffer: storage.buffer.as_on().copied(),
-            cache: storage
-                .cache
-                .as_on()
-                .map(|cache| to::Cache { count: cache.count, hit: self.dist("cluster.storage.cache.hit", &cache.hit) }),
+            cache: storage.cache.as_on().map(|cache| to::Cache {
+                count: cache.count,
+                hit: self.build_dist("cluster.storage.cache.hit", &cache.hit),
+            }),
             background: storage.background,
-            throughput: throughput(&storage.throughput),
+            throughput: bytes_per_second(&storage.throughput),
             stops_on_error: storage.stops_on_error,
             keys_in_memory: storage.keys_in_memory,
             reads_before_writes: storage.reads_before_writes,
@@ -162,12 +162,12 @@ impl Builder<'_> {
     }
 
     /// Builds the ring configuration, which must satisfy all preconditions for constructing a ring.
-    pub(super) fn ring(&self) -> ring::Config {
+    pub(super) fn build_ring_config(&self) -> ring::Config {
         let cluster = &self.spec.cluster;
         let nodes = self.name_table.nodes.iter().map(|node| ring::NodeSpec {
             capacity: node.capacity,
-            rack: self.rack(&node.region, &node.rack).unwrap_or(0),
-            region: self.region(&node.region).unwrap_or(0),
+            rack: self.rack_index(&node.region, &node.rack).unwrap_or(0),
+            region: self.region_index(&node.region).unwrap_or(0),
         });
         let nodes: Vec<ring::NodeSpec> = nodes.collect();
         let config = ring::Config {
@@ -179,7 +179,7 @@ impl Builder<'_> {
             by_capacity: cluster.placement.by_capacity,
             replicas: cluster.replication.n,
             seed: self.seed,
-            initial_members: self.members(),
+            initial_members: self.initial_members(),
         };
         match cluster.placement.tokens {
             from::TokenChoice::Random => config,
@@ -211,12 +211,12 @@ impl Builder<'_> {
         }
     }
 
-    pub(super) fn region(&self, name: &str) -> Option<u32> {
+    pub(super) fn region_index(&self, name: &str) -> Option<u32> {
         self.name_table.regions.iter().position(|region| region == name).map(|index| index as u32)
     }
 
     /// Returns the index of a rack among the racks of all regions.
-    pub(super) fn rack(&self, region: &str, name: &str) -> Option<u32> {
+    pub(super) fn rack_index(&self, region: &str, name: &str) -> Option<u32> {
         self.name_table
             .racks
             .iter()
@@ -225,7 +225,7 @@ impl Builder<'_> {
     }
 }
 
-fn versioning(versioning: &from::Versioning) -> to::Versioning {
+fn build_versioning(versioning: &from::Versioning) -> to::Versioning {
     let base = to::Versioning {
         scheme: Scheme::Dotted,
         new_id_after_wipe: true,
@@ -254,6 +254,6 @@ fn versioning(versioning: &from::Versioning) -> to::Versioning {
 }
 
 /// Returns the limit in bytes per second, or `None` if unlimited.
-pub(super) fn throughput(throughput: &from::OrUnlimited<from::Throughput>) -> Option<f64> {
+pub(super) fn bytes_per_second(throughput: &from::OrUnlimited<from::Throughput>) -> Option<f64> {
     throughput.0.map(|throughput| throughput.0 as f64)
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::Builder;
-use super::selectors::End;
+use super::selectors::SelectedEndpoint;
 use crate::kernel::ids::GroupId;
 use crate::network::{CutSpec, EndpointSet};
 use crate::scenario::names::Selector;
@@ -12,7 +12,7 @@ use crate::scenario::spec::Location;
 
 impl Builder<'_> {
     /// Resolves the directed links that a cut or a link fault affects.
-    pub(super) fn cut(
+    pub(super) fn build_cut(
         &mut self,
         path: &str,
         between: &Option<Vec<Selector>>,
@@ -22,8 +22,8 @@ impl Builder<'_> {
         match (between, from, to) {
             (Some(groups), ..) => CutSpec::Between(self.disjoint_groups(path, groups)),
             (None, Some(from), Some(to)) => CutSpec::OneWay {
-                from: self.ends(&format!("{path}.from"), from),
-                to: self.ends(&format!("{path}.to"), to),
+                from: self.resolve_endpoints(&format!("{path}.from"), from),
+                to: self.resolve_endpoints(&format!("{path}.to"), to),
             },
             (None, ..) => unreachable!("`from` and `to` go together"),
         }
@@ -31,20 +31,22 @@ impl Builder<'_> {
 
     /// Resolves selectors into disjoint groups. Random selectors choose among the endpoints that no other group has.
     fn disjoint_groups(&mut self, path: &str, groups: &[Selector]) -> Vec<EndpointSet> {
-        let mut taken: BTreeSet<End> = BTreeSet::new();
+        let mut taken: BTreeSet<SelectedEndpoint> = BTreeSet::new();
         for (index, group) in groups.iter().enumerate() {
-            taken.extend(self.certain(&format!("{path}.between.{index}"), group));
+            taken.extend(self.fixed_endpoints(&format!("{path}.between.{index}"), group));
         }
         let mut sets: Vec<EndpointSet> = Vec::new();
         for (index, group) in groups.iter().enumerate() {
             let group_path = format!("{path}.between.{index}");
-            let set = self.ends_without(&group_path, group, &taken);
-            taken.extend(set.nodes.iter().map(|&node| End::Node(node)));
-            taken.extend(set.groups.iter().map(|&group| End::Group(group)));
-            if let Some((first, name)) =
-                sets.iter().enumerate().find_map(|(first, other)| Some((first, self.shared(&set, other)?)))
+            let set = self.resolve_endpoints_excluding(&group_path, group, &taken);
+            taken.extend(set.nodes.iter().map(|&node| SelectedEndpoint::Node(node)));
+            taken.extend(set.groups.iter().map(|&group| SelectedEndpoint::Group(group)));
+            if let Some((first, name)) = sets
+                .iter()
+                .enumerate()
+                .find_map(|(first, other)| Some((first, self.find_common_endpoint(&set, other)?)))
             {
-                self.fail(&group_path, format!("{name} is also in {path}.between.{first}"));
+                self.record_error(&group_path, format!("{name} is also in {path}.between.{first}"));
             }
             sets.push(set);
         }
@@ -52,9 +54,9 @@ impl Builder<'_> {
     }
 
     /// Returns the name of an endpoint that is in both sets, if any.
-    fn shared(&self, left: &EndpointSet, right: &EndpointSet) -> Option<String> {
-        if let Some(node) =
-            (0..self.name_table.nodes.len()).find(|&node| self.has_node(left, node) && self.has_node(right, node))
+    fn find_common_endpoint(&self, left: &EndpointSet, right: &EndpointSet) -> Option<String> {
+        if let Some(node) = (0..self.name_table.nodes.len())
+            .find(|&node| self.set_contains_node(left, node) && self.set_contains_node(right, node))
         {
             return Some(self.name_table.nodes[node].name.clone());
         }
@@ -67,24 +69,24 @@ impl Builder<'_> {
             let in_right = right.groups.contains(&group);
             let in_both = match (in_left, in_right) {
                 (true, true) => true,
-                (true, false) => self.has_some_of(right, group),
-                (false, true) => self.has_some_of(left, group),
+                (true, false) => self.set_overlaps_group(right, group),
+                (false, true) => self.set_overlaps_group(left, group),
                 (false, false) => false,
             };
             in_both.then(|| name.clone())
         })
     }
 
-    fn has_node(&self, set: &EndpointSet, node: usize) -> bool {
-        let region = self.region(&self.name_table.nodes[node].region);
+    fn set_contains_node(&self, set: &EndpointSet, node: usize) -> bool {
+        let region = self.region_index(&self.name_table.nodes[node].region);
         set.nodes.iter().any(|member| member.index() == node)
             || region.is_some_and(|region| set.regions.contains(&region))
     }
 
     /// Returns whether some clients of `group` are in the regions of `set`.
-    fn has_some_of(&self, set: &EndpointSet, group: GroupId) -> bool {
+    fn set_overlaps_group(&self, set: &EndpointSet, group: GroupId) -> bool {
         let Some(spec) = self.spec.clients.get(group.index()) else { return false };
-        let has_region = |region: &str| self.region(region).is_some_and(|region| set.regions.contains(&region));
+        let has_region = |region: &str| self.region_index(region).is_some_and(|region| set.regions.contains(&region));
         match &spec.location {
             Location::Spread => !set.regions.is_empty(),
             Location::Nowhere => false,

@@ -10,25 +10,25 @@ use crate::scenario::spec as from;
 
 impl Builder<'_> {
     /// Builds a step's expectation. For an operation, the expected outcome defaults to `ok`.
-    pub(super) fn expectation(&mut self, path: &str, step: &from::Step, expect: &from::StepExpect) -> StepExpect {
+    pub(super) fn build_expectation(&mut self, path: &str, step: &from::Step, expect: &from::StepExpect) -> StepExpect {
         StepExpect {
             outcome: expect.outcome.or(step.action.is_operation().then_some(Outcome::Ok)),
-            values: expect.values.as_ref().map(|values| self.literals(values)),
+            values: expect.values.as_ref().map(|values| self.intern_literals(values)),
             versions: expect
                 .versions
                 .as_ref()
-                .map(|versions| versions.iter().map(|version| self.version(path, version)).collect()),
-            context: expect.context.as_ref().map(|clock| self.clock(&format!("{path}.context"), clock)),
+                .map(|versions| versions.iter().map(|version| self.build_expected_version(path, version)).collect()),
+            context: expect.context.as_ref().map(|clock| self.build_clock(&format!("{path}.context"), clock)),
             latency: expect
                 .latency
                 .map(|bound| (bound.at_least.unwrap_or(Span::ZERO), bound.at_most.unwrap_or(Span::MAX))),
             coordinator: expect.coordinator.as_ref().map(|node| self.node_id(node)),
             stale: expect.stale,
             copies: expect.copies.as_ref().map(|copies| {
-                copies.iter().map(|(value, count)| (Literal::Text(self.texts.number(value)), *count)).collect()
+                copies.iter().map(|(value, count)| (Literal::Text(self.texts.intern(value)), *count)).collect()
             }),
             holders: expect.holders.as_ref().map(|holders| {
-                holders.iter().map(|(node, values)| (self.node_id(node), self.literals(values))).collect()
+                holders.iter().map(|(node, values)| (self.node_id(node), self.intern_literals(values))).collect()
             }),
             hints: expect
                 .hints
@@ -40,23 +40,26 @@ impl Builder<'_> {
         }
     }
 
-    fn literals(&mut self, values: &[from::ItemValue]) -> Vec<Literal> {
-        values.iter().map(|value| self.texts.literal(value)).collect()
+    fn intern_literals(&mut self, values: &[from::ItemValue]) -> Vec<Literal> {
+        values.iter().map(|value| self.texts.intern_literal(value)).collect()
     }
 
-    fn clock(&mut self, path: &str, clock: &from::Map<u64>) -> Vec<(NodeId, u32)> {
-        clock.iter().map(|(node, count)| (self.node_id(node), self.count(path, *count))).collect()
+    fn build_clock(&mut self, path: &str, clock: &from::Map<u64>) -> Vec<(NodeId, u32)> {
+        clock.iter().map(|(node, count)| (self.node_id(node), self.checked_u32(path, *count))).collect()
     }
 
-    fn version(&mut self, path: &str, version: &from::VersionSpec) -> ExpectedVersion {
+    fn build_expected_version(&mut self, path: &str, version: &from::VersionSpec) -> ExpectedVersion {
         let path = format!("{path}.versions");
         ExpectedVersion {
-            value: self.texts.literal(&version.value),
-            clock: version.clock.as_ref().map(|clock| self.clock(&path, clock)),
+            value: self.texts.intern_literal(&version.value),
+            clock: version.clock.as_ref().map(|clock| self.build_clock(&path, clock)),
             dot: version.dot.as_ref().map(|dot| {
                 let (node, count) = dot.split_once(':').unwrap_or((dot, ""));
                 let count = count.parse::<u32>().unwrap_or_else(|_| {
-                    self.fail(&path, format!("not a dot (got {dot:?}, allowed a node and a count like \"A:2\")"));
+                    self.record_error(
+                        &path,
+                        format!("not a dot (got {dot:?}, allowed a node and a count like \"A:2\")"),
+                    );
                     0
                 });
                 (self.node_id(node), count)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::distributions::checked;
+use super::distributions::build_checked_dist;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
@@ -20,11 +20,11 @@ use crate::scenario::spec::{
 pub const YEAR: Span = Span::from_secs(365 * 86_400);
 
 /// The maximum number of failures in a run.
-const FAILURES_MAX: usize = 1 << 17;
+const MAX_FAILURES: usize = 1 << 17;
 /// The maximum number of replacements in a run. Each is a separate node that exists from the start.
-const REPLACEMENTS_MAX: usize = 1 << 10;
+const MAX_REPLACEMENTS: usize = 1 << 10;
 /// The base of the random stream ids for node failures, which lie above those of `chaos`.
-const STREAMS: u64 = 1 << 32;
+const STREAM_BASE: u64 = 1 << 32;
 
 /// One kind of failure, with its rate and its duration.
 #[derive(Clone, PartialEq, Debug)]
@@ -55,12 +55,12 @@ pub struct Failure {
 
 impl Failure {
     /// Creates a failure of the node's disk only.
-    pub fn of_disk(at: Span, node: usize, down_for: Span) -> Failure {
+    pub fn disk(at: Span, node: usize, down_for: Span) -> Failure {
         Failure { at, node, loses_disk: true, down_for, cause: "disk" }
     }
 
     /// Returns the time at which the node is replaced or restarted.
-    pub fn until(&self) -> Span {
+    pub fn end_time(&self) -> Span {
         self.at + self.down_for
     }
 }
@@ -70,8 +70,8 @@ impl FailureClass {
     ///
     /// # Errors
     /// Fails with the path and the reason if a distribution is invalid.
-    pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
-        failures.entries().into_iter().map(|entry| failure_class(files, entry)).collect()
+    pub fn all_from_section(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
+        failures.entries().into_iter().map(|entry| build_failure_class(files, entry)).collect()
     }
 
     /// Returns the step name for this class, and the random stream of the domain that starts with `first_node`. Each
@@ -86,19 +86,19 @@ impl FailureClass {
             FailureDomain::Region => ("region", 4),
             FailureDomain::Burst(_) => ("burst", 5),
         };
-        (cause, (STREAMS * (kind_id + 8 * entry_index)) | first_node as u64)
+        (cause, (STREAM_BASE * (kind_id + 8 * entry_index)) | first_node as u64)
     }
 }
 
-fn failure_class(files: &Files, entry: FailureEntry<'_>) -> Result<FailureClass, InputError> {
-    let down_for = checked(&entry.wait_path(), entry.wait, None, files)?;
+fn build_failure_class(files: &Files, entry: FailureEntry<'_>) -> Result<FailureClass, InputError> {
+    let down_for = build_checked_dist(&entry.downtime_path(), entry.downtime, None, files)?;
     let FailureEntry { name, failure_domain, loses_disks, mtbf, afr, .. } = entry;
     let rate = mtbf.map_or(afr.map_or(0.0, |afr| afr.0) / YEAR.0 as f64, |mtbf| 1.0 / mtbf.0 as f64);
     Ok(FailureClass { name, failure_domain, loses_disks, rate, down_for })
 }
 
 /// Groups the initial members into domains that fail independently. For bursts, the whole cluster is one domain.
-pub fn domains(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec<usize>> {
+pub fn domain_members(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec<usize>> {
     let mut members_by_domain = Vec::<Vec<usize>>::new();
     let mut domain_indices = BTreeMap::new();
     for (node_index, node) in name_table.nodes.iter().enumerate().filter(|(_, node)| node.member) {
@@ -116,7 +116,7 @@ pub fn domains(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec
 }
 
 /// A scenario whose `failures` section has been replaced by script steps.
-pub struct Scripted {
+pub struct ExpandedFailures {
     /// The scenario, with replacement nodes added to its nodes.
     pub spec: Spec,
     /// For each node, the index of the initial member whose slot it fills.
@@ -129,16 +129,16 @@ pub struct Scripted {
 ///
 /// # Errors
 /// Fails if a distribution is invalid or there are too many failures.
-pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripted, InputError> {
+pub fn expand_failures(spec: &Spec, seed: u64, files: &Files) -> Result<ExpandedFailures, InputError> {
     let (Some(section), Some(end)) = (&spec.failures, spec.duration) else {
-        return Ok(with_steps(spec, &[], Span::MAX));
+        return Ok(script_failures(spec, &[], Span::MAX));
     };
-    let classes = FailureClass::all(section, files)?;
+    let classes = FailureClass::all_from_section(section, files)?;
     let name_table = NameTable::of(spec);
     let mut failures = Vec::new();
     let mut empty_bursts = 0;
     for class in &classes {
-        for domain in domains(&name_table, class.failure_domain) {
+        for domain in domain_members(&name_table, class.failure_domain) {
             let (cause, stream) = class.cause_and_stream(domain[0]);
             let mut stream = Stream::new(seed, Purpose::Chaos, stream);
             let mut at = spec.warmup;
@@ -160,47 +160,47 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
                     }
                 }
                 empty_bursts += usize::from(failures.len() == count_before);
-                if failures.len() + empty_bursts > FAILURES_MAX {
-                    return Err(too_many(FAILURES_MAX, "failures"));
+                if failures.len() + empty_bursts > MAX_FAILURES {
+                    return Err(limit_error(MAX_FAILURES, "failures"));
                 }
             }
         }
     }
     sort::by_key(&mut failures, |failure| (failure.at, failure.node));
-    if section.replaces() && failures.iter().filter(|failure| failure.loses_disk).count() > REPLACEMENTS_MAX {
-        return Err(too_many(REPLACEMENTS_MAX, "disks to replace"));
+    if section.replaces_nodes() && failures.iter().filter(|failure| failure.loses_disk).count() > MAX_REPLACEMENTS {
+        return Err(limit_error(MAX_REPLACEMENTS, "disks to replace"));
     }
-    Ok(with_steps(spec, &failures, end))
+    Ok(script_failures(spec, &failures, end))
 }
 
-fn too_many(max: usize, noun: &str) -> InputError {
+fn limit_error(max: usize, noun: &str) -> InputError {
     let error = InputError::new(format!("more than {max} {noun} in this run")).field("failures");
     error.hint("shorten `duration`, or use `nines`")
 }
 
 /// Returns the scenario with `failures` appended as script steps. They must be sorted by time. Failures that would last
 /// beyond `end` are healed at `end`, and a failure of a node that is already down has no effect.
-pub fn with_steps(spec: &Spec, failures: &[Failure], end: Span) -> Scripted {
-    let mut writer = Timeline::new(NameTable::of(spec), end);
-    let replaces = spec.failures.as_ref().is_some_and(Failures::replaces);
+pub fn script_failures(spec: &Spec, failures: &[Failure], end: Span) -> ExpandedFailures {
+    let mut writer = FailureScriptWriter::new(NameTable::of(spec), end);
+    let replaces = spec.failures.as_ref().is_some_and(Failures::replaces_nodes);
     let original_nodes = writer.slots.len();
     let is_same_event = |left: &Failure, right: &Failure| {
         *right == Failure { node: right.node, ..*left } && !["disk", "machine"].contains(&left.cause)
     };
     for simultaneous in failures.chunk_by(is_same_event) {
-        writer.replace_before(simultaneous[0].at);
-        writer.fail(simultaneous, replaces);
+        writer.add_replacements_before(simultaneous[0].at);
+        writer.add_crash(simultaneous, replaces);
     }
-    writer.replace_before(end);
+    writer.add_replacements_before(end);
     let mut spec = if writer.slots.len() > original_nodes { writer.name_table.listed(spec) } else { spec.clone() };
     spec.failures = None;
     let (causes, steps): (Vec<_>, Vec<_>) = writer.steps.into_iter().unzip();
     spec.script.extend(steps);
-    Scripted { spec, slots: writer.slots, causes }
+    ExpandedFailures { spec, slots: writer.slots, causes }
 }
 
 /// Tracks the state of each node through its failures, and generates the script steps.
-struct Timeline {
+struct FailureScriptWriter {
     name_table: NameTable,
     end: Span,
     /// For each node, the index of the initial member whose slot it fills.
@@ -210,36 +210,44 @@ struct Timeline {
     /// For each initial member, the node that now fills its slot.
     occupants: Vec<usize>,
     /// The time at which each dead node is to be replaced, and its slot.
-    due: Vec<(Span, usize)>,
+    pending_replacements: Vec<(Span, usize)>,
     /// The steps so far, each with the cause of its failure.
     steps: Vec<(&'static str, Step)>,
 }
 
-impl Timeline {
-    fn new(name_table: NameTable, end: Span) -> Timeline {
+impl FailureScriptWriter {
+    fn new(name_table: NameTable, end: Span) -> FailureScriptWriter {
         let slots: Vec<usize> = (0..name_table.nodes.len()).collect();
         let up_after = name_table.nodes.iter().map(|node| node.member.then_some(Span::ZERO)).collect();
-        Timeline { name_table, end, occupants: slots.clone(), slots, up_after, due: Vec::new(), steps: Vec::new() }
+        FailureScriptWriter {
+            name_table,
+            end,
+            occupants: slots.clone(),
+            slots,
+            up_after,
+            pending_replacements: Vec::new(),
+            steps: Vec::new(),
+        }
     }
 
-    fn name(&self, node: usize) -> Name {
+    fn node_name(&self, node: usize) -> Name {
         Name(self.name_table.nodes[node].name.clone())
     }
 
     /// Adds the steps for simultaneous failures, which differ only in their nodes.
-    fn fail(&mut self, failures: &[Failure], replaces: bool) {
+    fn add_crash(&mut self, failures: &[Failure], replaces: bool) {
         let Failure { at, loses_disk, cause, .. } = failures[0];
-        let until = failures[0].until().min(self.end);
+        let until = failures[0].end_time().min(self.end);
         let is_permanent = replaces && loses_disk;
         let mut nodes = Vec::new();
         for failure in failures {
             let node = self.occupants[failure.node];
             if self.up_after[node].is_some_and(|up_after| at > up_after) {
-                nodes.push(Select::Node(self.name(node)));
+                nodes.push(Select::Node(self.node_name(node)));
                 self.up_after[node] = if !is_permanent { Some(until) } else { None };
                 // No step may start exactly at the end.
                 if is_permanent {
-                    self.due.push((until.min(self.end - Span(1)), failure.node));
+                    self.pending_replacements.push((until.min(self.end - Span(1)), failure.node));
                 }
             }
         }
@@ -251,30 +259,32 @@ impl Timeline {
     }
 
     /// Adds the replacements that are due before `before`. A command is delayed until some member is running.
-    fn replace_before(&mut self, before: Span) {
-        while let Some(next) = (0..self.due.len()).min_by_key(|&next| self.due[next]) {
+    fn add_replacements_before(&mut self, before: Span) {
+        while let Some(next) = (0..self.pending_replacements.len()).min_by_key(|&next| self.pending_replacements[next])
+        {
             // The member that has been running longest has the most complete view.
             let running = self.up_after.iter().enumerate().filter_map(|(node, after)| Some(((*after)?, node)));
             let Some((up_after, via)) = running.min() else { return };
-            let (due, slot) = self.due[next];
+            let (due, slot) = self.pending_replacements[next];
             let at = due.max(up_after + Span(1));
             if at >= before {
                 return;
             }
-            self.due.swap_remove(next);
+            self.pending_replacements.swap_remove(next);
             let (old, new) = (self.occupants[slot], self.slots.len());
-            let replacement = self.replacement_of(slot);
+            let replacement = self.new_replacement(slot);
             self.name_table.nodes.push(replacement);
             self.slots.push(slot);
             self.up_after.push(Some(at));
             self.occupants[slot] = new;
-            let replace = Replace { node: self.name(old), with: self.name(new), via: Some(self.name(via)) };
+            let replace =
+                Replace { node: self.node_name(old), with: self.node_name(new), via: Some(self.node_name(via)) };
             self.steps.push(("replace", Step::at(at, Action::Replace(replace))));
         }
     }
 
     /// Creates a spare modelled on the initial member of a slot, named `n3-2`, then `n3-3`.
-    fn replacement_of(&self, slot: usize) -> NodeInfo {
+    fn new_replacement(&self, slot: usize) -> NodeInfo {
         let original = &self.name_table.nodes[slot];
         // Names have at most 64 characters.
         let mut names = (2..).map(|number| format!("{:.58}-{number}", original.name));
@@ -290,7 +300,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     /// Formats the steps generated for `failures`, each given as (second, node, cause, seconds down).
-    fn steps(repair: &str, failures: &[(u64, usize, &'static str, u64)]) -> Vec<String> {
+    fn format_steps(repair: &str, failures: &[(u64, usize, &'static str, u64)]) -> Vec<String> {
         let text = format!(
             r#"{{ "version": 1, "cluster": {{ "nodes": 3 }},
                  "failures": {{ "disk": {{ "afr": 0.02, "replaced_after": "1h", "repair": "{repair}" }} }} }}"#
@@ -303,7 +313,7 @@ mod tests {
             cause,
             down_for: Span::from_secs(down_for),
         };
-        let spec = with_steps(&spec, &failures.iter().map(failure).collect::<Vec<_>>(), Span::from_secs(100)).spec;
+        let spec = script_failures(&spec, &failures.iter().map(failure).collect::<Vec<_>>(), Span::from_secs(100)).spec;
         load(&Memory::new("x.json", &spec.to_string()), &[]).expect("the steps break no rule");
         let line = |step: &Step| {
             let at = step.at.expect("it has a time");
@@ -320,23 +330,23 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_inherits_the_failures_of_its_predecessor() {
+    fn replacement_inherits_predecessor_failures() {
         assert_eq!(
-            steps("replace", &[(1, 0, "disk", 10), (5, 0, "machine", 1), (20, 0, "disk", 10)]),
+            format_steps("replace", &[(1, 0, "disk", 10), (5, 0, "machine", 1), (20, 0, "disk", 10)]),
             ["1s crash n1 Lost", "11s n1 to n1-2 via n2", "20s crash n1-2 Lost", "30s n1-2 to n1-3 via n2"]
         );
     }
 
     #[test]
-    fn a_command_waits_until_a_member_runs() {
-        let steps = steps("replace", &[(1, 0, "disk", 10), (2, 1, "machine", 40), (3, 2, "machine", 20)]);
+    fn replace_command_waits_for_running_member() {
+        let steps = format_steps("replace", &[(1, 0, "disk", 10), (2, 1, "machine", 40), (3, 2, "machine", 20)]);
         assert_eq!(steps[3], "23.000000001s n1 to n1-2 via n3");
     }
 
     #[test]
     fn failures_overlap_and_are_healed_at_the_end() {
         assert_eq!(
-            steps("anti_entropy", &[(80, 0, "disk", 10), (85, 1, "disk", 60)]),
+            format_steps("anti_entropy", &[(80, 0, "disk", 10), (85, 1, "disk", 60)]),
             ["80s crash n1 Lost for 10s", "85s crash n2 Lost for 15s"]
         );
     }

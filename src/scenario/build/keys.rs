@@ -19,8 +19,8 @@ fn key_count(group: &ClientGroup) -> Option<u32> {
 
 impl Builder<'_> {
     /// Assigns ids to all keys, and sets their ring positions and initial values.
-    pub(super) fn place_keys(&mut self) {
-        self.count_keys();
+    pub(super) fn register_keys(&mut self) {
+        self.reserve_key_ranges();
         let spec = self.spec;
         let files = self.files;
         for (name, key) in spec.keys.iter() {
@@ -30,14 +30,14 @@ impl Builder<'_> {
                 let node = self.node_id(first);
                 let (layout, ring) = self.first_ring();
                 if layout.position_owned_by(ring, node).is_none() {
-                    self.fail(&format!("{path}.first"), format!("{first} has no range of its own"));
+                    self.record_error(&format!("{path}.first"), format!("{first} has no range of its own"));
                 }
                 self.keys.put(id, Place::First(node));
             } else if let Some(position) = key.at {
                 self.keys.put(id, Place::At(position.0));
             }
             if let Some(value) = &key.value {
-                let literal = self.texts.literal(value);
+                let literal = self.texts.intern_literal(value);
                 self.keys.preload([id], FirstValue::Literal(literal));
             }
         }
@@ -67,7 +67,7 @@ impl Builder<'_> {
     }
 
     /// Reserves a range of key ids for each prefix.
-    fn count_keys(&mut self) {
+    fn reserve_key_ranges(&mut self) {
         let mut prefixes: Vec<(String, u32)> = Vec::new();
         for group in &self.spec.clients {
             let Some(count) = key_count(group) else { continue };
@@ -79,7 +79,10 @@ impl Builder<'_> {
         for (prefix, count) in prefixes {
             let clash = self.keys.add_counted(&prefix, count).map(str::to_string);
             if let Some(other) = clash {
-                self.fail("clients", format!("the prefixes {other:?} and {prefix:?} give two keys the same name"));
+                self.record_error(
+                    "clients",
+                    format!("the prefixes {other:?} and {prefix:?} give two keys the same name"),
+                );
             }
         }
     }

@@ -25,13 +25,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 pub(crate) use chaos::suppresses_faults;
-pub(crate) use distributions::typical;
+pub(crate) use distributions::representative_dist;
 pub(super) use network::slowest_delay;
-pub(crate) use operations::TIMEOUT;
+pub(crate) use operations::DEFAULT_CLIENT_TIMEOUT;
 pub(crate) use roles::{current_roles, key_position};
 
 use super::files::Files;
-use super::name_table::{NameTable, step_numbers};
+use super::name_table::{NameTable, step_indices};
 use super::spec::{self, Spec};
 use crate::cluster::config::{Action, Fault, RunConfig, Step};
 use crate::cluster::known_keys::{KnownKeys, Literal};
@@ -79,14 +79,14 @@ pub struct Built {
 pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     match spec.sample {
         Some(sample) => sample::run_config(spec, sample, seed, files),
-        None => build_as_given(spec, seed, files),
+        None => build_without_sampling(spec, seed, files),
     }
 }
 
 /// Builds a run without applying `sample`. The `failures` section, if any, is expanded.
-fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+fn build_without_sampling(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     if spec.failures.is_some() {
-        with_failures(spec, seed, files)
+        build_with_failures(spec, seed, files)
     } else {
         build(Builder::new(spec, seed, files), None)
     }
@@ -95,13 +95,13 @@ fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
 /// Builds a run configuration that reuses the ring and network of `template`, and the node and group `names`.
 ///
 /// `spec` may differ from the template's scenario only in its script, keys and times.
-pub(crate) fn config_like(
+pub(crate) fn config_from_template(
     template: &RunConfig,
     names: &NameTable,
     spec: &Spec,
     files: &Files,
 ) -> Result<RunConfig, InputError> {
-    let names = names.clone().with_script_of(spec);
+    let names = names.clone().with_script(spec);
     build(Builder::with_names(spec, template.seed, files, names), Some(template))
         .map(|built| built.config)
         .map_err(|errors| InputError::new(errors.join("\n")))
@@ -110,39 +110,39 @@ pub(crate) fn config_like(
 /// Builds a run. If there is a `template`, its ring and network are copied instead of rebuilt.
 fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built, Vec<String>> {
     let Builder { spec, seed, files, .. } = builder;
-    builder.place_keys();
-    builder.set_cluster_profile();
+    builder.register_keys();
+    builder.register_cluster_quorums();
     let mut network = match template {
-        Some(template) => crate::network::Config { groups: builder.sites(), ..template.network.clone() },
-        None => builder.network(),
+        Some(template) => crate::network::Config { groups: builder.client_sites(), ..template.network.clone() },
+        None => builder.build_network(),
     };
     if template.is_none() {
-        network.links.extend(builder.links());
+        network.links.extend(builder.build_links());
     }
-    let groups = builder.groups();
+    let groups = builder.build_groups();
     // While the script is built, each name resolves to the node that has its role.
     let mut original_ids = None;
-    if let Some(role_ids) = builder.cast() {
-        original_ids = Some(std::mem::replace(&mut builder.numbers, role_ids));
+    if let Some(role_ids) = builder.assign_roles() {
+        original_ids = Some(std::mem::replace(&mut builder.node_ids_by_name, role_ids));
     }
-    let mut steps = builder.script();
+    let mut steps = builder.build_script();
     builder.expand_turns(&mut steps);
     if let Some(ids) = original_ids {
-        builder.numbers = ids;
+        builder.node_ids_by_name = ids;
     }
     let script_steps = steps.len() as u32;
-    steps.extend(builder.chaos());
-    builder.incarnations(&steps, script_steps as usize);
-    let windows = builder.windows(&steps, script_steps as usize);
-    let node = builder.node();
+    steps.extend(builder.build_chaos_steps());
+    builder.check_incarnation_limits(&steps, script_steps as usize);
+    let windows = builder.build_windows(&steps, script_steps as usize);
+    let node = builder.build_node_config();
     if template.is_none() {
-        builder.wrong.extend(crate::network::check(&network));
+        builder.errors.extend(crate::network::check(&network));
     }
-    if !builder.wrong.is_empty() {
-        return Err(builder.wrong);
+    if !builder.errors.is_empty() {
+        return Err(builder.errors);
     }
     if template.is_none() {
-        builder.warn_of_region_delays(&network);
+        builder.check_region_delays(&network);
     }
     let config = RunConfig {
         store: spec.expanded_store.map(|store| store.name()),
@@ -150,7 +150,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         warmup: SimTime(spec.warmup.0),
         duration: spec.duration.map(|duration| SimTime(duration.0)),
         after_recovery: spec.after_recovery,
-        by_region: spec.measures_regions(),
+        by_region: spec.records_region_metrics(),
         region_totals: false,
         series: Vec::new(),
         numbers: Vec::new(),
@@ -160,12 +160,12 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         bulk: None,
         settle: spec.settle,
         node,
-        ring: template.map_or_else(|| builder.ring(), |template| template.ring.clone()),
+        ring: template.map_or_else(|| builder.build_ring_config(), |template| template.ring.clone()),
         network,
         node_names: builder.name_table.nodes.iter().map(|node| node.name.clone()).collect(),
         region_names: builder.name_table.regions.clone(),
         rack_names: builder.name_table.nodes.iter().map(|node| node.rack.clone()).collect(),
-        texts: builder.texts.list,
+        texts: builder.texts.strings,
         keys: builder.keys,
         groups,
         scripted: builder.name_table.scripted.clone(),
@@ -179,14 +179,14 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
 }
 
 /// Builds only the run configuration. All errors are joined into one, with a line for each.
-pub(crate) fn config_or_error(spec: &Spec, seed: u64, files: &Files) -> Result<RunConfig, InputError> {
+pub(crate) fn build_run_config(spec: &Spec, seed: u64, files: &Files) -> Result<RunConfig, InputError> {
     run_config(spec, seed, files).map(|built| built.config).map_err(|errors| InputError::new(errors.join("\n")))
 }
 
 /// Builds a run that has a `failures` section. The generated steps are named last, since a named step is also a window.
-fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    let expanded = failures::without_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
-    let mut built = build_as_given(&expanded.spec, seed, files)?;
+fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+    let expanded = failures::expand_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
+    let mut built = build_without_sampling(&expanded.spec, seed, files)?;
     let mut counts = BTreeMap::new();
     for (step, class) in built.config.steps[spec.script.len()..].iter_mut().zip(expanded.causes) {
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
@@ -199,15 +199,15 @@ fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<Str
 
 /// Assigns a unique id to each string value in the script.
 #[derive(Default)]
-struct Texts {
-    list: Vec<String>,
-    numbers: BTreeMap<String, u32>,
+struct StringInterner {
+    strings: Vec<String>,
+    ids: BTreeMap<String, u32>,
 }
 
-impl Texts {
+impl StringInterner {
     /// Interns the written values in sorted order, because the larger value wins between two writes with the same
     /// timestamp.
-    fn written(spec: &Spec) -> Texts {
+    fn from_spec(spec: &Spec) -> StringInterner {
         let mut values = Vec::new();
         for (_, key) in spec.keys.iter() {
             values.push(key.value.as_ref());
@@ -220,33 +220,33 @@ impl Texts {
             }
         }
 
-        let mut texts = Texts::default();
+        let mut texts = StringInterner::default();
         for value in values.into_iter().flatten() {
             for text in value.as_slice() {
-                texts.numbers.insert(text.clone(), 0);
+                texts.ids.insert(text.clone(), 0);
             }
         }
-        for (text, id) in &mut texts.numbers {
-            *id = texts.list.len() as u32;
-            texts.list.push(text.clone());
+        for (text, id) in &mut texts.ids {
+            *id = texts.strings.len() as u32;
+            texts.strings.push(text.clone());
         }
         texts
     }
 
-    fn number(&mut self, text: &str) -> u32 {
-        if let Some(&id) = self.numbers.get(text) {
+    fn intern(&mut self, text: &str) -> u32 {
+        if let Some(&id) = self.ids.get(text) {
             return id;
         }
-        let id = self.list.len() as u32;
-        self.list.push(text.to_string());
-        self.numbers.insert(text.to_string(), id);
+        let id = self.strings.len() as u32;
+        self.strings.push(text.to_string());
+        self.ids.insert(text.to_string(), id);
         id
     }
 
-    fn literal(&mut self, value: &spec::ItemValue) -> Literal {
+    fn intern_literal(&mut self, value: &spec::ItemValue) -> Literal {
         match value {
-            spec::OneOrMany::One(text) => Literal::Text(self.number(text)),
-            spec::OneOrMany::Many(items) => Literal::Set(items.iter().map(|item| self.number(item)).collect()),
+            spec::OneOrMany::One(text) => Literal::Text(self.intern(text)),
+            spec::OneOrMany::Many(items) => Literal::Set(items.iter().map(|item| self.intern(item)).collect()),
         }
     }
 }
@@ -257,18 +257,18 @@ struct Builder<'a> {
     seed: u64,
     files: &'a Files,
     name_table: NameTable,
-    numbers: BTreeMap<String, NodeId>,
-    step_numbers: BTreeMap<&'a str, usize>,
+    node_ids_by_name: BTreeMap<String, NodeId>,
+    step_indices: BTreeMap<&'a str, usize>,
     /// The initial ring, built when a selector or key first needs it.
     first_ring: OnceCell<(Layout, Ring)>,
-    texts: Texts,
+    texts: StringInterner,
     keys: KnownKeys,
     profiles: Vec<QuorumSettings>,
     /// The first session id of each client group, followed by that of the first scripted client.
     first_sessions: Vec<SessionId>,
     /// The number of random selectors resolved so far.
-    draws: u64,
-    wrong: Vec<String>,
+    random_selector_count: u64,
+    errors: Vec<String>,
     notices: Vec<String>,
 }
 
@@ -293,29 +293,29 @@ impl<'a> Builder<'a> {
             seed,
             files,
             name_table,
-            numbers: node_ids_by_name,
-            step_numbers: step_numbers(spec),
+            node_ids_by_name,
+            step_indices: step_indices(spec),
             first_ring: OnceCell::new(),
-            texts: Texts::written(spec),
+            texts: StringInterner::from_spec(spec),
             keys: KnownKeys::default(),
             profiles: Vec::new(),
             first_sessions,
-            draws: 0,
-            wrong: Vec::new(),
+            random_selector_count: 0,
+            errors: Vec::new(),
             notices: Vec::new(),
         }
     }
 
     fn first_ring(&self) -> &(Layout, Ring) {
         self.first_ring.get_or_init(|| {
-            let layout = Layout::new(self.ring()).with_copies_per_region(&self.per_region());
+            let layout = Layout::new(self.build_ring_config()).with_copies_per_region(&self.replicas_per_region());
             let ring = layout.initial_ring(&layout.config().initial_members);
             (layout, ring)
         })
     }
 
     /// Reports an error if a node would exceed the limit on incarnations (crashes) or identities (data losses).
-    fn incarnations(&mut self, steps: &[Step], script_steps: usize) {
+    fn check_incarnation_limits(&mut self, steps: &[Step], script_steps: usize) {
         let mut counts = vec![(0u64, 0u64); self.name_table.nodes.len()];
         for (index, step) in steps.iter().enumerate() {
             let times = step.repeat.map_or(1, |(_, times)| u64::from(times));
@@ -350,24 +350,24 @@ impl<'a> Builder<'a> {
                 } else {
                     continue;
                 };
-                return self.fail(&path, reason);
+                return self.record_error(&path, reason);
             }
         }
     }
 
-    fn fail(&mut self, path: &str, reason: impl std::fmt::Display) {
-        self.wrong.push(format!("{path}: {reason}"));
+    fn record_error(&mut self, path: &str, reason: impl std::fmt::Display) {
+        self.errors.push(format!("{path}: {reason}"));
     }
 
     fn node_id(&self, name: &str) -> NodeId {
-        self.numbers[name]
+        self.node_ids_by_name[name]
     }
 
     fn node_ids(&self, names: &[super::names::Name]) -> Vec<NodeId> {
         names.iter().map(|name| self.node_id(name)).collect()
     }
 
-    fn members(&self) -> Vec<NodeId> {
+    fn initial_members(&self) -> Vec<NodeId> {
         (0..self.name_table.nodes.len() as u32)
             .map(NodeId)
             .filter(|node| self.name_table.nodes[node.index()].member)
@@ -375,25 +375,25 @@ impl<'a> Builder<'a> {
     }
 
     /// Returns the seed nodes listed in the scenario, or else the first member.
-    fn seeds(&self) -> Vec<NodeId> {
+    fn seed_nodes(&self) -> Vec<NodeId> {
         match &self.spec.cluster.membership.seeds {
             Some(seeds) => self.node_ids(seeds),
-            _ => self.members().into_iter().take(1).collect(),
+            _ => self.initial_members().into_iter().take(1).collect(),
         }
     }
 
     /// Narrows `value` to `u8`. On overflow, records an error and saturates.
-    fn byte(&mut self, path: &str, field: &str, value: u32) -> u8 {
+    fn checked_u8(&mut self, path: &str, field: &str, value: u32) -> u8 {
         u8::try_from(value).unwrap_or_else(|_| {
-            self.fail(&format!("{path}.{field}"), format!("too large (got {value}, allowed at most 255)"));
+            self.record_error(&format!("{path}.{field}"), format!("too large (got {value}, allowed at most 255)"));
             u8::MAX
         })
     }
 
     /// Narrows `value` to `u32`. On overflow, records an error and saturates.
-    fn count(&mut self, path: &str, value: u64) -> u32 {
+    fn checked_u32(&mut self, path: &str, value: u64) -> u32 {
         u32::try_from(value).unwrap_or_else(|_| {
-            self.fail(path, format!("too large (got {value}, allowed below 2^32)"));
+            self.record_error(path, format!("too large (got {value}, allowed below 2^32)"));
             u32::MAX
         })
     }
@@ -410,17 +410,17 @@ mod tests {
     use crate::scenario::source::Memory;
 
     /// Builds the run of a scenario's only setting.
-    pub(super) fn built(text: &str, seed: u64) -> Result<Built, Vec<String>> {
+    pub(super) fn build_scenario(text: &str, seed: u64) -> Result<Built, Vec<String>> {
         let loaded =
             crate::scenario::load(&Memory::new("test.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         run_config(&loaded.settings[0].spec, seed, &loaded.files)
     }
 
     #[test]
-    fn a_minimal_scenario_builds_a_run_with_the_defaults_of_the_dynamo_paper() {
+    fn minimal_scenario_uses_dynamo_paper_defaults() {
         let text = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
             "clients": [ { "name": "users", "arrival": { "open": { "rate": "2000/s" } } } ] }"#;
-        let config = built(text, 7).expect("it is a run").config;
+        let config = build_scenario(text, 7).expect("it is a run").config;
         assert_eq!((config.seed, config.node.seed, config.ring.seed), (7, 7, 7));
         assert_eq!(config.node_names, ["n1", "n2", "n3", "n4", "n5"]);
         let profile = config.node.profiles[0];
@@ -434,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_a_script_become_numbers() {
+    fn script_names_resolve_to_ids() {
         let text = r#"{ "version": 1, "duration": "9s", "cluster": { "nodes": ["A", "B", "C"], "ring": { "owners": ["A", "B", "C"] } },
             "keys": { "K": { "first": "B", "value": ["x", "y"] } },
             "clients": [ { "name": "users", "count": 3, "arrival": { "closed": {} } } ],
@@ -444,7 +444,7 @@ mod tests {
                 "put": { "key": "K", "value": ["y", "z"], "w": 1, "legs": { "write_ack": { "C": "lost" } } } },
               { "at": "2s", "client": "amy", "get": { "key": "k2" }, "expect": {} },
               { "at": "3s", "restart": { "nodes": "all" } } ] }"#;
-        let config = built(text, 1).expect("it is a run").config;
+        let config = build_scenario(text, 1).expect("it is a run").config;
         assert_eq!(config.texts, ["x", "y", "z"]);
         assert_eq!(config.scripted, ["amy", "zoe"]);
         assert_eq!(config.keys.place(KeyId(1000)), Place::First(NodeId(1)), "named keys follow those that are counted");
@@ -472,14 +472,15 @@ mod tests {
     }
 
     #[test]
-    fn a_random_selector_depends_only_on_the_seed() {
+    fn random_selector_depends_only_on_seed() {
         let text = |steps: &str| {
             format!(
                 r#"{{ "version": 1, "duration": "9s", "cluster": {{ "nodes": 9, "racks": 3 }}, "script": [ {steps} ] }}"#
             )
         };
         let paused_nodes =
-            |text: &str, seed: u64, step: usize| match &built(text, seed).expect("it is a run").config.steps[step]
+            |text: &str, seed: u64, step: usize| match &build_scenario(text, seed).expect("it is a run").config.steps
+                [step]
                 .action
             {
                 Action::Fault(Fault::Pause { nodes }) => nodes.clone(),
@@ -501,11 +502,11 @@ mod tests {
     }
 
     #[test]
-    fn groups_of_a_cut_are_disjoint_even_with_random_selectors() {
+    fn cut_groups_are_disjoint_with_random_selectors() {
         let text = r#"{ "version": 1, "duration": "9s", "cluster": { "nodes": 5 },
             "script": [ { "at": "1s", "for": "1s", "cut": { "between": ["2 of all", "1 of all", "n3"] } } ] }"#;
         for seed in 0..30 {
-            let config = built(text, seed).expect("no draw puts a node into two groups").config;
+            let config = build_scenario(text, seed).expect("no draw puts a node into two groups").config;
             let Action::Fault(Fault::Cut(cuts)) = &config.steps[0].action else { panic!("a cut") };
             let crate::network::CutSpec::Between(groups) = &cuts[0] else { panic!("between groups") };
             assert_eq!(groups.iter().map(|group| group.nodes.len()).collect::<Vec<_>>(), [2, 1, 1]);
@@ -513,7 +514,7 @@ mod tests {
         let text = r#"{ "version": 1, "duration": "9s", "cluster": { "nodes": 4, "regions": ["e", "w"] }, "network": { "between_regions": "1ms" },
             "clients": [ { "name": "users", "arrival": { "closed": {} } } ],
             "script": [ { "at": "1s", "for": "1s", "cut": { "between": ["region:e", "clients"] } } ] }"#;
-        let errors = built(text, 1).expect_err("some sessions of users are in the region");
+        let errors = build_scenario(text, 1).expect_err("some sessions of users are in the region");
         assert_eq!(errors, ["script.0.cut.between.1: users is also in script.0.cut.between.0"]);
     }
 
@@ -524,7 +525,7 @@ mod tests {
               { "name": "one", "arrival": { "closed": {} }, "keys": { "uniform": { "count": 3 } }, "key_prefix": "b", "preload": false },
               { "name": "two", "arrival": { "closed": {} }, "keys": { "zipf": { "count": 2 } }, "key_prefix": "b" },
               { "name": "three", "arrival": { "closed": {} }, "keys": { "only": ["b3", "other"] }, "preload": false } ] }"#;
-        let config = built(text, 1).expect("it is a run").config;
+        let config = build_scenario(text, 1).expect("it is a run").config;
         let names: Vec<String> = config.keys.names().collect();
         let has_value = [0, 1, 2, 3].map(|key| config.keys.first_value(KeyId(key)).is_some());
         assert_eq!(
@@ -541,7 +542,7 @@ mod tests {
     fn chaos_steps_come_after_the_script_and_depend_on_the_seed() {
         let text = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 5 }, "chaos": { "present": 1, "crash": "off" },
             "script": [ { "at": "1s", "inspect": { "node": "n1" } } ] }"#;
-        let runs: Vec<Built> = (1..=2).map(|seed| built(text, seed).expect("it is a run")).collect();
+        let runs: Vec<Built> = (1..=2).map(|seed| build_scenario(text, seed).expect("it is a run")).collect();
         for built in &runs {
             assert_eq!(built.script_steps, 1);
             let faults = &built.config.steps[1..];

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Builder;
-use super::cluster::throughput;
+use super::cluster::bytes_per_second;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{Config, Delay, EndpointSet, LONGEST, LinkRule, Place, Site, Topology};
@@ -16,49 +16,53 @@ use crate::scenario::spec::{ClientGroup, Location, Spec};
 pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {
     // Any seed will do: it affects which nodes a link connects, but not its delay.
     let mut builder = Builder::new(spec, 1, files);
-    let mut network = builder.network();
-    network.links.extend(builder.links());
-    if !builder.wrong.is_empty() || !crate::network::check(&network).is_empty() {
+    let mut network = builder.build_network();
+    network.links.extend(builder.build_links());
+    if !builder.errors.is_empty() || !crate::network::check(&network).is_empty() {
         return None;
     }
     Some(Topology::new(&network).slowest_between_nodes(&network, quantile))
 }
 
 impl Builder<'_> {
-    fn place(&self, region: &str, rack: &str) -> Place {
-        Place { region: self.region(region).unwrap_or(0), rack: self.rack(region, rack).unwrap_or(0) }
+    fn resolve_place(&self, region: &str, rack: &str) -> Place {
+        Place { region: self.region_index(region).unwrap_or(0), rack: self.rack_index(region, rack).unwrap_or(0) }
     }
 
     /// Returns the location of each client group, followed by those of the scripted clients.
-    pub(super) fn sites(&mut self) -> Vec<Site> {
-        let mut groups: Vec<Site> = self.spec.clients.iter().map(|group| self.site_of(group)).collect();
+    pub(super) fn client_sites(&mut self) -> Vec<Site> {
+        let mut groups: Vec<Site> = self.spec.clients.iter().map(|group| self.group_site(group)).collect();
         groups.extend(self.name_table.scripted.iter().map(|_| Site::Nowhere));
         if groups.len() > usize::from(u16::MAX) {
-            self.fail("clients", format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()));
+            self.record_error(
+                "clients",
+                format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()),
+            );
         }
         groups
     }
 
-    fn site_of(&self, group: &ClientGroup) -> Site {
+    fn group_site(&self, group: &ClientGroup) -> Site {
         match &group.location {
             Location::Spread => Site::Spread,
             Location::Nowhere => Site::Nowhere,
-            Location::Region(name) => Site::Region(self.region(name).expect("the region is known")),
+            Location::Region(name) => Site::Region(self.region_index(name).expect("the region is known")),
             Location::Rack(name) => {
                 let (rack, region) =
                     self.name_table.racks.iter().find(|(rack, _)| *rack == name.0).expect("the rack is known");
-                Site::Rack(self.place(region, rack))
+                Site::Rack(self.resolve_place(region, rack))
             }
         }
     }
 
     /// Builds the locations and delays. The scenario's explicit links come from [`Builder::build_links`].
-    pub(super) fn network(&mut self) -> Config {
+    pub(super) fn build_network(&mut self) -> Config {
         let network = &self.spec.network;
-        let nodes = self.name_table.nodes.iter().map(|node| self.place(&node.region, &node.rack)).collect();
-        let groups = self.sites();
-        let mut optional_delay =
-            |name: &str, delay: &Option<_>| delay.as_ref().map(|delay| self.delay(&format!("network.{name}"), delay));
+        let nodes = self.name_table.nodes.iter().map(|node| self.resolve_place(&node.region, &node.rack)).collect();
+        let groups = self.client_sites();
+        let mut optional_delay = |name: &str, delay: &Option<_>| {
+            delay.as_ref().map(|delay| self.build_delay(&format!("network.{name}"), delay))
+        };
         let within_rack = optional_delay("within_rack", &network.within_rack);
         let between_regions = optional_delay("between_regions", &network.between_regions);
         let client = optional_delay("client", &network.client);
@@ -66,14 +70,14 @@ impl Builder<'_> {
             regions: self.name_table.regions.len() as u32,
             nodes,
             groups,
-            within_region: self.delay("network.within_region", &network.within_region),
+            within_region: self.build_delay("network.within_region", &network.within_region),
             within_rack,
             between_regions,
             client,
-            links: self.round_trips(),
+            links: self.round_trip_links(),
             loss: network.loss.0,
             duplicate: network.duplicate.0,
-            bandwidth: throughput(&network.bandwidth),
+            bandwidth: bytes_per_second(&network.bandwidth),
             fifo: network.fifo,
             connections: network.connections.as_on().copied(),
             reconnect_every: network.reconnect_every.0,
@@ -81,7 +85,7 @@ impl Builder<'_> {
     }
 
     /// Returns a one-way link rule for each ordered pair of regions in the round-trip table.
-    fn round_trips(&self) -> Vec<LinkRule> {
+    fn round_trip_links(&self) -> Vec<LinkRule> {
         let Some(file) = &self.spec.network.round_trips else { return Vec::new() };
         let delays = self.files.round_trips[&file.file]
             .one_way_delays(&self.name_table.regions)
@@ -98,9 +102,9 @@ impl Builder<'_> {
 
     /// Adds notices for surprising delays between regions: direct links that are slower than a detour, and round trips
     /// that exceed the peer timeout.
-    pub(super) fn warn_of_region_delays(&mut self, network: &Config) {
+    pub(super) fn check_region_delays(&mut self, network: &Config) {
         /// Shorter round trips, such as those between zones, are comparable to other delays.
-        const FAR_NS: u64 = 10_000_000;
+        const MIN_REMOTE_RTT_NS: u64 = 10_000_000;
         if network.regions < 2 {
             return;
         }
@@ -116,18 +120,18 @@ impl Builder<'_> {
             notices.push(format!(
                 "network: a detour through a third region would be faster for {} of the links between regions, most of all \
                  {} to {} ({}; through {} {}); messages still take the direct link",
-                detours.len(), name(from), name(to), time(direct), name(via), time(direct - gain(best)),
+                detours.len(), name(from), name(to), format_ns(direct), name(via), format_ns(direct - gain(best)),
             ));
         }
         let regions: BTreeSet<u32> = network.nodes.iter().map(|place| place.region).collect();
         let pairs = regions.iter().flat_map(|&from| regions.range(from + 1..).map(move |&to| (from, to)));
         let round_trips = pairs.map(|(from, to)| (topology.mean_ns(from, to) + topology.mean_ns(to, from), from, to));
         let longest = round_trips.filter(|rtt| rtt.0 < LONGEST).max();
-        if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= FAR_NS && self.forwards_writes_needlessly()) {
+        if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= MIN_REMOTE_RTT_NS && self.forwards_writes_needlessly()) {
             notices.push(format!(
                 "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (up to {}), \
                  although W needs none; \"contacted\" does not, but more reads may be stale",
-                time(rtt)
+                format_ns(rtt)
             ));
         }
         if let Some(timeout) = self.spec.cluster.coordination.peer_timeout.0
@@ -139,8 +143,8 @@ impl Builder<'_> {
                  replicas will time out (try {})",
                 name(from),
                 name(to),
-                time(rtt),
-                time((rtt + rtt / 2).next_multiple_of(50_000_000)),
+                format_ns(rtt),
+                format_ns((rtt + rtt / 2).next_multiple_of(50_000_000)),
             ));
         }
         self.notices.extend(notices);
@@ -161,7 +165,7 @@ impl Builder<'_> {
     }
 
     /// Builds the rules that override the defaults for specific links, in file order.
-    pub(super) fn links(&mut self) -> Vec<LinkRule> {
+    pub(super) fn build_links(&mut self) -> Vec<LinkRule> {
         let mut rules = Vec::new();
         for (index, link) in self.spec.network.links.iter().enumerate() {
             let path = format!("network.links.{index}");
@@ -170,16 +174,19 @@ impl Builder<'_> {
                 (None, Some(from), Some(to)) => [("from", from), ("to", to)],
                 (None, ..) => unreachable!("a link has two ends"),
             };
-            let [from, to] = ends.map(|(field, end)| self.ends(&format!("{path}.{field}"), end));
+            let [from, to] = ends.map(|(field, end)| self.resolve_endpoints(&format!("{path}.{field}"), end));
             rules.push(LinkRule {
                 from,
                 to,
                 symmetric: link.between.is_some(),
-                delay: link.delay.as_ref().map(|delay| self.delay(&format!("{path}.delay"), delay)),
+                delay: link.delay.as_ref().map(|delay| self.build_delay(&format!("{path}.delay"), delay)),
                 loss: link.loss.map(|loss| loss.0),
                 duplicate: link.duplicate.map(|duplicate| duplicate.0),
                 // On a link, "unlimited" overrides the bandwidth limit of its senders.
-                bandwidth: link.bandwidth.as_ref().map(|bandwidth| throughput(bandwidth).unwrap_or(f64::INFINITY)),
+                bandwidth: link
+                    .bandwidth
+                    .as_ref()
+                    .map(|bandwidth| bytes_per_second(bandwidth).unwrap_or(f64::INFINITY)),
                 fifo: link.fifo,
             });
         }
@@ -188,7 +195,7 @@ impl Builder<'_> {
 }
 
 /// Formats a duration, rounded up to a microsecond.
-fn time(ns: u64) -> String {
+fn format_ns(ns: u64) -> String {
     duration_text(Span(ns.next_multiple_of(1_000)))
 }
 
@@ -202,7 +209,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     /// Builds a run with one node in each of `regions` and the given round-trip table.
-    fn built(regions: &[String], table: String) -> Result<Built, Errors> {
+    fn build_with_round_trips(regions: &[String], table: String) -> Result<Built, Errors> {
         let text = format!(
             r#"{{ "version": 1, "duration": "1s", "cluster": {{ "nodes": {}, "regions": {regions:?}, "replication": {{ "n": 2 }} }},
             "network": {{ "round_trips": {{ "file": "rtt.csv" }} }} }}"#,
@@ -215,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_trip_is_the_mean_of_both_entries() {
+    fn round_trip_is_mean_of_both_directions() {
         let regions: Vec<String> = (0..13).map(|region| format!("city-{region}")).collect();
         // Entries are in tenths of milliseconds. Many direct routes are slower than a detour through a third region.
         let entry = |from: usize, to: usize| (from * 911 + to * 577 + from * to * 37) % 2_000 + 1;
@@ -225,7 +232,7 @@ mod tests {
                 .map(|to| if from == to { String::new() } else { format!("{:.1}", entry(from, to) as f64 / 10.0) });
             table.push_str(&format!("{region},{}\n", row.collect::<Vec<_>>().join(",")));
         }
-        let built = built(&regions, table).unwrap_or_else(|errors| panic!("{errors}"));
+        let built = build_with_round_trips(&regions, table).unwrap_or_else(|errors| panic!("{errors}"));
         let network = Network::new(&built.config.network, 1);
         let one_way_ns = |from: usize, to: usize| {
             let [from, to] = [from, to].map(|node| Endpoint::node(NodeId(node as u32)));
@@ -239,15 +246,16 @@ mod tests {
     }
 
     #[test]
-    fn gaps_in_a_round_trip_table_are_reported_with_their_location() {
+    fn round_trip_table_errors_report_location() {
         let regions = ["a", "b"].map(String::from);
-        let error_for = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
+        let error_for =
+            |table: &str| build_with_round_trips(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
         assert_eq!(
             error_for("ms,a,b\na,,\nb,,\n"),
             "x.json:2:51: network.round_trips.file: rtt.csv:2: the round trip between \"a\" and \"b\" is missing\n"
         );
         assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
-        let notices = built(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;
+        let notices = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;
         assert_eq!(
             notices,
             [

@@ -10,39 +10,39 @@ use crate::scenario::spec as from;
 use crate::version::MergeRule;
 
 /// The default timeout of a scripted client, equal to that of other clients.
-pub(crate) const TIMEOUT: Span = Span::from_secs(2);
+pub(crate) const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);
 
 impl Builder<'_> {
-    pub(super) fn operation(&mut self, path: &str, step: &from::Step) -> ScriptedOp {
+    pub(super) fn build_operation(&mut self, path: &str, step: &from::Step) -> ScriptedOp {
         let action_path = format!("{path}.{}", step.action.name());
         let operation = step.action.operation().expect("the step is an operation");
         let context = operation.context.map(|context| match context {
             from::PutContext::Rule(rule) => ContextSource::Rule(*rule),
-            from::PutContext::Step(name) => ContextSource::Step(self.step_number(name)),
+            from::PutContext::Step(name) => ContextSource::Step(self.step_index(name)),
         });
         let kind = match (&step.action, context) {
             (from::Action::Put(put), Some(context)) => {
-                ScriptedKind::Put { value: self.texts.literal(&put.value), context }
+                ScriptedKind::Put { value: self.texts.intern_literal(&put.value), context }
             }
             (_, Some(context)) => ScriptedKind::Delete { context },
-            (from::Action::Update(update), None) => self.update(update),
+            (from::Action::Update(update), None) => self.build_update(update),
             (_, None) => ScriptedKind::Get,
         };
         ScriptedOp {
             session: self.scripted_session(step),
             kind,
-            key: self.key(operation.key),
+            key: self.key_id(operation.key),
             via: operation.via.as_ref().map(|via| self.node_id(via)),
-            profile: self.profile(&action_path, QuorumOverride::of_operation(&operation)),
-            timeout: operation.timeout.map_or(Some(TIMEOUT), |timeout| timeout.0),
-            fates: self.fates(&operation),
-            draws: step.draws.as_ref().and_then(|draws| self.draws(&format!("{path}.draws"), draws)),
+            profile: self.register_quorums(&action_path, QuorumOverride::from_operation(&operation)),
+            timeout: operation.timeout.map_or(Some(DEFAULT_CLIENT_TIMEOUT), |timeout| timeout.0),
+            fates: self.build_fates(&operation),
+            draws: step.draws.as_ref().and_then(|draws| self.resolve_draws(&format!("{path}.draws"), draws)),
         }
     }
 
-    fn update(&mut self, update: &from::Update) -> ScriptedKind {
+    fn build_update(&mut self, update: &from::Update) -> ScriptedKind {
         let mut items = |items: &Option<from::ItemValue>| match items {
-            Some(items) => items.as_slice().iter().map(|item| self.texts.number(item)).collect(),
+            Some(items) => items.as_slice().iter().map(|item| self.texts.intern(item)).collect(),
             None => Vec::new(),
         };
         ScriptedKind::Update {
@@ -55,7 +55,7 @@ impl Builder<'_> {
                 Some(from::UpdateMerge::First) => MergeRule::BlobFirst,
                 Some(from::UpdateMerge::Sum) => MergeRule::CounterSum,
             },
-            policy: self.plugin(&self.files.policies.merges, update.merge_policy.as_ref()),
+            policy: self.resolve_plugin(&self.files.policies.merges, update.merge_policy.as_ref()),
         }
     }
 
@@ -63,11 +63,11 @@ impl Builder<'_> {
     fn scripted_session(&self, step: &from::Step) -> SessionId {
         let first = self.first_sessions.last().expect("there is always one after the last group").0;
         let name = step.client.as_ref().expect("an operation has a client");
-        let index = self.name_table.scripted_number(name).expect("a client exists by being named");
+        let index = self.name_table.scripted_client_index(name).expect("a client exists by being named");
         SessionId(first + index as u32)
     }
 
-    fn fates(&self, operation: &from::Operation<'_>) -> Fates {
+    fn build_fates(&self, operation: &from::Operation<'_>) -> Fates {
         let mut legs = Vec::new();
         for (name, fates) in operation.legs.iter().flat_map(from::Map::iter) {
             let leg = Leg::named(name).expect("the leg is known");
@@ -85,8 +85,8 @@ impl Builder<'_> {
     ///
     /// `users/2#17` is operation 17, counted from 0, of the second session of `users`. If the group is no longer in the
     /// file, `session 7#17` refers to the seventh session across all original groups.
-    fn draws(&mut self, path: &str, text: &str) -> Option<OpId> {
-        let parsed = parse_draws(text).and_then(|BorrowedDraws { of: scope, session, number }| {
+    fn resolve_draws(&mut self, path: &str, text: &str) -> Option<OpId> {
+        let parsed = parse_request_ref(text).and_then(|RequestRef { scope, session, number }| {
             let session = session.checked_sub(1)?;
             let first_scripted = self.first_sessions.last().expect("there is always one after the last group").0;
             Some(match scope {
@@ -98,7 +98,7 @@ impl Builder<'_> {
                     }
                     Some(_) => return None,
                     None => {
-                        let index = self.name_table.scripted_number(name)?;
+                        let index = self.name_table.scripted_client_index(name)?;
                         // A scripted client is one session.
                         if session != 0 {
                             return None;
@@ -109,7 +109,7 @@ impl Builder<'_> {
             })
         });
         if parsed.is_none() {
-            self.fail(path, format!("not an operation of a client (got {text:?}, allowed a group, a session from 1 and a number, like \"users/2#17\", or a session counted over all groups, like \"session 7#17\")"));
+            self.record_error(path, format!("not an operation of a client (got {text:?}, allowed a group, a session from 1 and a number, like \"users/2#17\", or a session counted over all groups, like \"session 7#17\")"));
         }
         parsed
     }
@@ -117,8 +117,8 @@ impl Builder<'_> {
 
 /// A parsed reference to the request whose random values a step reuses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct BorrowedDraws<'a> {
-    of: SessionScope<'a>,
+struct RequestRef<'a> {
+    scope: SessionScope<'a>,
     /// The 1-based session number.
     session: u32,
     /// The request number. Each operation takes two numbers, since it may consist of two requests.
@@ -137,7 +137,7 @@ enum SessionScope<'a> {
 }
 
 /// Parses `users/2#17`, `session 7#17` or `scripted 7#17`. The suffix `.2` selects the operation's second request.
-fn parse_draws(text: &str) -> Option<BorrowedDraws<'_>> {
+fn parse_request_ref(text: &str) -> Option<RequestRef<'_>> {
     let (session, number) = text.split_once('#')?;
     let (number, second) = match number.strip_suffix(".2") {
         Some(number) => (number, 1),
@@ -156,7 +156,7 @@ fn parse_draws(text: &str) -> Option<BorrowedDraws<'_>> {
     };
     // Session ids have 30 bits.
     let session = session.parse().ok().filter(|session| *session < 1 << 30)?;
-    Some(BorrowedDraws { of: scope, session, number: 2 * number + second })
+    Some(RequestRef { scope, session, number: 2 * number + second })
 }
 
 #[cfg(test)]
@@ -164,16 +164,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_operation_is_named_by_group_session_and_number() {
-        let request_ref = |scope, session, number| Some(BorrowedDraws { of: scope, session, number });
-        assert_eq!(parse_draws("users/2#17"), request_ref(SessionScope::Client("users"), 2, 34));
-        assert_eq!(parse_draws("users/2#17.2"), request_ref(SessionScope::Client("users"), 2, 35));
-        assert_eq!(parse_draws("session 7#0"), request_ref(SessionScope::Session, 7, 0));
-        assert_eq!(parse_draws("scripted 7#1.2"), request_ref(SessionScope::ScriptedSession, 7, 3));
+    fn parses_request_references() {
+        let request_ref = |scope, session, number| Some(RequestRef { scope, session, number });
+        assert_eq!(parse_request_ref("users/2#17"), request_ref(SessionScope::Client("users"), 2, 34));
+        assert_eq!(parse_request_ref("users/2#17.2"), request_ref(SessionScope::Client("users"), 2, 35));
+        assert_eq!(parse_request_ref("session 7#0"), request_ref(SessionScope::Session, 7, 0));
+        assert_eq!(parse_request_ref("scripted 7#1.2"), request_ref(SessionScope::ScriptedSession, 7, 3));
         for invalid in
             ["users#17", "users/2", "users/b#1", "users/2#-1", "users/2#4294967295", "session #1", "7#1", "users/2#1.3"]
         {
-            assert_eq!(parse_draws(invalid), None, "{invalid}");
+            assert_eq!(parse_request_ref(invalid), None, "{invalid}");
         }
     }
 }

@@ -12,13 +12,13 @@ use crate::scenario::spec::{Map, Position, Roles, Spec};
 /// Returns the roles that members currently have for `key`, limited to those whose names satisfy `is_included`.
 pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: impl Fn(&str) -> bool) -> Roles {
     let mut builder = Builder::new(spec, spec.seed.0, files);
-    builder.place_keys();
+    builder.register_keys();
     let preference = builder.members_by_preference(key);
     let mut places = Vec::new();
     for (index, node) in preference.iter().enumerate() {
         let name = &builder.name_table.nodes[node.index()].name;
         if is_included(name) {
-            places.push((name.clone(), builder.peers(*node, &preference[..=index]).len() as u32));
+            places.push((name.clone(), builder.ranking_peers(*node, &preference[..=index]).len() as u32));
         }
     }
     Roles { key: key.into(), places: Map(places) }
@@ -27,8 +27,8 @@ pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: 
 /// Returns a ring position that has the same replicas as `key`.
 pub(crate) fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Position> {
     let mut builder = Builder::new(spec, spec.seed.0, files);
-    builder.place_keys();
-    let segment = builder.segment("roles.key", key)?;
+    builder.register_keys();
+    let segment = builder.key_segment("roles.key", key)?;
     Some(Position(builder.first_ring().0.middle_of(segment)))
 }
 
@@ -36,10 +36,10 @@ impl Builder<'_> {
     /// Returns the preference list of `key`, followed by the remaining members.
     fn members_by_preference(&mut self, key: &str) -> Vec<NodeId> {
         let mut candidates = Vec::new();
-        if let Some(segment) = self.segment("roles.key", key) {
+        if let Some(segment) = self.key_segment("roles.key", key) {
             candidates.extend(self.first_ring().1.list(segment));
         }
-        candidates.extend(self.members());
+        candidates.extend(self.initial_members());
         let mut nodes = Vec::new();
         for node in candidates {
             if !nodes.contains(&node) {
@@ -51,17 +51,17 @@ impl Builder<'_> {
 
     /// Returns the subset of `nodes` among which `node` is ranked: its region's if replication is per region, or else
     /// all.
-    fn peers(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
+    fn ranking_peers(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
         let region_of = |node: NodeId| &self.name_table.nodes[node.index()].region;
         let mut peers = nodes.to_vec();
-        if !self.per_region().is_empty() {
+        if !self.replicas_per_region().is_empty() {
             peers.retain(|peer| region_of(*peer) == region_of(node));
         }
         peers
     }
 
     /// Returns the node that each name in the script resolves to, or `None` if no roles apply.
-    pub(super) fn cast(&mut self) -> Option<BTreeMap<String, NodeId>> {
+    pub(super) fn assign_roles(&mut self) -> Option<BTreeMap<String, NodeId>> {
         let spec = self.spec;
         let roles = spec.roles.as_ref()?;
         let keys: Vec<_> = spec.script.iter().flat_map(|step| step.action.keys()).collect();
@@ -70,15 +70,18 @@ impl Builder<'_> {
             return None;
         }
         if !keys.iter().any(|key| **key == *roles.key) {
-            self.fail("roles.key", format!("no step of the script has the key {:?}; name one that it has", roles.key));
+            self.record_error(
+                "roles.key",
+                format!("no step of the script has the key {:?}; name one that it has", roles.key),
+            );
             return None;
         }
 
         let preference = self.members_by_preference(&roles.key);
-        let mut mapping = self.numbers.clone();
+        let mut mapping = self.node_ids_by_name.clone();
         let mut assigned = Vec::new();
         for (name, place) in &roles.places.0 {
-            match self.actor(name, *place, &preference, &assigned) {
+            match self.node_for_role(name, *place, &preference, &assigned) {
                 Ok(role_node) => {
                     // Swap the two names, so that no node ends up with both.
                     let displaced = mapping[name];
@@ -86,23 +89,23 @@ impl Builder<'_> {
                     mapping.insert(name.clone(), role_node);
                     assigned.push(role_node);
                 }
-                Err(reason) => self.fail(&format!("roles.places.{name}"), reason),
+                Err(reason) => self.record_error(&format!("roles.places.{name}"), reason),
             }
         }
-        self.notices.extend(self.notice_of_cast(roles, &mapping));
+        self.notices.extend(self.role_mapping_notice(roles, &mapping));
         Some(mapping)
     }
 
-    fn actor(&self, name: &str, place: u32, preference: &[NodeId], taken: &[NodeId]) -> Result<NodeId, String> {
-        let Some(&named_node) = self.numbers.get(name) else {
+    fn node_for_role(&self, name: &str, place: u32, preference: &[NodeId], taken: &[NodeId]) -> Result<NodeId, String> {
+        let Some(&named_node) = self.node_ids_by_name.get(name) else {
             return Err(format!("no node is called {name}; give the role the name of one, here and in the script"));
         };
-        let peers = self.peers(named_node, preference);
+        let peers = self.ranking_peers(named_node, preference);
         if !(1..=peers.len()).contains(&(place as usize)) {
             return Err(format!("there is no place {place}; take one from 1 to {}", peers.len()));
         }
         let node = peers[place as usize - 1];
-        if taken.contains(&node) && !self.per_region().is_empty() {
+        if taken.contains(&node) && !self.replicas_per_region().is_empty() {
             let region = &self.name_table.nodes[named_node.index()].region;
             return Err(format!(
                 "two names have place {place} in the region {region}; if the regions have changed, \
@@ -115,7 +118,7 @@ impl Builder<'_> {
         Ok(node)
     }
 
-    fn notice_of_cast(&self, roles: &Roles, mapping: &BTreeMap<String, NodeId>) -> Option<String> {
+    fn role_mapping_notice(&self, roles: &Roles, mapping: &BTreeMap<String, NodeId>) -> Option<String> {
         let mut changes = Vec::new();
         for (name, _) in &roles.places.0 {
             let actual_name = &self.name_table.nodes[mapping.get(name)?.index()].name;
@@ -136,16 +139,16 @@ impl Builder<'_> {
     /// Adds the members without a side to the side of the last role. A partition that covers all roles is meant to
     /// cover
     /// the whole cluster, including nodes that were added to the scenario later.
-    pub(super) fn add_nodes_without_a_role(&self, sides: &mut [EndpointSet]) {
+    pub(super) fn add_unassigned_nodes(&self, sides: &mut [EndpointSet]) {
         let Some(roles) = &self.spec.roles else { return };
         let side_of = |node: &NodeId| sides.iter().position(|side| side.nodes.contains(node));
         let mut last = None;
         for (name, place) in &roles.places.0 {
-            let Some(side) = self.numbers.get(name).and_then(side_of) else { return };
+            let Some(side) = self.node_ids_by_name.get(name).and_then(side_of) else { return };
             last = last.max(Some((place, side)));
         }
         let Some((_, side)) = last else { return };
-        let mut others = self.members();
+        let mut others = self.initial_members();
         others.retain(|node| side_of(node).is_none());
         sides[side].nodes.extend(others);
     }

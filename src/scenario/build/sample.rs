@@ -11,54 +11,54 @@ use std::collections::BTreeMap;
 
 use strata::KeySample;
 
-use super::distributions::checked;
-use super::{Built, build_as_given};
+use super::distributions::build_checked_dist;
+use super::{Built, build_without_sampling};
 use crate::cluster::config::{Action, RunConfig, StreamingConfig};
 use crate::cluster::known_keys::FirstValue;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Hedge};
 use crate::scenario::files::Files;
-use crate::scenario::rules::KEYS;
+use crate::scenario::rules::MAX_KEYS;
 use crate::scenario::spec::{Action as Step, Arrival, ClientGroup, KeyChoice, Mechanism, Spec};
 use crate::workload::config as to;
 
 /// The approximate bytes that a key and its version add to a value in a stream.
-const KEY_OVERHEAD: f64 = 32.0;
+const KEY_OVERHEAD_BYTES: f64 = 32.0;
 /// The number of keys per batch. Batches are small because the last batch of a stream does not wait for the throttle.
 const BATCH_KEYS: f64 = 4.0;
 
 /// Returns the fraction of a group's operations that write.
-pub(crate) fn write_share(group: &ClientGroup) -> f64 {
-    let mix = group.shares();
+pub(crate) fn write_fraction(group: &ClientGroup) -> f64 {
+    let mix = group.normalized_mix();
     let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
     writes / (writes + mix.get)
 }
 
 /// Returns the mean size of a group's values in bytes, or the default size if the sizes are in a file that has not been
 /// loaded yet.
-pub(crate) fn value_size(group: &ClientGroup, files: &Files) -> f64 {
-    let mean = checked("", &group.value_size, None, files).map_or(1e3, |dist| dist.mean());
+pub(crate) fn mean_value_size(group: &ClientGroup, files: &Files) -> f64 {
+    let mean = build_checked_dist("", &group.value_size, None, files).map_or(1e3, |dist| dist.mean());
     if mean.is_finite() { mean.max(1.0) } else { 1e3 }
 }
 
 /// Returns the number of real keys per declared key, chosen so that the real keys add up to `cluster.data`.
-pub(crate) fn real_keys_per_counted_key(spec: &Spec, files: &Files) -> f64 {
+pub(crate) fn real_keys_per_declared_key(spec: &Spec, files: &Files) -> f64 {
     let mut bytes = BTreeMap::new();
     for group in &spec.clients {
-        let group_bytes = f64::from(group.keys.count().unwrap_or(0)) * value_size(group, files);
+        let group_bytes = f64::from(group.keys.count().unwrap_or(0)) * mean_value_size(group, files);
         bytes.entry(&group.key_prefix).and_modify(|max: &mut f64| *max = max.max(group_bytes)).or_insert(group_bytes);
     }
     let bytes: f64 = bytes.into_values().sum();
     spec.cluster.data.filter(|data| data.0 > 0 && bytes > 0.0).map_or(1.0, |data| data.0 as f64 / bytes)
 }
 
-fn changes_members(spec: &Spec) -> bool {
+fn changes_membership(spec: &Spec) -> bool {
     spec.script.iter().any(|step| matches!(step.action, Step::Join(_) | Step::Leave(_) | Step::Replace(_)))
 }
 
 /// Returns a group's distribution over its real keys, or `None` if it has no key count or uses `latest`.
-fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyChoice> {
+fn real_key_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyChoice> {
     let count = keys.count()?.into();
     Some(match keys {
         KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
@@ -72,7 +72,7 @@ fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::
 
 /// Returns the scenario to simulate, with a fraction of the keys and operations. Throttles are unchanged, since nodes
 /// charge them for the real keys and hints.
-pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
+pub(crate) fn scale_down<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
     let Some(ratio) = spec.sample.filter(|sample| *sample > 1) else { return Cow::Borrowed(spec) };
     let mut scaled = spec.clone();
     let sample = f64::from(ratio);
@@ -94,30 +94,30 @@ pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
 
 /// Builds the run of a setting that has a `sample`.
 pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    let scaled = simulated(spec, files);
+    let scaled = scale_down(spec, files);
     let keys: u64 = scaled.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
-    if keys > KEYS {
-        return Err(vec![format!("sample: {keys} keys would be simulated (allowed at most {KEYS}) – raise it")]);
+    if keys > MAX_KEYS {
+        return Err(vec![format!("sample: {keys} keys would be simulated (allowed at most {MAX_KEYS}) – raise it")]);
     }
-    let mut built = build_as_given(&scaled, seed, files)?;
+    let mut built = build_without_sampling(&scaled, seed, files)?;
     let config = &mut built.config;
     config.sample = sample;
     if sample > 1 {
-        weigh_keys(spec, config, KeySample::from_spec(spec, files, sample));
-        fix_hedges(config);
-        built.notices.extend(starved_keys(config).into_iter().chain(starved_detector_notice(config)));
+        apply_key_weights(spec, config, KeySample::from_spec(spec, files, sample));
+        use_fixed_hedge_delays(config);
+        built.notices.extend(starved_keys_notice(config).into_iter().chain(starved_detector_notice(config)));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
-        slow_streams_to_real_size(spec, config, &mut built.notices)?;
+        scale_streaming_rate(spec, config, &mut built.notices)?;
     }
     Ok(built)
 }
 
 /// Records in `config` which real keys each simulated key represents.
-fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
+fn apply_key_weights(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
     for ((group, group_spec), sampled) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
-        if let Some((real, sampled)) = real_choice(group_spec).zip(sampled) {
-            let strata = keys.strata[sampled.used].to_vec();
+        if let Some((real, sampled)) = real_key_choice(group_spec).zip(sampled) {
+            let strata = keys.strata[sampled.strata].to_vec();
             group.keys = to::KeyChoice::Sampled { real: Box::new(real), strata, sample: config.sample };
         }
     }
@@ -131,7 +131,7 @@ pub(crate) fn has_starved_keys(config: &RunConfig) -> bool {
     written_strata.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
 }
 
-fn starved_keys(config: &RunConfig) -> Option<String> {
+fn starved_keys_notice(config: &RunConfig) -> Option<String> {
     if !has_starved_keys(config) {
         return None;
     }
@@ -141,7 +141,7 @@ fn starved_keys(config: &RunConfig) -> Option<String> {
 /// Replaces percentile-based client hedging by a fixed delay, because a sample has too few reads to estimate a
 /// percentile. Samples report no latencies, so a hedge only has to be rare, and early enough to rescue a read from an
 /// unresponsive node. Coordinators estimate their delay as in a warm start.
-fn fix_hedges(config: &mut RunConfig) {
+fn use_fixed_hedge_delays(config: &mut RunConfig) {
     for index in 0..config.groups.len() {
         let Hedge::Percentile(rules) = config.groups[index].driver.hedge else { continue };
         let delay = config.slow_read_of(&config.groups[index..=index], rules.percentile, 4).max(rules.at_least);
@@ -163,15 +163,11 @@ fn starved_detector_notice(config: &RunConfig) -> Option<String> {
 
 /// Throttles streaming so that the simulated keys take as long to transfer as the real data. Keys of every weight are
 /// spread evenly, so it is enough to use their mean weight.
-fn slow_streams_to_real_size(
-    spec: &Spec,
-    config: &mut RunConfig,
-    notices: &mut Vec<String>,
-) -> Result<(), Vec<String>> {
+fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<String>) -> Result<(), Vec<String>> {
     let sizes: Vec<f64> = config.groups.iter().map(|group| group.value_size.mean()).collect();
     let size = |key| match config.keys.first_value(KeyId(key))? {
-        FirstValue::OfGroup(group) => Some(sizes[group.index()] + KEY_OVERHEAD),
-        FirstValue::Literal(_) => Some(KEY_OVERHEAD),
+        FirstValue::OfGroup(group) => Some(sizes[group.index()] + KEY_OVERHEAD_BYTES),
+        FirstValue::Literal(_) => Some(KEY_OVERHEAD_BYTES),
     };
     let bytes: f64 = (0..config.keys.count()).filter_map(size).sum();
     let weight = match spec.cluster.data {

@@ -16,20 +16,20 @@ use crate::scenario::spec as from;
 
 impl Builder<'_> {
     /// Builds all steps of the script, in file order.
-    pub(super) fn script(&mut self) -> Vec<to::Step> {
+    pub(super) fn build_script(&mut self) -> Vec<to::Step> {
         let spec = self.spec;
-        spec.script.iter().enumerate().map(|(index, step)| self.step(index, step)).collect()
+        spec.script.iter().enumerate().map(|(index, step)| self.build_step(index, step)).collect()
     }
 
-    fn step(&mut self, index: usize, step: &from::Step) -> to::Step {
+    fn build_step(&mut self, index: usize, step: &from::Step) -> to::Step {
         let name = step.name.as_ref().map(|name| name.to_string());
         let path = format!("script.{}", name.clone().unwrap_or_else(|| index.to_string()));
         let when = match &step.after {
             None => When::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
             Some(after) => {
-                let awaited = self.step_number(after);
+                let awaited = self.step_index(after);
                 let plus =
-                    step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.dist(&format!("{path}.plus"), plus));
+                    step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.build_dist(&format!("{path}.plus"), plus));
                 if step.awaits_recovery {
                     When::Recovered { step: awaited, plus }
                 } else {
@@ -37,21 +37,21 @@ impl Builder<'_> {
                 }
             }
         };
-        let action = self.action(&path, step);
-        let expect = step.expect.as_ref().map(|expect| self.expectation(&format!("{path}.expect"), step, expect));
+        let action = self.build_action(&path, step);
+        let expect = step.expect.as_ref().map(|expect| self.build_expectation(&format!("{path}.expect"), step, expect));
         to::Step {
             name,
             when,
             lasts: step.for_.map(|duration| Dist::Constant(duration.0)),
             repeat: step.repeat.as_ref().map(|repeat| (repeat.every, repeat.times)),
             turn: None,
-            picks: step.picks.as_ref().map(|picks| Box::new(self.picks(picks))),
+            picks: step.picks.as_ref().map(|picks| Box::new(self.build_choices(picks))),
             action,
             expect,
         }
     }
 
-    fn picks(&self, spec: &from::Picks) -> ScriptedChoices {
+    fn build_choices(&self, spec: &from::Picks) -> ScriptedChoices {
         let mut picks = ScriptedChoices::default();
         picks.read_order = self.node_ids(&spec.asks);
         picks.forward_order = self.node_ids(&spec.forwards_to);
@@ -66,58 +66,58 @@ impl Builder<'_> {
         self.spec.script.iter().any(starts_anti_entropy).then(|| AntiEntropy { every: None, ..defaults() })
     }
 
-    fn repairs_all(&self) -> bool {
+    fn repairs_all_pairs(&self) -> bool {
         self.spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.pairs == Pairs::All)
     }
 
     /// Returns the index of the step called `name`.
-    pub(super) fn step_number(&self, name: &Name) -> u32 {
-        self.step_numbers[name.0.as_str()] as u32
+    pub(super) fn step_index(&self, name: &Name) -> u32 {
+        self.step_indices[name.0.as_str()] as u32
     }
 
-    fn action(&mut self, path: &str, step: &from::Step) -> to::Action {
+    fn build_action(&mut self, path: &str, step: &from::Step) -> to::Action {
         let action = &step.action;
         let action_path = format!("{path}.{}", action.name());
         match action {
             from::Action::Get(_) | from::Action::Put(_) | from::Action::Delete(_) | from::Action::Update(_) => {
-                to::Action::Operation(self.operation(path, step))
+                to::Action::Operation(self.build_operation(path, step))
             }
             from::Action::Inspect(inspect) => to::Action::Inspect(match &inspect.key {
-                Some(key) => to::Inspect::Key(self.key(key)),
+                Some(key) => to::Inspect::Key(self.key_id(key)),
                 None => to::Inspect::Node(self.node_id(inspect.node.as_ref().expect("a key or a node is inspected"))),
             }),
             from::Action::Restart(restart) => {
-                to::Action::Restart(self.nodes(&format!("{action_path}.nodes"), &restart.nodes))
+                to::Action::Restart(self.resolve_nodes(&format!("{action_path}.nodes"), &restart.nodes))
             }
             from::Action::Cleanup(cleanup) => {
-                to::Action::Cleanup(self.nodes(&format!("{action_path}.nodes"), &cleanup.nodes))
+                to::Action::Cleanup(self.resolve_nodes(&format!("{action_path}.nodes"), &cleanup.nodes))
             }
             from::Action::Join(admin) => {
                 let node = self.node_id(&admin.node);
                 // Riak has no seeds: the command on a joining node names the member to contact.
                 if self.spec.expanded_store == Some(from::Store::Riak3) && admin.via.as_ref() == Some(&admin.node) {
-                    return self.admin(Admin::Join(node), &None, &[node]);
+                    return self.build_admin_action(Admin::Join(node), &None, &[node]);
                 }
-                self.admin(Admin::Join(node), &admin.via, &[node])
+                self.build_admin_action(Admin::Join(node), &admin.via, &[node])
             }
             from::Action::Leave(admin) => {
                 let node = self.node_id(&admin.node);
-                self.admin(Admin::Leave(node), &admin.via, &[node])
+                self.build_admin_action(Admin::Leave(node), &admin.via, &[node])
             }
             from::Action::Replace(replace) => {
                 let old = self.node_id(&replace.node);
                 let new = self.node_id(&replace.with);
-                self.admin(Admin::Replace { old, new }, &replace.via, &[old, new])
+                self.build_admin_action(Admin::Replace { old, new }, &replace.via, &[old, new])
             }
             from::Action::Repair(repair) => to::Action::Repair {
-                nodes: self.nodes(&format!("{action_path}.nodes"), &repair.nodes),
-                with: repair.with.as_ref().map(|with| self.nodes(&format!("{action_path}.with"), with)),
+                nodes: self.resolve_nodes(&format!("{action_path}.nodes"), &repair.nodes),
+                with: repair.with.as_ref().map(|with| self.resolve_nodes(&format!("{action_path}.with"), with)),
             },
             from::Action::Replicate(replicate) => {
-                let (n, per_region) = replicate.copies(&self.name_table.regions);
-                to::Action::Replicate { n: self.byte(&action_path, "n", n), per_region }
+                let (n, per_region) = replicate.replica_counts(&self.name_table.regions);
+                to::Action::Replicate { n: self.checked_u8(&action_path, "n", n), per_region }
             }
-            from::Action::Run(run) if run.task == Task::AntiEntropy && self.repairs_all() => to::Action::Repair {
+            from::Action::Run(run) if run.task == Task::AntiEntropy && self.repairs_all_pairs() => to::Action::Repair {
                 nodes: vec![self.node_id(&run.node)],
                 with: run.with.as_ref().map(|with| vec![self.node_id(with)]),
             },
@@ -126,47 +126,51 @@ impl Builder<'_> {
                 node: self.node_id(&run.node),
                 with: run.with.as_ref().map(|with| self.node_id(with)),
             },
-            fault => to::Action::Fault(self.fault(&action_path, fault)),
+            fault => to::Action::Fault(self.build_fault(&action_path, fault)),
         }
     }
 
-    fn fault(&mut self, action_path: &str, action: &from::Action) -> to::Fault {
+    fn build_fault(&mut self, action_path: &str, action: &from::Action) -> to::Fault {
         let path = format!("{action_path}.nodes");
         match action {
             from::Action::Crash(crash) => to::Fault::Crash {
-                nodes: self.nodes(&path, &crash.nodes),
+                nodes: self.resolve_nodes(&path, &crash.nodes),
                 disk: crash.disk,
                 announced: crash.announced,
                 silent: crash.silent,
             },
             from::Action::Wipe(wipe) => to::Fault::Wipe {
-                nodes: self.nodes(&path, &wipe.nodes),
+                nodes: self.resolve_nodes(&path, &wipe.nodes),
                 what: match (&wipe.keys, wipe.fraction) {
-                    (Some(keys), _) => to::WipeWhat::Keys(keys.iter().map(|key| self.key(key)).collect()),
+                    (Some(keys), _) => to::WipeWhat::Keys(keys.iter().map(|key| self.key_id(key)).collect()),
                     (None, Some(fraction)) => to::WipeWhat::Fraction(fraction.0),
                     (None, None) => to::WipeWhat::All,
                 },
             },
-            from::Action::Pause(pause) => to::Fault::Pause { nodes: self.nodes(&path, &pause.nodes) },
-            from::Action::Slow(slow) => {
-                to::Fault::Slow { nodes: self.nodes(&path, &slow.nodes), storage: slow.storage, network: slow.network }
-            }
-            from::Action::DiskError(error) => {
-                to::Fault::DiskError { nodes: self.nodes(&path, &error.nodes), on: error.on, chance: error.chance.0 }
-            }
+            from::Action::Pause(pause) => to::Fault::Pause { nodes: self.resolve_nodes(&path, &pause.nodes) },
+            from::Action::Slow(slow) => to::Fault::Slow {
+                nodes: self.resolve_nodes(&path, &slow.nodes),
+                storage: slow.storage,
+                network: slow.network,
+            },
+            from::Action::DiskError(error) => to::Fault::DiskError {
+                nodes: self.resolve_nodes(&path, &error.nodes),
+                on: error.on,
+                chance: error.chance.0,
+            },
             from::Action::Skew(skew) => {
-                let (nodes, clients) = self.selected(&path, &skew.nodes);
+                let (nodes, clients) = self.resolve_selector(&path, &skew.nodes);
                 to::Fault::Skew { nodes, clients, by: skew.by.0 }
             }
             from::Action::Cut(cut) => {
-                let mut links = self.cut(action_path, &cut.between, &cut.from, &cut.to);
+                let mut links = self.build_cut(action_path, &cut.between, &cut.from, &cut.to);
                 if let CutSpec::Between(sides) = &mut links {
-                    self.add_nodes_without_a_role(sides);
+                    self.add_unassigned_nodes(sides);
                 }
                 to::Fault::Cut(vec![links])
             }
             from::Action::Link(link) => to::Fault::Link {
-                ends: self.cut(action_path, &link.between, &link.from, &link.to),
+                ends: self.build_cut(action_path, &link.between, &link.from, &link.to),
                 degrade: Degrade {
                     loss: link.loss.map_or(0.0, |loss| loss.0),
                     duplicate: link.duplicate.map_or(0.0, |duplicate| duplicate.0),
@@ -174,7 +178,7 @@ impl Builder<'_> {
                     extra: link
                         .extra
                         .as_ref()
-                        .map_or(Dist::Constant(0), |extra| self.dist(&format!("{action_path}.extra"), extra)),
+                        .map_or(Dist::Constant(0), |extra| self.build_dist(&format!("{action_path}.extra"), extra)),
                 },
             },
             from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot_key_fraction: load.hot.0 }),
@@ -197,12 +201,12 @@ impl Builder<'_> {
     /// Builds an admin command issued at `via`. By default it is issued at a seed node that is not in `affected`, or
     /// else
     /// at a member.
-    fn admin(&self, command: Admin, via: &Option<Name>, affected: &[NodeId]) -> to::Action {
+    fn build_admin_action(&self, command: Admin, via: &Option<Name>, affected: &[NodeId]) -> to::Action {
         let via = match via {
             Some(via) => self.node_id(via),
             None => {
-                let mut candidates = self.seeds();
-                candidates.extend(self.members());
+                let mut candidates = self.seed_nodes();
+                candidates.extend(self.initial_members());
                 candidates
                     .iter()
                     .find(|node| !affected.contains(node))
@@ -215,7 +219,7 @@ impl Builder<'_> {
     }
 
     /// Returns the id of a key named in the script. Every such key has one.
-    pub(super) fn key(&self, name: &str) -> crate::kernel::ids::KeyId {
+    pub(super) fn key_id(&self, name: &str) -> crate::kernel::ids::KeyId {
         self.keys.id(name).expect("every key of the script was numbered")
     }
 }

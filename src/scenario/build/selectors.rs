@@ -16,36 +16,36 @@ use crate::scenario::spec::Location;
 
 /// An endpoint of a link: a node or a client group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum End {
+pub(super) enum SelectedEndpoint {
     Node(NodeId),
     Group(GroupId),
 }
 
 impl Builder<'_> {
     /// Resolves a selector to distinct nodes, in the order in which they are listed.
-    pub(super) fn nodes(&mut self, path: &str, selector: &Selector) -> Vec<NodeId> {
-        self.nodes_and_clients(path, selector).0
+    pub(super) fn resolve_nodes(&mut self, path: &str, selector: &Selector) -> Vec<NodeId> {
+        self.resolve_nodes_and_clients(path, selector).0
     }
 
     /// Resolves a selector to nodes and client groups. Records an error if it selects no node.
-    pub(super) fn nodes_and_clients(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
-        let (nodes, groups) = self.selected(path, selector);
+    pub(super) fn resolve_nodes_and_clients(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
+        let (nodes, groups) = self.resolve_selector(path, selector);
         if nodes.is_empty() {
-            self.fail(path, "no node is selected");
+            self.record_error(path, "no node is selected");
         }
         (nodes, groups)
     }
 
     /// Resolves a selector to nodes and client groups. It may select only clients.
-    pub(super) fn selected(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
+    pub(super) fn resolve_selector(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
         let mut nodes = Vec::new();
         let mut groups = Vec::new();
         for term in &selector.0 {
-            for endpoint in self.select(path, term, &BTreeSet::new()) {
+            for endpoint in self.resolve_term(path, term, &BTreeSet::new()) {
                 match endpoint {
-                    End::Node(node) if !nodes.contains(&node) => nodes.push(node),
-                    End::Group(group) if !groups.contains(&group) => groups.push(group),
-                    End::Node(_) | End::Group(_) => {}
+                    SelectedEndpoint::Node(node) if !nodes.contains(&node) => nodes.push(node),
+                    SelectedEndpoint::Group(group) if !groups.contains(&group) => groups.push(group),
+                    SelectedEndpoint::Node(_) | SelectedEndpoint::Group(_) => {}
                 }
             }
         }
@@ -53,72 +53,80 @@ impl Builder<'_> {
     }
 
     /// Resolves a selector to a set of endpoints (nodes and clients).
-    pub(super) fn ends(&mut self, path: &str, selector: &Selector) -> EndpointSet {
-        self.ends_without(path, selector, &BTreeSet::new())
+    pub(super) fn resolve_endpoints(&mut self, path: &str, selector: &Selector) -> EndpointSet {
+        self.resolve_endpoints_excluding(path, selector, &BTreeSet::new())
     }
 
     /// Resolves a selector to a set of endpoints. Random terms never pick an endpoint in `taken`.
-    pub(super) fn ends_without(&mut self, path: &str, selector: &Selector, taken: &BTreeSet<End>) -> EndpointSet {
+    pub(super) fn resolve_endpoints_excluding(
+        &mut self,
+        path: &str,
+        selector: &Selector,
+        taken: &BTreeSet<SelectedEndpoint>,
+    ) -> EndpointSet {
         let mut endpoints = EndpointSet::default();
         let mut seen = BTreeSet::new();
         for term in &selector.0 {
             if let Select::Region(name) = term {
                 // A whole region includes the client sessions that are assigned to it.
-                endpoints.regions.push(self.region(name).expect("the region is known"));
+                endpoints.regions.push(self.region_index(name).expect("the region is known"));
                 continue;
             }
-            for endpoint in self.select(path, term, taken) {
+            for endpoint in self.resolve_term(path, term, taken) {
                 if seen.insert(endpoint) {
                     match endpoint {
-                        End::Node(node) => endpoints.nodes.push(node),
-                        End::Group(group) => endpoints.groups.push(group),
+                        SelectedEndpoint::Node(node) => endpoints.nodes.push(node),
+                        SelectedEndpoint::Group(group) => endpoints.groups.push(group),
                     }
                 }
             }
             if let Select::Rack(name) = term {
                 for group in self.groups_in_rack(name) {
-                    if seen.insert(End::Group(group)) {
+                    if seen.insert(SelectedEndpoint::Group(group)) {
                         endpoints.groups.push(group);
                     }
                 }
             }
         }
         if endpoints.is_empty() {
-            self.fail(path, "nothing is selected");
+            self.record_error(path, "nothing is selected");
         }
         endpoints
     }
 
     /// Returns the endpoints selected by the non-random terms of a selector.
-    pub(super) fn certain(&mut self, path: &str, selector: &Selector) -> BTreeSet<End> {
+    pub(super) fn fixed_endpoints(&mut self, path: &str, selector: &Selector) -> BTreeSet<SelectedEndpoint> {
         let mut endpoints = BTreeSet::new();
         for term in selector.0.iter().filter(|term| !matches!(term, Select::Some(..))) {
-            endpoints.extend(self.select(path, term, &BTreeSet::new()));
+            endpoints.extend(self.resolve_term(path, term, &BTreeSet::new()));
         }
         endpoints
     }
 
-    fn select(&mut self, path: &str, term: &Select, taken: &BTreeSet<End>) -> Vec<End> {
-        let nodes = |nodes: Vec<NodeId>| nodes.into_iter().map(End::Node).collect();
+    fn resolve_term(&mut self, path: &str, term: &Select, taken: &BTreeSet<SelectedEndpoint>) -> Vec<SelectedEndpoint> {
+        let nodes = |nodes: Vec<NodeId>| nodes.into_iter().map(SelectedEndpoint::Node).collect();
         match term {
-            Select::Node(name) => vec![End::Node(self.node_id(name))],
+            Select::Node(name) => vec![SelectedEndpoint::Node(self.node_id(name))],
             Select::All => nodes((0..self.name_table.nodes.len() as u32).map(NodeId).collect()),
             Select::Rack(name) => nodes(self.nodes_where(|node| node.rack == name.0)),
             Select::Region(name) => nodes(self.nodes_where(|node| node.region == name.0)),
-            Select::Replicas(key) => nodes(self.replicas(path, key)),
+            Select::Replicas(key) => nodes(self.initial_replicas(path, key)),
             Select::Client(_) | Select::Clients => {
                 let groups = self.name_table.groups.iter().chain(&self.name_table.scripted).enumerate();
                 let matching = groups.filter(|(_, group)| !matches!(term, Select::Client(name) if name.0 != **group));
-                matching.map(|(index, _)| End::Group(GroupId(index as u16))).collect()
+                matching.map(|(index, _)| SelectedEndpoint::Group(GroupId(index as u16))).collect()
             }
             Select::Some(count, inner) => {
-                let stream_id = self.draws;
-                self.draws += 1;
-                let mut candidates = self.select(path, inner, taken);
+                let stream_id = self.random_selector_count;
+                self.random_selector_count += 1;
+                let mut candidates = self.resolve_term(path, inner, taken);
                 candidates.retain(|endpoint| !taken.contains(endpoint));
                 sort::ascending(&mut candidates);
                 if candidates.len() < *count as usize {
-                    self.fail(path, format!("cannot pick {count} of {} (only {} available)", inner, candidates.len()));
+                    self.record_error(
+                        path,
+                        format!("cannot pick {count} of {} (only {} available)", inner, candidates.len()),
+                    );
                 }
                 Stream::new(self.seed, Purpose::Selector, stream_id).shuffle(&mut candidates);
                 candidates.truncate(*count as usize);
@@ -141,12 +149,12 @@ impl Builder<'_> {
     }
 
     /// Returns the first N nodes of a key's preference list at the start of the run.
-    fn replicas(&mut self, path: &str, key: &str) -> Vec<NodeId> {
-        let Some(segment) = self.segment(path, key) else { return Vec::new() };
+    fn initial_replicas(&mut self, path: &str, key: &str) -> Vec<NodeId> {
+        let Some(segment) = self.key_segment(path, key) else { return Vec::new() };
         self.first_ring().1.replicas_of(segment, self.spec.cluster.replication.n).to_vec()
     }
 
-    pub(super) fn segment(&mut self, path: &str, key: &str) -> Option<SegmentId> {
+    pub(super) fn key_segment(&mut self, path: &str, key: &str) -> Option<SegmentId> {
         let place = self.keys.id(key).map_or(Place::Hash, |key| self.keys.place(key));
         let (layout, ring) = self.first_ring();
         let position = match place {
@@ -155,7 +163,7 @@ impl Builder<'_> {
             Place::First(node) => match layout.position_owned_by(ring, node) {
                 Some(position) => position,
                 None => {
-                    self.fail(path, format!("the key {key:?} has no position: its first node owns no range"));
+                    self.record_error(path, format!("the key {key:?} has no position: its first node owns no range"));
                     return None;
                 }
             },

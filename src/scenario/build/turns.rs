@@ -13,7 +13,7 @@ impl Builder<'_> {
         let mut last_turns: Vec<u32> = (0..steps.len() as u32).collect();
         for (first, step_spec) in self.spec.script.iter().enumerate() {
             let (Some(in_turn), Action::Fault(fault)) = (&step_spec.in_turn, &steps[first].action) else { continue };
-            let turns = self.turns(fault, in_turn);
+            let turns = self.split_into_turns(fault, in_turn);
             let original = steps[first].clone();
             let count = turns.len();
             for (index, fault) in turns.into_iter().enumerate() {
@@ -38,7 +38,7 @@ impl Builder<'_> {
         }
     }
 
-    fn turns(&self, fault: &Fault, in_turn: &InTurn) -> Vec<Fault> {
+    fn split_into_turns(&self, fault: &Fault, in_turn: &InTurn) -> Vec<Fault> {
         let location =
             |node: NodeId| (&self.name_table.nodes[node.index()].region, &self.name_table.nodes[node.index()].rack);
         let mut turns: Vec<Vec<NodeId>> = Vec::new();

@@ -5,7 +5,7 @@ use crate::cluster::config::{Action, Fault, Step, Window, WindowSpan};
 use crate::kernel::time::SimTime;
 
 /// The maximum number of windows in a run, because each operation records its windows in a 64-bit mask.
-const WINDOWS_MAX: usize = 64;
+const MAX_WINDOWS: usize = 64;
 
 const RECOVERY: &str = "recovery";
 
@@ -13,7 +13,7 @@ impl Builder<'_> {
     /// Builds the windows in this order: `all` and `settle`, the fault phases if there are faults, the scenario's
     /// windows,
     /// the named steps with a duration among the first `script_steps`, and `recovery`.
-    pub(super) fn windows(&mut self, steps: &[Step], script_steps: usize) -> Vec<Window> {
+    pub(super) fn build_windows(&mut self, steps: &[Step], script_steps: usize) -> Vec<Window> {
         let window = |name: &str, span| Window { name: name.to_string(), span };
         let mut windows = vec![window("all", WindowSpan::All), window("settle", WindowSpan::Settle)];
         if steps.iter().any(|step| step.action.disturbs()) {
@@ -24,26 +24,26 @@ impl Builder<'_> {
         for (name, interval) in self.spec.windows.iter() {
             windows.push(window(name, WindowSpan::Fixed(SimTime(interval.from.0), SimTime(interval.to.0))));
         }
-        if windows.len() > WINDOWS_MAX {
-            self.fail(
+        if windows.len() > MAX_WINDOWS {
+            self.record_error(
                 "windows",
-                format!("{} windows (allowed at most {WINDOWS_MAX}, including the built-in ones)", windows.len()),
+                format!("{} windows (allowed at most {MAX_WINDOWS}, including the built-in ones)", windows.len()),
             );
         }
         for (index, step) in steps[..script_steps].iter().enumerate() {
             let Some(name) = &step.name else { continue };
             let is_later_turn = step.turn.is_some_and(|turn| turn.first_step != index as u32);
-            if is_later_turn || !lasts(step) {
+            if is_later_turn || !has_duration(step) {
                 continue;
             }
-            if windows.len() >= WINDOWS_MAX {
-                self.notices.push(format!("more than {WINDOWS_MAX} windows: step {name} and those after it have none"));
+            if windows.len() >= MAX_WINDOWS {
+                self.notices.push(format!("more than {MAX_WINDOWS} windows: step {name} and those after it have none"));
                 break;
             }
             windows.push(window(name, WindowSpan::Step(index as u32)));
         }
         // The file may already define a window named `recovery`. Chaos heals its faults only when the load ends.
-        let can_add_recovery = windows.len() < WINDOWS_MAX && windows.iter().all(|window| window.name != RECOVERY);
+        let can_add_recovery = windows.len() < MAX_WINDOWS && windows.iter().all(|window| window.name != RECOVERY);
         if can_add_recovery && steps[..script_steps].iter().any(|step| step.action.disturbs()) {
             windows.push(window(RECOVERY, WindowSpan::Recovery));
         }
@@ -52,7 +52,7 @@ impl Builder<'_> {
 }
 
 /// Returns whether a step has a duration. Membership changes, repairs and all faults except wipes have one.
-fn lasts(step: &Step) -> bool {
+fn has_duration(step: &Step) -> bool {
     match &step.action {
         Action::Admin { .. } | Action::Repair { .. } => true,
         Action::Fault(fault) => !matches!(fault, Fault::Wipe { .. }),

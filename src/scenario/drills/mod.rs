@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 pub(crate) use places::target_region;
 use places::{Locations, Target};
-pub(crate) use subject::Subject;
+pub(crate) use subject::DrillContext;
 
 use super::errors::suggestion;
 use super::input_error::InputError;
@@ -20,7 +20,7 @@ use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 
 /// The name of the sweep axis whose points are the drills.
-const AXIS: &str = "drill";
+const AXIS_NAME: &str = "drill";
 /// The name of the baseline drill, in which nothing happens.
 pub(crate) const BASELINE: &str = "none";
 
@@ -28,65 +28,65 @@ const WARMUP: Span = Span::from_secs(10);
 /// The time at which a drill starts, after the warm-up and a fault-free period.
 const START: Span = Span::from_secs(25);
 /// How long the load continues after recovery.
-const AFTER: Span = Span::from_secs(10);
+const LOAD_AFTER_RECOVERY: Span = Span::from_secs(10);
 /// The minimum cool-down, during which the last writes reach all replicas.
-const SETTLE: Span = Span::from_secs(5);
+const MIN_SETTLE: Span = Span::from_secs(5);
 /// The maximum length of a drill.
-const LENGTH_MAX: Span = Span::from_secs(30 * 86_400);
+const MAX_LENGTH: Span = Span::from_secs(30 * 86_400);
 
 /// The maximum number of locations at which one drill runs. Any others are only listed as not run.
-const LOCATIONS_MAX: usize = 8;
+const MAX_LOCATIONS: usize = 8;
 
 /// The cost of simulating one second of one node's gossip, measured in operations.
-const IDLE_OPERATIONS: f64 = 0.1;
+const GOSSIP_COST_PER_SECOND: f64 = 0.1;
 /// Approximately how long a sampled drill simulates gossip. The cluster is quiescent for the rest of the drill.
-const ROUNDS_IN_SAMPLE: Span = Span::from_secs(600);
+const SAMPLED_GOSSIP_DURATION: Span = Span::from_secs(600);
 
 /// The fields of a scenario that drills replace.
-pub(crate) const REPLACED: [&str; 8] =
+pub(crate) const REPLACED_FIELDS: [&str; 8] =
     ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
 
 /// A drill, expressed as the overrides of its sweep point.
 pub(super) struct DrillCase {
-    set: Json,
+    overrides: Json,
     /// The expected duration of the drill's load.
-    lasts: Span,
+    duration: Span,
     /// The number of real operations per simulated one.
     sample: u32,
 }
 
 /// Generates a drill of the given length, or else of its default length. Fails with the reason if it does not apply.
-type Writer = fn(&Subject<'_>, Option<Span>) -> Result<DrillCase, &'static str>;
+type DrillGenerator = fn(&DrillContext<'_>, Option<Span>) -> Result<DrillCase, &'static str>;
 
 /// Determines when a drill is included in the sweep.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Runs {
+enum Inclusion {
     Always,
     /// Runs unless the user requests other drills. If it does not apply, it is listed as not run.
     ByDefault,
     /// Runs by default, but is omitted silently if it does not apply, because another drill or the assumptions cover
     /// it.
-    IfItApplies,
+    IfApplicable,
     /// Runs only on request, because it says little at an assumed load.
-    IfNamed,
+    OnRequest,
 }
 
-const DRILLS: [(&str, Runs, Target, Writer); 15] = [
-    (BASELINE, Runs::Always, Target::Cluster, short::none),
-    ("node-down", Runs::ByDefault, Target::Node, short::node_down),
-    ("node-killed", Runs::IfItApplies, Target::Node, short::node_killed),
-    ("node-pause", Runs::ByDefault, Target::Node, short::node_pause),
-    ("node-slow", Runs::ByDefault, Target::Node, short::node_slow),
-    ("rolling-restart", Runs::ByDefault, Target::Region, short::rolling_restart),
-    ("rack-down", Runs::ByDefault, Target::Rack, short::rack_down),
-    ("region-down", Runs::ByDefault, Target::Region, short::region_down),
-    ("region-cut", Runs::ByDefault, Target::Links, short::region_cut),
-    ("double-load", Runs::IfNamed, Target::Cluster, short::double_load),
-    ("hot-key", Runs::IfNamed, Target::Cluster, short::hot_key),
-    ("streaming", Runs::IfItApplies, Target::Region, long::streaming),
-    ("add-node", Runs::ByDefault, Target::Region, long::add_node),
-    ("replace-node", Runs::ByDefault, Target::Region, long::replace_node),
-    ("long-outage", Runs::ByDefault, Target::Region, long::long_outage),
+const DRILLS: [(&str, Inclusion, Target, DrillGenerator); 15] = [
+    (BASELINE, Inclusion::Always, Target::Cluster, short::baseline),
+    ("node-down", Inclusion::ByDefault, Target::Node, short::node_down),
+    ("node-killed", Inclusion::IfApplicable, Target::Node, short::node_killed),
+    ("node-pause", Inclusion::ByDefault, Target::Node, short::node_pause),
+    ("node-slow", Inclusion::ByDefault, Target::Node, short::node_slow),
+    ("rolling-restart", Inclusion::ByDefault, Target::Region, short::rolling_restart),
+    ("rack-down", Inclusion::ByDefault, Target::Rack, short::rack_down),
+    ("region-down", Inclusion::ByDefault, Target::Region, short::region_down),
+    ("region-cut", Inclusion::ByDefault, Target::Links, short::region_cut),
+    ("double-load", Inclusion::OnRequest, Target::Cluster, short::double_load),
+    ("hot-key", Inclusion::OnRequest, Target::Cluster, short::hot_key),
+    ("streaming", Inclusion::IfApplicable, Target::Region, long::streaming),
+    ("add-node", Inclusion::ByDefault, Target::Region, long::add_node),
+    ("replace-node", Inclusion::ByDefault, Target::Region, long::replace_node),
+    ("long-outage", Inclusion::ByDefault, Target::Region, long::long_outage),
 ];
 
 /// Returns the names of all drills, in the order in which they run.
@@ -95,11 +95,11 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
 }
 
 /// The name of a requested drill, and its length if given.
-pub(crate) type Named = (&'static str, Option<Span>);
+pub(crate) type DrillRequest = (&'static str, Option<Span>);
 
 /// Parses drill requests of the form `NAME` or `NAME=LENGTH`. Each name may appear only once.
-pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<Named>, InputError> {
-    let mut requested: Vec<Named> = Vec::new();
+pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<DrillRequest>, InputError> {
+    let mut requested: Vec<DrillRequest> = Vec::new();
     for text in texts {
         let (name, length) = text.split_once('=').map_or((text, None), |(name, length)| (name, Some(length)));
         let Some(name) = names().find(|known| known.eq_ignore_ascii_case(name)) else {
@@ -107,7 +107,7 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<
         };
         let error = |reason: String| InputError::new(reason).field(name);
         let length = length.map(parse_duration).transpose().map_err(error)?;
-        if length.is_some_and(|length| !(Span::from_secs(1)..=LENGTH_MAX).contains(&length)) {
+        if length.is_some_and(|length| !(Span::from_secs(1)..=MAX_LENGTH).contains(&length)) {
             return Err(error("the length is out of range".into()).allowed("1s to 30d"));
         }
         if length.is_some() && name == "add-node" {
@@ -122,7 +122,7 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<
 }
 
 /// A generated scenario whose sweep runs the drills.
-pub(crate) struct Written {
+pub(crate) struct DrillSweep {
     pub text: String,
     /// The expected number of simulated operations for one seed of all drills.
     pub operations: f64,
@@ -132,12 +132,12 @@ pub(crate) struct Written {
 
 /// Builds the drill sweep from `file`, the scenario of `subject`. `keep_expectations` says for each of the file's
 /// expectations whether it is kept as a bound.
-pub(crate) fn write(
-    subject: &Subject<'_>,
+pub(crate) fn build_sweep(
+    subject: &DrillContext<'_>,
     mut file: Json,
     keep_expectations: &[bool],
-    requested: &[Named],
-) -> Result<Written, InputError> {
+    requested: &[DrillRequest],
+) -> Result<DrillSweep, InputError> {
     let mut points = Vec::new();
     let mut operations = 0.0;
     let locations = Locations::new(subject);
@@ -149,12 +149,15 @@ pub(crate) fn write(
         };
     for (name, inclusion, target, generator) in DRILLS {
         let request = requested.iter().find(|(known, _)| *known == name);
-        if request.is_none() && inclusion != Runs::Always && (!requested.is_empty() || inclusion == Runs::IfNamed) {
+        if request.is_none()
+            && inclusion != Inclusion::Always
+            && (!requested.is_empty() || inclusion == Inclusion::OnRequest)
+        {
             continue;
         }
         let mut cases = Vec::new();
         let mut inapplicable = Vec::new();
-        for location in locations.for_drill(target) {
+        for location in locations.for_target(target) {
             match generator(&location.subject, request.and_then(|(_, length)| *length)) {
                 Ok(case) => cases.push((location.name, case)),
                 Err(reason) => inapplicable.push((location.name, reason)),
@@ -164,21 +167,22 @@ pub(crate) fn write(
             Some((_, reason)) if cases.is_empty() && request.is_some() => {
                 return Err(InputError::new(format!("does not apply: {reason}")).field(name));
             }
-            Some(_) if cases.is_empty() && inclusion == Runs::IfItApplies => {}
+            Some(_) if cases.is_empty() && inclusion == Inclusion::IfApplicable => {}
             Some((_, reason)) if cases.is_empty() => skip(name.into(), reason),
             _ => inapplicable.iter().for_each(|(location, reason)| skip(format!("{name} of {location}"), reason)),
         }
-        if let Some(excess @ [_, ..]) = cases.get(LOCATIONS_MAX..) {
+        if let Some(excess @ [_, ..]) = cases.get(MAX_LOCATIONS..) {
             let excess = truncated_list(excess.iter().map(|(location, _)| location.as_str()), 6);
             skip(format!("{name} of {excess}"), "too many places differ");
         }
-        for (index, (location, case)) in cases.into_iter().take(LOCATIONS_MAX).enumerate() {
-            let idle_rate = IDLE_OPERATIONS * subject.members().count() as f64;
-            let idle_duration = if case.sample > 1 { case.lasts.min(ROUNDS_IN_SAMPLE) } else { case.lasts };
-            operations +=
-                subject.rate() / f64::from(case.sample) * case.lasts.as_secs() + idle_rate * idle_duration.as_secs();
+        for (index, (location, case)) in cases.into_iter().take(MAX_LOCATIONS).enumerate() {
+            let idle_rate = GOSSIP_COST_PER_SECOND * subject.members().count() as f64;
+            let idle_duration =
+                if case.sample > 1 { case.duration.min(SAMPLED_GOSSIP_DURATION) } else { case.duration };
+            operations += subject.total_rate() / f64::from(case.sample) * case.duration.as_secs()
+                + idle_rate * idle_duration.as_secs();
             let label = if index == 0 { name.into() } else { format!("{name}:{location}") };
-            points.push(json!({ "label": label, "set": case.set }));
+            points.push(json!({ "label": label, "set": case.overrides }));
         }
     }
     let not_run = not_run.iter().map(|(reason, names)| format!("{} ({reason})", names.join(", ")));
@@ -187,14 +191,17 @@ pub(crate) fn write(
     let not_run = if not_run.is_empty() { String::new() } else { format!("Not run: {}.", not_run.join("; ")) };
     remove_faults(&mut file, keep_expectations);
     file["about"] = json!(not_run);
-    file["settle"] = span(subject.spec.settle.max(SETTLE));
-    file["sweep"] = json!({ "axes": [{ "name": AXIS, "cases": true, "points": points }] });
-    Ok(Written { text: super::layout::text(&file), operations, rate: subject.rate() })
+    file["settle"] = duration_json(subject.spec.settle.max(MIN_SETTLE));
+    file["sweep"] = json!({ "axes": [{ "name": AXIS_NAME, "cases": true, "points": points }] });
+    Ok(DrillSweep { text: super::layout::format_pretty(&file), operations, rate: subject.total_rate() })
 }
 
 /// Reduces a scenario file to the cluster under its steady load, and to the expectations in `keep_expectations`.
 pub(crate) fn remove_faults(file: &mut Json, keep_expectations: &[bool]) {
-    remove_fields(file, &[&REPLACED[..], &["name", "claims", "digest", "regression", "series", "show"]].concat());
+    remove_fields(
+        file,
+        &[&REPLACED_FIELDS[..], &["name", "claims", "digest", "regression", "series", "show"]].concat(),
+    );
     for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
         remove_fields(group, &["start", "stop", "operations"]);
         if let Some(open) = group.pointer_mut("/arrival/open") {
@@ -211,8 +218,8 @@ pub(crate) fn remove_faults(file: &mut Json, keep_expectations: &[bool]) {
     if let Some(measure) = file.get_mut("measure") {
         remove_fields(measure, &["bucket", "history"]);
     }
-    file["warmup"] = span(WARMUP);
-    file["duration"] = span(START);
+    file["warmup"] = duration_json(WARMUP);
+    file["duration"] = duration_json(START);
 }
 
 fn remove_fields(object: &mut Json, fields: &[&str]) {
@@ -222,7 +229,7 @@ fn remove_fields(object: &mut Json, fields: &[&str]) {
 }
 
 /// Encodes a duration in the largest unit that represents it as an integer.
-fn span(span: Span) -> Json {
+fn duration_json(span: Span) -> Json {
     let units = [(3_600, "h"), (60, "min")].map(|(seconds, name)| (Span::from_secs(seconds).0, name));
     match units.into_iter().find(|(unit, _)| span.0 > *unit && span.0.is_multiple_of(*unit)) {
         Some((unit, name)) => json!(format!("{}{name}", span.0 / unit)),
@@ -232,5 +239,5 @@ fn span(span: Span) -> Json {
 
 /// Returns a `duration` value that continues the load until the cluster has recovered.
 fn until_recovered(at_most: Span) -> Json {
-    json!({ "after_recovery": span(AFTER), "at_most": span(at_most) })
+    json!({ "after_recovery": duration_json(LOAD_AFTER_RECOVERY), "at_most": duration_json(at_most) })
 }

@@ -2,13 +2,13 @@
 
 use serde_json::{Value as Json, json};
 
-use super::Subject;
+use super::DrillContext;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::{Name, NodeEntry, NodeSpec, Nodes, Ring};
 
 /// Returns the overrides that add a node like the victim, and the new node's name. If the node `joins` a ring with
 /// explicit tokens, it is allocated its own.
-pub(super) fn with_spare(subject: &Subject<'_>, joins: bool) -> (Json, String) {
+pub(super) fn spare_node_overrides(subject: &DrillContext<'_>, joins: bool) -> (Json, String) {
     let name_table = &subject.name_table;
     let mut names = (name_table.nodes.len() + 1..).map(|number| format!("n{number}"));
     let name = names.find(|name| name_table.node(name).is_none()).expect("there are numbers enough");

@@ -13,7 +13,7 @@ use crate::scenario::spec::Spec;
 
 /// A cluster under its steady load, with the node that a drill targets.
 #[derive(Clone)]
-pub(crate) struct Subject<'a> {
+pub(crate) struct DrillContext<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
     pub(super) config: &'a RunConfig,
@@ -26,11 +26,11 @@ pub(crate) struct Subject<'a> {
     /// among the regions that have at least half the load of the busiest one.
     pub(super) victim: NodeInfo,
     /// The victim's share of the ring.
-    pub(super) share: f64,
+    pub(super) victim_share: f64,
 }
 
 /// Returns the operations per second of each client group in each region.
-pub(super) fn loads(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
+pub(super) fn loads_by_region(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
     let regions = config.network.regions;
     let mut first_session = 0;
     let mut by_group = Vec::new();
@@ -49,28 +49,28 @@ pub(super) fn loads(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
 }
 
 /// Returns the node with the largest share. Shares that differ only by rounding are tied, and the first wins.
-fn largest(shares: impl Iterator<Item = (NodeId, f64)>) -> Option<(NodeId, f64)> {
+fn max_by_share(shares: impl Iterator<Item = (NodeId, f64)>) -> Option<(NodeId, f64)> {
     shares.reduce(|best, next| if next.1 > best.1 + 1e-9 { next } else { best })
 }
 
-impl<'a> Subject<'a> {
+impl<'a> DrillContext<'a> {
     /// Creates the context with the default victim. `config` must be a fault-free run of `spec`.
-    pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> Subject<'a> {
+    pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> DrillContext<'a> {
         let name_table = NameTable::of(spec);
         let layout = config.layout();
         let ring = layout.initial_ring(&config.ring.initial_members);
         let shares = ring.holders().iter().copied().zip(shares_any(&layout, &ring, config.ring.replicas));
         let shares: Vec<(NodeId, f64)> = shares.collect();
-        let loads = loads(config, &rates);
+        let loads = loads_by_region(config, &rates);
         let load = |node: &NodeId| -> f64 {
             loads.iter().map(|group| group[config.network.nodes[node.index()].region as usize]).sum()
         };
         let heaviest = ring.holders().iter().map(load).fold(0.0, f64::max);
         let busy = shares.iter().copied().filter(|(node, _)| load(node) >= heaviest / 2.0);
-        let (node, share) = largest(busy).expect("a valid cluster has a member");
-        Subject {
+        let (node, share) = max_by_share(busy).expect("a valid cluster has a member");
+        DrillContext {
             victim: name_table.nodes[node.index()].clone(),
-            share,
+            victim_share: share,
             shares,
             spec,
             files,
@@ -83,15 +83,15 @@ impl<'a> Subject<'a> {
     /// Returns the node with the largest share of the ring among those that satisfy `predicate`, and that share.
     /// Returns
     /// `None` if they hold no data.
-    pub(super) fn fullest(&self, predicate: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
-        largest(self.shares.iter().copied().filter(|(node, _)| predicate(*node)))
+    pub(super) fn largest_owner(&self, predicate: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
+        max_by_share(self.shares.iter().copied().filter(|(node, _)| predicate(*node)))
     }
 
-    pub(super) fn info(&self, node: NodeId) -> &NodeInfo {
+    pub(super) fn node_info(&self, node: NodeId) -> &NodeInfo {
         &self.name_table.nodes[node.index()]
     }
 
-    pub(super) fn rate(&self) -> f64 {
+    pub(super) fn total_rate(&self) -> f64 {
         self.rates.iter().sum()
     }
 
@@ -100,12 +100,12 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the members in the victim's region.
-    pub(super) fn neighbours(&self) -> impl Iterator<Item = &NodeInfo> {
+    pub(super) fn region_members(&self) -> impl Iterator<Item = &NodeInfo> {
         self.members().filter(|node| node.region == self.victim.region)
     }
 
     /// Returns `shorthand`, a rack or region selector, if it selects exactly `nodes`, or else a list of their names.
-    pub(super) fn selector(&self, shorthand: String, nodes: &[&NodeInfo]) -> Json {
+    pub(super) fn selector_for(&self, shorthand: String, nodes: &[&NodeInfo]) -> Json {
         let term = crate::scenario::names::parse_select(&shorthand).ok();
         let selected = term.and_then(|term| self.name_table.nodes_of(&crate::scenario::names::Selector(vec![term])));
         if selected.is_some_and(|selected| selected.len() == nodes.len()) {

@@ -7,12 +7,12 @@ use crate::scenario::spec::{DriverKind, FailuresKnown};
 use crate::workload::config::ContextRule;
 
 impl ClientGroup {
-    pub(crate) fn knows_failures_at_once(&self) -> bool {
+    pub(crate) fn detects_failures_immediately(&self) -> bool {
         self.failures_known == FailuresKnown::AtOnce
     }
 
     /// Returns the fraction of each kind of operation.
-    pub(crate) fn shares(&self) -> Mix {
+    pub(crate) fn normalized_mix(&self) -> Mix {
         const ANY: Mix = Mix { get: 1.0, update: 1.0, remove: 1.0, put: 1.0, delete: 1.0, write_then_read: 0.0 };
         let weights = if self.is_trace() { self.trace().map_or(&ANY, |trace| &trace.operations) } else { &self.mix };
         let Mix { get, update, remove, put, delete, write_then_read } = *weights;
@@ -32,45 +32,45 @@ impl ClientGroup {
     }
 
     pub(crate) fn reads(&self) -> bool {
-        let mix = self.shares();
+        let mix = self.normalized_mix();
         mix.get + mix.write_then_read > 0.0 || self.updates()
     }
 
     pub(crate) fn writes(&self) -> bool {
-        self.writes_alone() || self.updates()
+        self.has_standalone_writes() || self.updates()
     }
 
     /// Returns whether the group performs read-modify-write operations.
     pub(crate) fn updates(&self) -> bool {
-        let mix = self.shares();
+        let mix = self.normalized_mix();
         mix.update + mix.remove > 0.0
     }
 
     pub(crate) fn deletes(&self) -> bool {
-        self.shares().delete > 0.0
+        self.normalized_mix().delete > 0.0
     }
 
     /// Returns whether the group has writes that are not part of a read-modify-write.
-    fn writes_alone(&self) -> bool {
-        let mix = self.shares();
+    fn has_standalone_writes(&self) -> bool {
+        let mix = self.normalized_mix();
         mix.put + mix.delete + mix.write_then_read > 0.0
     }
 
     /// Returns the causal context of the group's standalone writes, or `None` if it has no such writes. Rows of a trace
     /// without a client column belong to no session, and so carry no context.
-    pub(crate) fn context_of_writes(&self) -> Option<ContextRule> {
-        let is_anonymous = self.is_trace() && !self.trace().is_some_and(|trace| trace.names_clients);
-        self.writes_alone().then_some(if is_anonymous { ContextRule::None } else { self.context })
+    pub(crate) fn write_context(&self) -> Option<ContextRule> {
+        let is_anonymous = self.is_trace() && !self.trace().is_some_and(|trace| trace.has_client_ids);
+        self.has_standalone_writes().then_some(if is_anonymous { ContextRule::None } else { self.context })
     }
 
     /// Returns whether a session may start an operation before its previous one has ended.
     pub(crate) fn may_overlap(&self) -> bool {
-        !self.one_at_a_time && !matches!(self.arrival, Arrival::Closed(_)) && !self.queues_rows()
+        !self.one_at_a_time && !matches!(self.arrival, Arrival::Closed(_)) && !self.serializes_trace_rows()
     }
 
     /// Returns whether each client of the trace waits for one row to finish before it starts the next.
-    fn queues_rows(&self) -> bool {
-        self.trace().is_some_and(|trace| trace.names_clients) && self.trace_overlaps != Some(true)
+    fn serializes_trace_rows(&self) -> bool {
+        self.trace().is_some_and(|trace| trace.has_client_ids) && self.trace_overlaps != Some(true)
     }
 
     /// Returns whether the group's driver resends a put to the next node when the connection closes. The Python driver
@@ -86,7 +86,7 @@ impl ClientGroup {
     }
 
     /// Returns the maximum nanoseconds that a request takes including all retries, if each attempt has this `timeout`.
-    pub(crate) fn all_tries_ns(&self, timeout: Span) -> u64 {
+    pub(crate) fn max_request_ns(&self, timeout: Span) -> u64 {
         // A hedged request may be sent just before the first request times out.
         let per_attempt = timeout.0.saturating_mul(if self.hedge == Hedge::Never { 1 } else { 2 });
         let waits = self.retry_rule.backoff.map_or(Span::ZERO, |backoff| backoff.cap * self.retries.into());
@@ -95,25 +95,26 @@ impl ClientGroup {
 
     /// Returns the maximum nanoseconds from an operation's arrival to its end, if the client's timeout bounds that
     /// time.
-    pub(crate) fn longest_operation(&self) -> Option<u64> {
-        let has_backlog = self.one_at_a_time || self.is_trace() && (self.trace().is_none() || self.queues_rows());
-        let pause = if self.shares().write_then_read > 0.0 { bounds(&self.read_after)[1] } else { 0 };
+    pub(crate) fn max_operation_ns(&self) -> Option<u64> {
+        let has_backlog =
+            self.one_at_a_time || self.is_trace() && (self.trace().is_none() || self.serializes_trace_rows());
+        let pause = if self.normalized_mix().write_then_read > 0.0 { duration_bounds(&self.read_after)[1] } else { 0 };
         // An update consists of two requests, and each retry may restart it.
         let requests = 2 * (u64::from(self.retries) + 1);
         let timeout = self.timeout.0?;
         if has_backlog {
             return None;
         }
-        Some(self.all_tries_ns(timeout).saturating_mul(requests).saturating_add(pause))
+        Some(self.max_request_ns(timeout).saturating_mul(requests).saturating_add(pause))
     }
 
     /// Returns the mean number of operations per arrival, counting each get of a multi-get.
     pub(crate) fn operations_per_arrival(&self) -> f64 {
-        self.fan_out.map_or(1.0, |keys| 1.0 + self.shares().get * (f64::from(keys) - 1.0))
+        self.fan_out.map_or(1.0, |keys| 1.0 + self.normalized_mix().get * (f64::from(keys) - 1.0))
     }
 
     /// Returns an upper bound on the group's arrivals in a run of this duration.
-    fn most_arrivals(&self, duration: Span, load_factor: f64) -> f64 {
+    fn max_arrivals(&self, duration: Span, load_factor: f64) -> f64 {
         let seconds = duration.as_secs();
         let sessions = f64::from(self.count);
         let by_time = match &self.arrival {
@@ -122,7 +123,7 @@ impl ClientGroup {
                 // A Poisson count exceeds this bound in fewer than one of 10^20 runs.
                 2.0 * open.rate.per_second() * factor * load_factor * seconds + 100.0
             }
-            Arrival::Closed(closed) => sessions * (1.0 + duration.0 as f64 / bounds(&closed.think)[0] as f64),
+            Arrival::Closed(closed) => sessions * (1.0 + duration.0 as f64 / duration_bounds(&closed.think)[0] as f64),
             Arrival::Trace(arrival) => {
                 let rounds = arrival.period.map_or(1.0, |period| 2.0 + seconds * arrival.speed / period.as_secs());
                 self.trace().map_or(f64::INFINITY, |trace| trace.rows as f64 * rounds)
@@ -134,7 +135,7 @@ impl ClientGroup {
 
 impl Spec {
     /// Returns an upper bound on the write attempts of all clients in a run, or infinity if no bound is known.
-    pub(crate) fn most_writes(&self) -> f64 {
+    pub(crate) fn max_writes(&self) -> f64 {
         let factors = self.script.iter().filter_map(|step| match &step.action {
             Action::Load(load) if step.repeat.is_some() && step.for_.is_none() && load.factor > 1.0 => Some(f64::MAX),
             Action::Load(load) => Some(load.factor.max(1.0)),
@@ -144,7 +145,7 @@ impl Spec {
         let duration = self.duration.unwrap_or_default();
         let group_bound = |group: &ClientGroup| {
             let attempts = f64::from(group.retries) + 1.0;
-            group.most_arrivals(duration, factor) * attempts * attempts
+            group.max_arrivals(duration, factor) * attempts * attempts
         };
         let scripted = self.script.iter().filter(|step| step.action.is_operation()).count() as f64;
         self.clients.iter().filter(|group| group.writes()).map(group_bound).sum::<f64>() + scripted
@@ -152,7 +153,7 @@ impl Spec {
 }
 
 /// Returns the minimum and maximum of a duration distribution, in nanoseconds.
-pub(super) fn bounds(dist: &DistSpec<Span>) -> [u64; 2] {
+pub(super) fn duration_bounds(dist: &DistSpec<Span>) -> [u64; 2] {
     match dist {
         DistSpec::Constant(value) => [value.0; 2],
         DistSpec::Uniform(uniform) => [uniform.min.0, uniform.max.0],
@@ -161,17 +162,18 @@ pub(super) fn bounds(dist: &DistSpec<Span>) -> [u64; 2] {
 }
 
 /// Returns, for each of N, R and W, the client groups that override it, and whether the cluster's value is unused.
-pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
+pub(crate) fn quorum_overrides(spec: &Spec) -> [(Vec<&str>, bool); 3] {
     std::array::from_fn(|index| {
-        let users = || spec.clients.iter().filter(|group| uses(group)[index]);
-        let names: Vec<&str> = users().filter(|group| has_own(group)[index]).map(|group| &*group.name).collect();
+        let users = || spec.clients.iter().filter(|group| uses_quorums(group)[index]);
+        let names: Vec<&str> =
+            users().filter(|group| overrides_quorums(group)[index]).map(|group| &*group.name).collect();
         let is_unused = !names.is_empty() && names.len() == users().count();
         (names, is_unused)
     })
 }
 
 /// Returns whether a group overrides each of N, R and W.
-fn has_own(group: &ClientGroup) -> [bool; 3] {
+fn overrides_quorums(group: &ClientGroup) -> [bool; 3] {
     [
         group.n.is_some(),
         group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|levels| levels.r.is_some()),
@@ -180,6 +182,6 @@ fn has_own(group: &ClientGroup) -> [bool; 3] {
 }
 
 /// Returns whether a group uses each of N, R and W.
-fn uses(group: &ClientGroup) -> [bool; 3] {
+fn uses_quorums(group: &ClientGroup) -> [bool; 3] {
     [true, group.reads(), group.writes()]
 }

@@ -13,7 +13,7 @@ pub(in crate::scenario) struct KeySharingClients<'a> {
 }
 
 impl<'a> KeySharingClients<'a> {
-    pub fn everybody(spec: &'a Spec) -> KeySharingClients<'a> {
+    pub fn all(spec: &'a Spec) -> KeySharingClients<'a> {
         KeySharingClients { groups: spec.clients.iter().collect(), has_script: true }
     }
 
@@ -23,20 +23,21 @@ impl<'a> KeySharingClients<'a> {
             spec.script.iter().filter_map(|step| Some(step.action.operation()?.key.as_str())).collect();
         let may_use_any_key = |group: &ClientGroup| group.is_trace() && named_keys(group).is_none();
         if spec.clients.iter().any(may_use_any_key) || spec.clients.len() + usize::from(!scripted.is_empty()) <= 1 {
-            return vec![KeySharingClients::everybody(spec)];
+            return vec![KeySharingClients::all(spec)];
         }
         // `sample` and `cluster.data` change the key counts.
         let is_scaled = spec.sample.is_some() || spec.cluster.data.is_some();
-        let ranges = spec.clients.iter().filter_map(counted_keys);
+        let ranges = spec.clients.iter().filter_map(key_range);
         let prefixes: Vec<_> =
             ranges.map(|(prefix, count)| (prefix, if is_scaled { u32::MAX } else { count })).collect();
         let group_keys = spec.clients.iter().map(|group| match named_keys(group) {
-            Some(keys) => families(keys.iter().map(String::as_str), &prefixes),
-            None => counted_keys(group).map(|(prefix, _)| prefix).collect::<Vec<_>>(),
+            Some(keys) => keys_and_prefixes(keys.iter().map(String::as_str), &prefixes),
+            None => key_range(group).map(|(prefix, _)| prefix).into_iter().collect::<Vec<_>>(),
         });
-        let script_keys = if !scripted.is_empty() { Some(families(scripted.into_iter(), &prefixes)) } else { None };
+        let script_keys =
+            if !scripted.is_empty() { Some(keys_and_prefixes(scripted.into_iter(), &prefixes)) } else { None };
         let mut sets: BTreeMap<usize, KeySharingClients<'a>> = BTreeMap::new();
-        for (index, set) in components(group_keys.chain(script_keys)).into_iter().enumerate() {
+        for (index, set) in connected_components(group_keys.chain(script_keys)).into_iter().enumerate() {
             let set = sets.entry(set).or_default();
             set.groups.extend(spec.clients.get(index));
             set.has_script |= index == spec.clients.len();
@@ -61,7 +62,7 @@ fn named_keys(group: &ClientGroup) -> Option<&[String]> {
 }
 
 /// Returns the prefix and count of a group's keys, if they are given by a count.
-fn counted_keys(group: &ClientGroup) -> Option<(&str, u32)> {
+fn key_range(group: &ClientGroup) -> Option<(&str, u32)> {
     if group.is_trace() {
         return None;
     }
@@ -69,7 +70,7 @@ fn counted_keys(group: &ClientGroup) -> Option<(&str, u32)> {
 }
 
 /// Returns `keys`, plus the prefix of each generated key range that may contain one of them.
-fn families<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]) -> Vec<&'k str> {
+fn keys_and_prefixes<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]) -> Vec<&'k str> {
     let matching_prefixes = |key: &'k str| {
         prefixes.iter().filter_map(move |&(prefix, count)| {
             (1..=count).contains(&key.strip_prefix(prefix)?.parse().ok()?).then_some(prefix)
@@ -79,7 +80,7 @@ fn families<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]
 }
 
 /// Returns the connected component of each list, where two lists are connected if they share a name.
-fn components<'k>(lists: impl Iterator<Item = Vec<&'k str>>) -> Vec<usize> {
+fn connected_components<'k>(lists: impl Iterator<Item = Vec<&'k str>>) -> Vec<usize> {
     let mut labels = Vec::new();
     let mut first_list_by_name = BTreeMap::new();
     for (index, names) in lists.enumerate() {

@@ -10,7 +10,7 @@ pub(super) mod key_sharing;
 mod timeline;
 mod timing;
 
-pub(crate) use clients::own_quorums;
+pub(crate) use clients::quorum_overrides;
 pub(crate) use fingerprint::Fingerprint;
 pub(crate) use timeline::Timeline;
 pub(crate) use timing::{Timing, detection_time};

@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clients::bounds;
+use super::clients::duration_bounds;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::scenario::name_table::{NameTable, step_numbers};
+use crate::scenario::name_table::{NameTable, step_indices};
 use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::{Action, Spec, Step, TurnBy};
 
 const UNKNOWN: u64 = u64::MAX;
 /// The timeout of a scripted client, unless its step sets one.
-const TIMEOUT: Span = Span::from_secs(2);
+const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);
 /// The maximum number of passes over the script. A step may wait for a crash that a later step ends, and each pass
 /// resolves one more link of such a chain.
-const PASSES: usize = 4;
+const MAX_PASSES: usize = 4;
 /// The maximum number of a node's restarts to examine when searching for one that certainly follows a crash. The search
 /// starts at the first restart that may follow it.
-const RESTARTS_TRIED: usize = 8;
+const MAX_RESTARTS_EXAMINED: usize = 8;
 
 /// Bounds on a point in time during the run, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,7 +32,7 @@ pub(crate) struct StepTime {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Anchor {
-    BeginOf(usize),
+    StartOf(usize),
     EndOf(usize),
 }
 
@@ -67,12 +67,12 @@ pub(crate) struct Timeline<'a> {
     pub(super) spec: &'a Spec,
     pub(super) name_table: &'a NameTable,
     /// For each step, the index of the step that it waits for, if any.
-    pub(super) awaited: Vec<Option<usize>>,
+    pub(super) dependencies: Vec<Option<usize>>,
     /// For each step, the start of its chain of `after` dependencies. A step's first follower continues its chain, so
     /// that a search can skip a whole chain at once.
     chain_starts: Vec<usize>,
     /// For each step, the start of its first repetition.
-    begins: Vec<StepTime>,
+    starts: Vec<StepTime>,
     /// For each step, the end of its last repetition; `None` if nothing is known to end it.
     ends: Vec<Option<StepTime>>,
     /// The steps that restart each target, sorted by their earliest time.
@@ -80,9 +80,9 @@ pub(crate) struct Timeline<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    pub fn of(spec: &'a Spec, name_table: &'a NameTable) -> Timeline<'a> {
+    pub fn new(spec: &'a Spec, name_table: &'a NameTable) -> Timeline<'a> {
         let script = &spec.script;
-        let indices = step_numbers(spec);
+        let indices = step_indices(spec);
         // Waiting for a later step is an error, which validation reports.
         let awaited = |(index, step): (usize, &Step)| {
             indices.get(&**step.after.as_ref()?).copied().filter(|awaited| *awaited < index)
@@ -97,18 +97,19 @@ impl<'a> Timeline<'a> {
         let begins = vec![StepTime::at(0); script.len()];
         let ends = vec![None; script.len()];
         let restarts = BTreeMap::new();
-        let mut timeline = Timeline { spec, name_table, awaited, chain_starts, begins, ends, restarts };
-        for _ in 0..PASSES {
-            timeline.follow_script();
-            if !timeline.end_crashes() {
+        let mut timeline =
+            Timeline { spec, name_table, dependencies: awaited, chain_starts, starts: begins, ends, restarts };
+        for _ in 0..MAX_PASSES {
+            timeline.compute_step_times();
+            if !timeline.resolve_crash_ends() {
                 break;
             }
         }
         timeline
     }
 
-    pub fn begin(&self, step: usize) -> StepTime {
-        self.begins[step]
+    pub fn start(&self, step: usize) -> StepTime {
+        self.starts[step]
     }
 
     /// Returns the latest end of a step, or `u64::MAX` if it is unknown or the step never ends.
@@ -118,7 +119,7 @@ impl<'a> Timeline<'a> {
 
     /// Returns whether every fault certainly ends while clients are still running. Without a `duration`, the run waits
     /// for all faults that have an end.
-    pub fn heals(&self) -> bool {
+    pub fn all_faults_heal(&self) -> bool {
         let is_in_time = |end: StepTime| self.spec.duration.is_none_or(|duration| end.latest <= duration.0);
         self.spec.script.iter().zip(&self.ends).all(|(step, end)| !must_end(step) || end.is_some_and(is_in_time))
     }
@@ -137,8 +138,8 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns the maximum duration of one repetition of a step, if known.
-    pub fn lasts(&self, step: usize) -> Option<Span> {
-        let begin = self.last_begin(step);
+    pub fn max_duration(&self, step: usize) -> Option<Span> {
+        let begin = self.last_start(step);
         let end = self.ends[step]?;
         if !self.spec.script[step].action.may_last() {
             return None;
@@ -151,14 +152,14 @@ impl<'a> Timeline<'a> {
     /// Returns whether step `later` waits, directly or indirectly, for step `earlier` to end.
     pub fn waits_for(&self, later: usize, earlier: usize) -> bool {
         let mut chain_ends =
-            std::iter::successors(self.awaited[later], |index| self.awaited[self.chain_starts[*index]]);
+            std::iter::successors(self.dependencies[later], |index| self.dependencies[self.chain_starts[*index]]);
         chain_ends.any(|end| self.chain_starts[end] == self.chain_starts[earlier] && earlier <= end)
     }
 
     /// Returns the first restart step that certainly follows a crash of `target` at `crash_time`.
     pub(super) fn restart_after(&self, target: &str, crash: usize, crash_time: StepTime) -> Option<usize> {
         let follows_crash = |restart: &usize| {
-            let begin = self.begins[*restart];
+            let begin = self.starts[*restart];
             let follows_anchor = match crash_time.anchor {
                 Some(Anchor::EndOf(anchor)) => self.waits_for(*restart, anchor),
                 _ => false,
@@ -173,21 +174,21 @@ impl<'a> Timeline<'a> {
         };
         let first_restart = |target: &str| {
             let target_restarts = self.restarts.get(target)?;
-            let first = target_restarts.partition_point(|restart| self.begins[*restart].earliest < crash_time.earliest);
-            target_restarts[first..].iter().copied().take(RESTARTS_TRIED).find(follows_crash)
+            let first = target_restarts.partition_point(|restart| self.starts[*restart].earliest < crash_time.earliest);
+            target_restarts[first..].iter().copied().take(MAX_RESTARTS_EXAMINED).find(follows_crash)
         };
         first_restart(target)
             .into_iter()
             .chain(first_restart(EVERY_NODE))
-            .min_by_key(|restart| self.begins[*restart].latest)
+            .min_by_key(|restart| self.starts[*restart].latest)
     }
 
     /// Returns each target of a per-node action with its delay from the step's start. Returns `None` for other steps,
     /// or
     /// if the times of the turns are unknown.
-    pub(super) fn turns(&self, step: usize) -> Option<Vec<(String, u64)>> {
+    pub(super) fn target_offsets(&self, step: usize) -> Option<Vec<(String, u64)>> {
         let step = &self.spec.script[step];
-        let selector = nodes_of(&step.action)?;
+        let selector = node_selector(&step.action)?;
         let Some(turns) = &step.in_turn else {
             return Some(self.targets(selector).into_iter().map(|target| (target, 0)).collect());
         };
@@ -218,36 +219,36 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    fn last_begin(&self, step: usize) -> StepTime {
+    fn last_start(&self, step: usize) -> StepTime {
         let repeat = self.spec.script[step].repeat.as_ref();
-        self.begins[step]
+        self.starts[step]
             .plus(repeat.map_or(0, |repeat| repeat.every.0.saturating_mul(repeat.times.saturating_sub(1).into())))
     }
 
-    fn follow_script(&mut self) {
+    fn compute_step_times(&mut self) {
         for (index, step) in self.spec.script.iter().enumerate() {
-            self.begins[index] = match self.awaited[index] {
+            self.starts[index] = match self.dependencies[index] {
                 None => StepTime::at(step.at.unwrap_or_default().0),
                 Some(awaited) => {
-                    let unknown = self.begins[awaited].plus_range([0, UNKNOWN], Anchor::EndOf(awaited));
-                    let [min, max] = step.plus.as_ref().map_or([0; 2], bounds);
+                    let unknown = self.starts[awaited].plus_range([0, UNKNOWN], Anchor::EndOf(awaited));
+                    let [min, max] = step.plus.as_ref().map_or([0; 2], duration_bounds);
                     let waits_longer = step.awaits_recovery && self.spec.script[awaited].action.disturbs();
                     let wait = [min, if waits_longer { UNKNOWN } else { max }];
-                    self.ends[awaited].unwrap_or(unknown).plus_range(wait, Anchor::BeginOf(index))
+                    self.ends[awaited].unwrap_or(unknown).plus_range(wait, Anchor::StartOf(index))
                 }
             };
-            if let Some(durations) = self.lengths(index) {
-                self.ends[index] = Some(self.last_begin(index).plus_range(durations, Anchor::EndOf(index)));
+            if let Some(durations) = self.duration_range(index) {
+                self.ends[index] = Some(self.last_start(index).plus_range(durations, Anchor::EndOf(index)));
             }
         }
     }
 
     /// Returns the minimum and maximum duration of a step, or `None` for a fault that does not end by itself.
-    fn lengths(&self, index: usize) -> Option<[u64; 2]> {
+    fn duration_range(&self, index: usize) -> Option<[u64; 2]> {
         let step = &self.spec.script[index];
         if let Some(operation) = step.action.operation() {
             let requests = if matches!(step.action, Action::Update(_)) { 2 } else { 1 };
-            let timeout = operation.timeout.as_ref().map_or(Some(TIMEOUT), |timeout| timeout.0);
+            let timeout = operation.timeout.as_ref().map_or(Some(DEFAULT_CLIENT_TIMEOUT), |timeout| timeout.0);
             return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(requests))]);
         }
         let per_turn = match &step.action {
@@ -262,7 +263,9 @@ impl<'a> Timeline<'a> {
             }
         };
         let Some(turns) = &step.in_turn else { return Some([per_turn; 2]) };
-        if let Some(last) = self.turns(index).and_then(|offsets| offsets.into_iter().map(|(_, delay)| delay).max()) {
+        if let Some(last) =
+            self.target_offsets(index).and_then(|offsets| offsets.into_iter().map(|(_, delay)| delay).max())
+        {
             return Some([last.saturating_add(per_turn); 2]);
         }
         let period = turns.wait.0.map_or(UNKNOWN, |wait| wait.0).saturating_add(per_turn);
@@ -270,7 +273,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Sets the end of each crash whose nodes are all restarted. Returns whether any end has changed.
-    fn end_crashes(&mut self) -> bool {
+    fn resolve_crash_ends(&mut self) -> bool {
         self.restarts.clear();
         for (index, step) in self.spec.script.iter().enumerate() {
             let Action::Restart(restart) = &step.action else { continue };
@@ -284,7 +287,7 @@ impl<'a> Timeline<'a> {
                 self.restarts.entry(target).or_default().push(index);
             }
         }
-        let begins = &self.begins;
+        let begins = &self.starts;
         for steps in self.restarts.values_mut() {
             sort::by_key(steps, |index| (begins[*index].earliest, *index));
         }
@@ -293,7 +296,7 @@ impl<'a> Timeline<'a> {
             for (index, step) in self.spec.script.iter().enumerate() {
                 let (Action::Crash(crash), None) = (&step.action, &step.in_turn) else { continue };
                 let restart =
-                    |target: &String| Some(self.begins[self.restart_after(target, index, self.last_begin(index))?]);
+                    |target: &String| Some(self.starts[self.restart_after(target, index, self.last_start(index))?]);
                 let restarts: Option<Vec<StepTime>> = self.targets(&crash.nodes).iter().map(restart).collect();
                 let last = restarts.and_then(|times| times.into_iter().max_by_key(|time| time.latest));
                 let scheduled_end = if step.for_.is_some() { self.ends[index] } else { None };
@@ -309,7 +312,7 @@ impl<'a> Timeline<'a> {
 const EVERY_NODE: &str = "*";
 
 /// Returns the node selector of an action that applies to each of its nodes separately.
-fn nodes_of(action: &Action) -> Option<&Selector> {
+fn node_selector(action: &Action) -> Option<&Selector> {
     match action {
         Action::Crash(crash) => Some(&crash.nodes),
         Action::Restart(target) | Action::Pause(target) => Some(&target.nodes),

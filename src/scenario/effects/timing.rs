@@ -9,7 +9,7 @@ use crate::kernel::time::Span;
 use crate::network::{Connections, Leg};
 use crate::protocol::config::{self, HeartbeatMode, WriteCoordinator};
 use crate::scenario::decode::defaults;
-use crate::scenario::distributions::of_leg;
+use crate::scenario::distributions::delay_for_leg;
 use crate::scenario::spec::admission::AdmissionLimits;
 use crate::scenario::spec::*;
 
@@ -21,46 +21,46 @@ const SLOW_TAIL: f64 = 1e-9;
 /// A long series of steps is assumed to take no longer than if each had this tail probability.
 const SERIES_TAIL: f64 = 0.05;
 /// The assumed minimum of measured delays, and their assumed length in a series, in nanoseconds.
-const MEASURED: [f64; 2] = [1e3, 2e8];
+const MEASURED_DELAY_NS: [f64; 2] = [1e3, 2e8];
 /// The number of gossip periods in which a heartbeat or a refutation reaches all nodes of a small cluster.
 const SPREADING_PERIODS: u64 = 3;
 
 /// The timing bounds of a scenario. Plain numbers are in nanoseconds, and infinite where there is no bound.
 pub(crate) struct Timing<'a> {
-    messages: Messages<'a>,
-    disk: Disk<'a>,
-    requests: Requests,
+    messages: NetworkTiming<'a>,
+    disk: DiskTiming<'a>,
+    requests: RequestLimits,
     detector: Detector,
 }
 
-struct Messages<'a> {
-    between_nodes: Vec<&'a Delay>,
-    of_clients: Vec<&'a Delay>,
+struct NetworkTiming<'a> {
+    node_delays: Vec<&'a Delay>,
+    client_delays: Vec<&'a Delay>,
     /// Whether additional delays come from a file of round trips.
-    are_measured: bool,
+    has_measured_delays: bool,
     can_queue: bool,
     /// Whether a message waits for earlier ones of any leg.
-    are_ordered: bool,
+    is_fifo: bool,
     connections: Option<&'a Connections>,
     reconnect_every: Span,
 }
 
-struct Disk<'a> {
+struct DiskTiming<'a> {
     accesses: Vec<&'a DistSpec<Span>>,
     has_limited_throughput: bool,
 }
 
-struct Requests {
+struct RequestLimits {
     /// The time after which a forwarded put goes to another coordinator.
     forward_timeout: Option<Span>,
     shortest_timeout: Option<Span>,
     can_queue: bool,
     /// The maximum time from arrival to reply: for any request, and for a put.
-    longest_stay: [Option<Span>; 2],
+    max_response_times: [Option<Span>; 2],
 }
 
-impl<'a> Messages<'a> {
-    fn of(network: &'a Network) -> Messages<'a> {
+impl<'a> NetworkTiming<'a> {
+    fn new(network: &'a Network) -> NetworkTiming<'a> {
         let Network {
             within_region,
             within_rack,
@@ -77,41 +77,44 @@ impl<'a> Messages<'a> {
             duplicate: _,
         } = network;
         let local_delays = || [within_region].into_iter().chain(within_rack);
-        let mut messages = Messages {
-            between_nodes: local_delays().chain(between_regions).collect(),
-            of_clients: match client {
+        let mut messages = NetworkTiming {
+            node_delays: local_delays().chain(between_regions).collect(),
+            client_delays: match client {
                 Some(delay) => [delay].into_iter().chain(between_regions).collect(),
                 None => local_delays().chain(between_regions).collect(),
             },
-            are_measured: round_trips.is_some(),
+            has_measured_delays: round_trips.is_some(),
             can_queue: bandwidth.0.is_some(),
-            are_ordered: *fifo,
+            is_fifo: *fifo,
             connections: connections.as_on(),
             reconnect_every: reconnect_every.0.unwrap_or_default(),
         };
         for Link { delay, bandwidth, fifo, between: _, from: _, to: _, loss: _, duplicate: _ } in links {
-            messages.between_nodes.extend(delay);
-            messages.of_clients.extend(delay);
+            messages.node_delays.extend(delay);
+            messages.client_delays.extend(delay);
             messages.can_queue |= bandwidth.as_ref().is_some_and(|limit| limit.0.is_some());
-            messages.are_ordered |= *fifo == Some(true);
+            messages.is_fifo |= *fifo == Some(true);
         }
         messages
     }
 
     /// Returns the largest delay between nodes at tail probability `tail`. A delay from a file counts as `measured`.
-    fn slowest(&self, legs: &[Leg], tail: f64, measured: f64) -> f64 {
-        let legs = if self.are_ordered { &Leg::ALL[..] } else { legs };
-        let leg_delays = legs.iter().map(|leg| slowest(&self.between_nodes, *leg, tail, measured));
-        leg_delays.chain(self.are_measured.then_some(measured)).fold(0.0, f64::max)
+    fn max_delay(&self, legs: &[Leg], tail: f64, measured: f64) -> f64 {
+        let legs = if self.is_fifo { &Leg::ALL[..] } else { legs };
+        let leg_delays = legs.iter().map(|leg| max_upper_quantile(&self.node_delays, *leg, tail, measured));
+        leg_delays.chain(self.has_measured_delays.then_some(measured)).fold(0.0, f64::max)
     }
 }
 
-fn slowest(times: &[&DistSpec<Span>], leg: Leg, tail: f64, measured: f64) -> f64 {
-    times.iter().map(|time| of_leg(time, leg).map_or(measured, |dist| dist.upper_quantile(tail))).fold(0.0, f64::max)
+fn max_upper_quantile(times: &[&DistSpec<Span>], leg: Leg, tail: f64, measured: f64) -> f64 {
+    times
+        .iter()
+        .map(|time| delay_for_leg(time, leg).map_or(measured, |dist| dist.upper_quantile(tail)))
+        .fold(0.0, f64::max)
 }
 
-impl<'a> Disk<'a> {
-    fn of(storage: &'a Storage) -> Disk<'a> {
+impl<'a> DiskTiming<'a> {
+    fn new(storage: &'a Storage) -> DiskTiming<'a> {
         let Storage {
             read,
             write,
@@ -132,19 +135,19 @@ impl<'a> Disk<'a> {
             stops_on_error: _,
         } = storage;
         let hit = cache.as_on().map(|Cache { hit, count: _ }| hit);
-        Disk {
+        DiskTiming {
             accesses: [read, write].into_iter().chain(hit).collect(),
             has_limited_throughput: throughput.0.is_some(),
         }
     }
 
-    fn access(&self) -> f64 {
-        slowest(&self.accesses, Leg::AntiEntropy, SERIES_TAIL, MEASURED[1])
+    fn access_time(&self) -> f64 {
+        max_upper_quantile(&self.accesses, Leg::AntiEntropy, SERIES_TAIL, MEASURED_DELAY_NS[1])
     }
 }
 
-impl Requests {
-    fn of(coordination: &Coordination, cpu: Span) -> Requests {
+impl RequestLimits {
+    fn new(coordination: &Coordination, cpu: Span) -> RequestLimits {
         let Coordination {
             write_coordinator,
             timeout,
@@ -163,7 +166,7 @@ impl Requests {
             remote_writes: _,
             own_copy: _,
         } = coordination;
-        Requests {
+        RequestLimits {
             forward_timeout: match write_coordinator {
                 WriteCoordinator::Contacted => None,
                 WriteCoordinator::Polled => peer_timeout.0.or(Some(config::Coordination::POLLED_TIMEOUT)),
@@ -177,14 +180,14 @@ impl Requests {
                 .filter_map(|timeout| timeout.0)
                 .min(),
             can_queue: cpu != Span::ZERO || limit.0.is_some() && queue.0 != Some(0),
-            longest_stay: [coordination.longest_timeout(), coordination.timeout_of_puts()]
-                .map(|timeout| admission.longest_stay(timeout)),
+            max_response_times: [coordination.max_timeout(), coordination.write_timeout()]
+                .map(|timeout| admission.max_latency(timeout)),
         }
     }
 }
 
 impl<'a> Timing<'a> {
-    pub fn of(spec: &'a Spec) -> Timing<'a> {
+    pub fn new(spec: &'a Spec) -> Timing<'a> {
         let Cluster {
             detector,
             coordination,
@@ -212,64 +215,64 @@ impl<'a> Timing<'a> {
             deletes: _,
         } = &spec.cluster;
         Timing {
-            messages: Messages::of(&spec.network),
-            disk: Disk::of(storage),
-            requests: Requests::of(coordination, *cpu),
+            messages: NetworkTiming::new(&spec.network),
+            disk: DiskTiming::new(storage),
+            requests: RequestLimits::new(coordination, *cpu),
             detector: *detector,
         }
     }
 
-    pub fn fastest_client_message(&self) -> f64 {
+    pub fn min_client_delay(&self) -> f64 {
         let fastest_legs = |delay| {
             [Leg::ClientRequest, Leg::ClientResponse]
-                .map(|leg| of_leg(delay, leg).map_or(MEASURED[0], |dist| dist.quantile(FAST_TAIL)))
+                .map(|leg| delay_for_leg(delay, leg).map_or(MEASURED_DELAY_NS[0], |dist| dist.quantile(FAST_TAIL)))
         };
-        self.messages.of_clients.iter().copied().flat_map(fastest_legs).fold(f64::INFINITY, f64::min)
+        self.messages.client_delays.iter().copied().flat_map(fastest_legs).fold(f64::INFINITY, f64::min)
     }
 
     /// Returns the maximum time until a node gets a response that needs no storage access.
-    fn round_trip(&self, legs: &[Leg]) -> f64 {
+    fn max_round_trip(&self, legs: &[Leg]) -> f64 {
         if self.messages.can_queue || self.requests.can_queue {
             f64::INFINITY
         } else {
-            2.0 * self.messages.slowest(legs, SLOW_TAIL, f64::INFINITY)
+            2.0 * self.messages.max_delay(legs, SLOW_TAIL, f64::INFINITY)
         }
     }
 
     /// Returns whether a put may be forwarded to a second coordinator while the first is merely slow.
-    pub fn forwards_again(&self, has_faults: bool) -> bool {
+    pub fn may_forward_twice(&self, has_faults: bool) -> bool {
         self.requests
             .forward_timeout
-            .is_some_and(|timeout| has_faults || self.round_trip(&[Leg::Forward]) >= timeout.0 as f64)
+            .is_some_and(|timeout| has_faults || self.max_round_trip(&[Leg::Forward]) >= timeout.0 as f64)
     }
 
     /// Returns whether a healthy replica may respond too late, and be suspected as a result.
-    pub fn may_answer_late(&self) -> bool {
+    pub fn may_respond_late(&self) -> bool {
         self.requests.shortest_timeout.is_some_and(|timeout| {
             self.disk.has_limited_throughput
-                || self.disk.access() > 0.0
-                || self.round_trip(&Leg::ALL) >= timeout.0 as f64
+                || self.disk.access_time() > 0.0
+                || self.max_round_trip(&Leg::ALL) >= timeout.0 as f64
         })
     }
 
     /// Returns the maximum time from the arrival of a request to its reply.
-    pub fn longest_request(&self) -> Option<Span> {
-        self.requests.longest_stay[0]
+    pub fn max_request_time(&self) -> Option<Span> {
+        self.requests.max_response_times[0]
     }
 
-    pub fn longest_put(&self) -> Option<Span> {
-        self.requests.longest_stay[1]
+    pub fn max_put_time(&self) -> Option<Span> {
+        self.requests.max_response_times[1]
     }
 
     /// Returns how long a connection may stay stalled after a cut, or else a packet loss, that began at most `since`
     /// ago.
-    pub fn longest_stall(&self, is_cut: bool, since: Span) -> Span {
+    pub fn max_stall(&self, is_cut: bool, since: Span) -> Span {
         let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
         rules.map_or(Span::ZERO, |rules| rules.max_recovery_delay(since).max(self.messages.reconnect_every))
     }
 
     /// Returns how long a node may keep suspecting a peer that is responding again.
-    pub fn distrust(&self) -> Span {
+    pub fn max_stale_suspicion(&self) -> Span {
         let spread = |every: Span| every.0.saturating_mul(SPREADING_PERIODS);
         // The ignored fields determine only when a suspicion begins.
         Span(match self.detector {
@@ -291,9 +294,9 @@ impl<'a> Timing<'a> {
     }
 
     /// Returns the duration of a background round with this many sequential messages and storage accesses.
-    pub fn series(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
-        let message = self.messages.slowest(&[leg], SERIES_TAIL, MEASURED[1]);
-        Span((f64::from(messages) * message + accesses * self.disk.access()) as u64)
+    pub fn round_duration(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
+        let message = self.messages.max_delay(&[leg], SERIES_TAIL, MEASURED_DELAY_NS[1]);
+        Span((f64::from(messages) * message + accesses * self.disk.access_time()) as u64)
     }
 }
 
@@ -312,17 +315,17 @@ impl Spec {
     /// Returns this scenario with timing that satisfies every timing assumption: nodes take no time, and clients are
     /// far
     /// away.
-    pub(crate) fn with_harmless_speeds(&self) -> Spec {
+    pub(crate) fn with_ideal_timing(&self) -> Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);
         ideal.network = Network { within_region: instant, client: Some(far), ..defaults() };
         ideal.cluster.storage = defaults();
         ideal.cluster.cpu = Span::ZERO;
-        self.with_speeds_of(&ideal)
+        self.with_timing_from(&ideal)
     }
 
     /// Returns this scenario with the machine and network speeds of `other`. Its protocol and faults are unchanged.
-    pub(crate) fn with_speeds_of(&self, other: &Spec) -> Spec {
+    pub(crate) fn with_timing_from(&self, other: &Spec) -> Spec {
         let mut spec = self.clone();
         let network = &self.network;
         let faults = network.links.iter().map(|link| Link { delay: None, bandwidth: None, ..link.clone() });

@@ -14,10 +14,10 @@ use crate::scenario::quantity::{self, AxisUnit, Dimension, ParseContext, Quantit
 use crate::scenario::scalars::parse_duration;
 use crate::scenario::text::{escape_control_chars, excerpt, normalize_text};
 
-const OF_PREDICTIONS: [&str; 3] = ["source", "metric", "value"];
+const PREDICTION_HEADINGS: [&str; 3] = ["source", "metric", "value"];
 /// The accepted headings for the column of curve names.
 const CURVE_NAME_HEADINGS: [&str; 6] = ["series", "label", "name", "curve", "dataset", "legend"];
-const UNNAMED: &str = "reference";
+const DEFAULT_CURVE_NAME: &str = "reference";
 
 pub(crate) enum Reference {
     Curves(Curves),
@@ -26,7 +26,7 @@ pub(crate) enum Reference {
 
 pub(crate) struct Curves {
     /// The headings of the columns other than x, y and `series`. They may name axes of a sweep.
-    pub others: Vec<String>,
+    pub extra_headings: Vec<String>,
     pub points: Vec<ReferencePoint>,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct ReferencePoint {
     pub x: Amount,
     pub y: Amount,
     /// The point's cells in the columns [`Curves::extra_headings`]; `None` for an empty cell.
-    pub others: Vec<Option<String>>,
+    pub extra_cells: Vec<Option<String>>,
 }
 
 #[derive(Clone, Copy)]
@@ -55,13 +55,13 @@ pub(crate) struct Prediction {
 }
 
 /// The layout of a table of points.
-struct Columns {
+struct ColumnLayout {
     /// The x and y columns of each curve. Plot digitisers write one pair per curve, side by side.
     pairs: Vec<[usize; 2]>,
     /// The name of each pair.
     titles: Vec<String>,
     /// The column that names the curve of each row.
-    names: Option<usize>,
+    name_column: Option<usize>,
     width: usize,
 }
 
@@ -69,15 +69,17 @@ struct Columns {
 pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
     let text = normalize_text(text);
     let is_known = |heading: &&Heading| {
-        is_called(heading, "x") || is_called(heading, "y") || OF_PREDICTIONS.contains(&&*heading.name)
+        is_axis_heading(heading, "x") || is_axis_heading(heading, "y") || PREDICTION_HEADINGS.contains(&&*heading.name)
     };
     let sheet = Sheet::parse_with_header(&text, |headings| headings.iter().filter(is_known).count());
     let mut sheet = sheet.map_err(|errors: FileErrors| errors.errors[0].clone().in_file(file))?;
     let column = |name: &str| sheet.headings.iter().rposition(|heading| heading.name == name);
-    let reference = if let [Some(source), Some(metric), Some(value)] = OF_PREDICTIONS.map(column) {
-        predictions(&mut sheet, [source, metric, value]).map(Reference::Predictions)
-    } else if let Some(columns) = by_header(&mut sheet, &text).or_else(|| by_position(&mut sheet, &text)) {
-        curves(&mut sheet, &columns).map(Reference::Curves)
+    let reference = if let [Some(source), Some(metric), Some(value)] = PREDICTION_HEADINGS.map(column) {
+        parse_predictions(&mut sheet, [source, metric, value]).map(Reference::Predictions)
+    } else if let Some(columns) =
+        layout_from_header(&mut sheet, &text).or_else(|| layout_from_position(&mut sheet, &text))
+    {
+        parse_curves(&mut sheet, &columns).map(Reference::Curves)
     } else {
         Err(InputError::new("the header has no columns x and y")
             .on_line(sheet.line)
@@ -87,14 +89,15 @@ pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), I
 }
 
 /// Returns whether a heading is `letter`, optionally numbered: `x`, `x2`, or `X.1` as pandas renames duplicates.
-fn is_called(heading: &Heading, letter: &str) -> bool {
+fn is_axis_heading(heading: &Heading, letter: &str) -> bool {
     heading.name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_') == letter
 }
 
-fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
+fn layout_from_header(sheet: &mut Sheet<'_>, text: &str) -> Option<ColumnLayout> {
     let width = sheet.headings.len();
-    let [xs, ys] = ["x", "y"]
-        .map(|letter| (0..width).filter(|column| is_called(&sheet.headings[*column], letter)).collect::<Vec<_>>());
+    let [xs, ys] = ["x", "y"].map(|letter| {
+        (0..width).filter(|column| is_axis_heading(&sheet.headings[*column], letter)).collect::<Vec<_>>()
+    });
     // Several y columns may share the preceding x column.
     let x_column_for = |index: usize, y: usize| {
         if xs.len() == ys.len() { xs.get(index) } else { xs.iter().rfind(|x| **x < y).or(xs.first()) }
@@ -102,17 +105,17 @@ fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
     let pairs: Vec<[usize; 2]> =
         ys.iter().enumerate().filter_map(|(index, &y)| Some([*x_column_for(index, y)?, y])).collect();
     pairs.first()?;
-    let titles = titles(sheet, text, &pairs).unwrap_or_else(|| match pairs.len() {
-        1 => vec![UNNAMED.into()],
-        count => (1..=count).map(|index| format!("{UNNAMED} {index}")).collect(),
+    let titles = read_titles(sheet, text, &pairs).unwrap_or_else(|| match pairs.len() {
+        1 => vec![DEFAULT_CURVE_NAME.into()],
+        count => (1..=count).map(|index| format!("{DEFAULT_CURVE_NAME} {index}")).collect(),
     });
     let names =
         CURVE_NAME_HEADINGS.iter().find_map(|name| sheet.headings.iter().position(|heading| heading.name == *name));
-    Some(Columns { pairs, titles, names: names.or_else(|| guess_names(sheet)), width })
+    Some(ColumnLayout { pairs, titles, name_column: names.or_else(|| guess_name_column(sheet)), width })
 }
 
 /// Reads the names of side-by-side curves from the row above the header.
-fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec<String>> {
+fn read_titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec<String>> {
     if pairs.len() < 2 {
         return None;
     }
@@ -130,7 +133,7 @@ fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec
 }
 
 /// Finds the first non-numeric column that splits the rows into several curves.
-fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
+fn guess_name_column(sheet: &mut Sheet<'_>) -> Option<usize> {
     let rows: Vec<TableLine<'_>> = sheet.rows().filter(|row| !is_summary(row.cell(0))).collect();
     let splits_rows = |column: &usize| {
         let labels: BTreeSet<&str> = rows.iter().map(|row| row.cell(*column)).collect();
@@ -143,7 +146,7 @@ fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
 }
 
 /// Replaces `sheet` by a headerless one, if the text has exactly the columns `x,y` or `series,x,y`.
-fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
+fn layout_from_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<ColumnLayout> {
     let headerless = Sheet::parse_numeric(text, 2).ok().filter(|headerless| headerless.headings.is_empty())?;
     let first = headerless.rows().next()?;
     let (width, names, order) = match first.width() {
@@ -153,11 +156,16 @@ fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
     };
     *sheet = headerless;
     sheet.notices.push(format!("there is no header, so the columns are read as {order}"));
-    Some(Columns { pairs: vec![[width - 2, width - 1]], titles: vec![UNNAMED.into()], names, width })
+    Some(ColumnLayout {
+        pairs: vec![[width - 2, width - 1]],
+        titles: vec![DEFAULT_CURVE_NAME.into()],
+        name_column: names,
+        width,
+    })
 }
 
 /// Returns the rows without trailing summary rows. A curve may be called `mean`, but then it has several rows.
-fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<TableLine<'a>> {
+fn rows_without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<TableLine<'a>> {
     let mut rows: Vec<TableLine<'a>> = sheet.rows().collect();
     let is_total = |row: &TableLine<'_>, column: usize| {
         is_summary(row.cell(column)) && rows.iter().filter(|other| other.cell(column) == row.cell(column)).count() == 1
@@ -171,8 +179,11 @@ fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Tab
     rows
 }
 
-fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Columns) -> Result<Curves, InputError> {
-    let rows = without_summaries(sheet, *names);
+fn parse_curves(
+    sheet: &mut Sheet<'_>,
+    ColumnLayout { pairs, titles, name_column: names, width }: &ColumnLayout,
+) -> Result<Curves, InputError> {
+    let rows = rows_without_summaries(sheet, *names);
     let numeric_columns = pairs.concat();
     let context = ParseContext {
         decimal_mark: sheet.detect_decimal_mark(&numeric_columns),
@@ -207,9 +218,9 @@ fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Colum
             points.push(ReferencePoint {
                 line: row.line,
                 series,
-                x: x.amount(row)?,
-                y: y.amount(row)?,
-                others: extras,
+                x: x.parse_amount(row)?,
+                y: y.parse_amount(row)?,
+                extra_cells: extras,
             });
         }
     }
@@ -217,12 +228,12 @@ fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Colum
     if incomplete > 0 {
         sheet.notices.push(format!("skipped {} without x or y", pluralize(incomplete, "point")));
     }
-    Ok(Curves { others: extras.iter().map(|index| sheet.headings[*index].text.clone()).collect(), points })
+    Ok(Curves { extra_headings: extras.iter().map(|index| sheet.headings[*index].text.clone()).collect(), points })
 }
 
 /// An x or y column.
 struct NumberColumn {
-    number: usize,
+    index: usize,
     name: String,
     /// The amount that a bare 1 represents, if the heading has a unit.
     unit_amount: Option<Amount>,
@@ -232,29 +243,24 @@ struct NumberColumn {
 impl NumberColumn {
     fn from_sheet(sheet: &mut Sheet<'_>, index: usize, context: ParseContext) -> Result<NumberColumn, InputError> {
         let Some(heading) = sheet.headings.get(index) else {
-            return Ok(NumberColumn {
-                number: index,
-                name: format!("column {}", index + 1),
-                unit_amount: None,
-                context,
-            });
+            return Ok(NumberColumn { index, name: format!("column {}", index + 1), unit_amount: None, context });
         };
         let mut factor =
             |dimension| heading.unit_factor(dimension, &mut sheet.notices).map_err(|error| error.on_line(sheet.line));
         let unit_amount = match factor(Dimension::Time)? {
-            Some(ns) => Some(Amount::time(ns)),
-            None => factor(Dimension::Size)?.map(Amount::size),
+            Some(ns) => Some(Amount::from_ns(ns)),
+            None => factor(Dimension::Size)?.map(Amount::from_bytes),
         };
-        let unit_amount = unit_amount.or_else(|| Amount::read(&format!("1 {}", heading.unit.as_ref()?), context).ok());
+        let unit_amount = unit_amount.or_else(|| Amount::parse(&format!("1 {}", heading.unit.as_ref()?), context).ok());
         if let (None, Some(unit)) = (unit_amount, &heading.unit) {
             sheet.notices.push(format!("{} is no known unit, so the unit of the axis is assumed", excerpt(unit)));
         }
-        Ok(NumberColumn { number: index, name: heading.text.clone(), unit_amount, context })
+        Ok(NumberColumn { index, name: heading.text.clone(), unit_amount, context })
     }
 
-    fn amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
-        let cell = row.cell(self.number);
-        let amount = Amount::read(cell, self.context).map_err(|error| {
+    fn parse_amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
+        let cell = row.cell(self.index);
+        let amount = Amount::parse(cell, self.context).map_err(|error| {
             let error = error.to_input_error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
             error.on_line(row.line).field(&self.name)
         })?;
@@ -266,22 +272,22 @@ impl NumberColumn {
 }
 
 impl Amount {
-    fn time(ns: Decimal) -> Amount {
+    fn from_ns(ns: Decimal) -> Amount {
         Amount { value: ns.shifted(-6).to_f64(), unit: Some(AxisUnit::Ms) }
     }
 
-    fn size(bytes: Decimal) -> Amount {
+    fn from_bytes(bytes: Decimal) -> Amount {
         Amount { value: bytes.to_f64(), unit: Some(AxisUnit::Bytes) }
     }
 
-    fn read(text: &str, context: ParseContext) -> Result<Amount, QuantityError> {
+    fn parse(text: &str, context: ParseContext) -> Result<Amount, QuantityError> {
         let percent_unit = quantity::normalize_ascii(text).ends_with('%').then_some(AxisUnit::None);
         let attempts = [
             quantity::parse_number(text, context).map(|number| Amount { value: number.to_f64(), unit: percent_unit }),
-            Dimension::Time.parse(text, context).map(Amount::time),
-            Dimension::Size.parse(text, context).map(Amount::size),
-            quantity::parse_rate(text).map(|rate| Amount::per_second(rate, AxisUnit::PerSecond)),
-            quantity::parse_throughput(text).map(|rate| Amount::per_second(rate, AxisUnit::BytesPerSecond)),
+            Dimension::Time.parse(text, context).map(Amount::from_ns),
+            Dimension::Size.parse(text, context).map(Amount::from_bytes),
+            quantity::parse_rate(text).map(|rate| Amount::from_rate(rate, AxisUnit::PerSecond)),
+            quantity::parse_throughput(text).map(|rate| Amount::from_rate(rate, AxisUnit::BytesPerSecond)),
         ];
         let is_decisive = |attempt: &Result<_, _>| {
             matches!(attempt, Ok(_) | Err(QuantityError::Ambiguous(_) | QuantityError::Negative))
@@ -289,12 +295,15 @@ impl Amount {
         attempts.into_iter().find(is_decisive).unwrap_or(Err(QuantityError::NotANumber))
     }
 
-    fn per_second((count, ns): (Decimal, u128), unit: AxisUnit) -> Amount {
+    fn from_rate((count, ns): (Decimal, u128), unit: AxisUnit) -> Amount {
         Amount { value: count.to_f64() * 1e9 / ns as f64, unit: Some(unit) }
     }
 }
 
-fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Result<Vec<Prediction>, InputError> {
+fn parse_predictions(
+    sheet: &mut Sheet<'_>,
+    [source, metric, value]: [usize; 3],
+) -> Result<Vec<Prediction>, InputError> {
     let context =
         ParseContext { decimal_mark: sheet.detect_decimal_mark(&[value]), default_unit: None, is_measured: true };
     let fresh = NumberColumn::from_sheet(sheet, value, context)?;
@@ -310,7 +319,7 @@ fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Re
             .zip(&row.cells)
             .map(|(heading, cell)| (heading.text.clone(), unescape_formula(cell).into()));
         sheet.check_width(&row, value + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
-        let stale = 1.0 - fresh.amount(&row)?.value;
+        let stale = 1.0 - fresh.parse_amount(&row)?.value;
         result.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });
     }
     Ok(result)

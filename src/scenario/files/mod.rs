@@ -18,7 +18,7 @@ pub(super) use replay::TimedTrace;
 use round_trips::RoundTripTable;
 use trace::Trace;
 
-use super::distributions::Tables;
+use super::distributions::DistTables;
 use super::errors::Errors;
 use super::input_error::InputError;
 use super::json::{MAX_BYTES, Node};
@@ -27,7 +27,7 @@ use super::policies::Policies;
 use super::quantity::Dimension;
 use super::scalars::Size;
 use super::source::Source;
-use super::spec::percentiles::straight_piece_warning;
+use super::spec::percentiles::sparse_quantiles_warning;
 use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
 use super::visit::{DistAt, distributions};
 use super::{identity, paths, text};
@@ -35,16 +35,16 @@ use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 
 /// The maximum size on disk, in bytes, of a data file that is copied into the results.
-pub(crate) const COPY_MAX: usize = 8 << 20;
+pub(crate) const MAX_COPY_BYTES: usize = 8 << 20;
 
 /// The parsed data files of a scenario, by name.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Files {
-    pub(super) durations: Tables<Span>,
-    pub(super) sizes: Tables<Size>,
+    pub(super) durations: DistTables<Span>,
+    pub(super) sizes: DistTables<Size>,
     /// The operation traces.
     pub traces: BTreeMap<String, Trace>,
-    contents: BTreeMap<String, Arc<TraceContents>>,
+    trace_summaries: BTreeMap<String, Arc<TraceContents>>,
     pub(super) round_trips: BTreeMap<String, RoundTripTable>,
     /// The policies registered by the program. A scenario refers to them by name, as it does to files.
     pub(super) policies: Policies,
@@ -52,7 +52,7 @@ pub struct Files {
     /// use.
     pub hashes: BTreeMap<String, u128>,
     /// The raw bytes of each file as loaded. They are kept for the results, since a file may change during a sweep.
-    pub(crate) copies: BTreeMap<String, Arc<[u8]>>,
+    pub(crate) raw_bytes: BTreeMap<String, Arc<[u8]>>,
 }
 
 impl Files {
@@ -74,23 +74,23 @@ impl Files {
 
     pub(super) fn read_distributions(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         let steps: Vec<String> = (0..spec.script.len()).map(|index| format!("script.{index}")).collect();
-        let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
+        let mut reader = FileLoader { tree, source, hashes: &mut self.hashes, raw_bytes: &mut self.raw_bytes, cx };
         for (path, dist) in distributions(spec, &steps) {
             match dist {
-                DistAt::Duration(dist) => reader.dist(&path, dist, Dimension::Time, &mut self.durations),
-                DistAt::Size(dist) => reader.dist(&path, dist, Dimension::Size, &mut self.sizes),
+                DistAt::Duration(dist) => reader.load_distribution(&path, dist, Dimension::Time, &mut self.durations),
+                DistAt::Size(dist) => reader.load_distribution(&path, dist, Dimension::Size, &mut self.sizes),
             }
         }
     }
 
     pub(super) fn read_round_trips(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
-        let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
+        let mut reader = FileLoader { tree, source, hashes: &mut self.hashes, raw_bytes: &mut self.raw_bytes, cx };
         if let Some(FileRef { file }) = &spec.network.round_trips {
             const PATH: &str = "network.round_trips";
-            reader.once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTripTable::read);
+            reader.load_once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTripTable::read);
             match self.round_trips.get(file).map(|trips| trips.one_way_delays(&NameTable::of(spec).regions)) {
-                Some(Ok(one_way)) => reader.notice(PATH, file, one_way.notices),
-                Some(Err(errors)) => reader.complain(PATH, file, errors),
+                Some(Ok(one_way)) => reader.report_notices(PATH, file, one_way.notices),
+                Some(Err(errors)) => reader.report_errors(PATH, file, errors),
                 None => {}
             }
         }
@@ -98,61 +98,67 @@ impl Files {
 
     /// Loads only the traces, and stores a summary of each in the groups that replay it.
     pub(super) fn read_traces(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
-        let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
+        let mut reader = FileLoader { tree, source, hashes: &mut self.hashes, raw_bytes: &mut self.raw_bytes, cx };
         for group in &mut spec.clients {
             let Arrival::Trace(TraceArrival { file, .. }) = &group.arrival else { continue };
             let path = format!("clients.{}.arrival.trace", group.name);
-            reader.once(&path, (file, Dimension::Time), &mut self.traces, Trace::read);
+            reader.load_once(&path, (file, Dimension::Time), &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get_mut(file) else { continue };
             if !trace.has_times && group.trace_rate.is_none() {
                 let error = InputError::new("no column \"at\"")
                     .hint("give that name to the column of times, or give the group a `trace_rate` such as \"1000/s\"");
-                reader.complain(&path, file, error.into());
+                reader.report_errors(&path, file, error.into());
                 continue;
             }
-            let contents = self.contents.entry(file.clone()).or_insert_with(|| Arc::new(replay::contents(trace)));
+            let contents =
+                self.trace_summaries.entry(file.clone()).or_insert_with(|| Arc::new(replay::summarize(trace)));
             group.trace_contents = Some(Arc::clone(contents));
             let has_explicit_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let diagnostics = TimedTrace::prepare(trace, group).fit(group, has_explicit_count, spec.duration);
+            let diagnostics =
+                TimedTrace::new_cached(trace, group).adapt_group(group, has_explicit_count, spec.duration);
             for notice in diagnostics.notices {
                 reader.cx.notice(notice);
             }
-            for (path, reason) in diagnostics.wrong {
+            for (path, reason) in diagnostics.errors {
                 reader.cx.error_in(tree, &path, reason);
             }
         }
     }
 }
 
-struct Reader<'a> {
+struct FileLoader<'a> {
     tree: &'a Node,
     source: &'a dyn Source,
     hashes: &'a mut BTreeMap<String, u128>,
-    copies: &'a mut BTreeMap<String, Arc<[u8]>>,
+    raw_bytes: &'a mut BTreeMap<String, Arc<[u8]>>,
     cx: &'a mut Errors,
 }
 
-impl Reader<'_> {
-    fn dist<T: Quantity + Send + 'static>(
+impl FileLoader<'_> {
+    fn load_distribution<T: Quantity + Send + 'static>(
         &mut self,
         path: &str,
         dist: &DistSpec<T>,
         dimension: Dimension,
-        tables: &mut Tables<T>,
+        tables: &mut DistTables<T>,
     ) {
         match dist {
             DistSpec::Quantiles(Quantiles { file: Some(file), .. }) => {
-                self.once(path, (file, dimension), &mut tables.quantiles, |text| quantiles::read(text, dimension));
-                self.notice(path, file, tables.quantiles.get(file).and_then(|points| straight_piece_warning(points)));
+                self.load_once(path, (file, dimension), &mut tables.quantiles, |text| quantiles::read(text, dimension));
+                self.report_notices(
+                    path,
+                    file,
+                    tables.quantiles.get(file).and_then(|points| sparse_quantiles_warning(points)),
+                );
             }
             DistSpec::Samples(Samples { file, tag }) => {
-                self.once(path, (file, dimension), &mut tables.samples, |text| {
+                self.load_once(path, (file, dimension), &mut tables.samples, |text| {
                     samples::SampleFile::read(text, dimension)
                 });
                 let Some(samples) = tables.samples.get(file) else { return };
                 let values = match samples.by_tag(tag.as_deref()) {
                     Ok(values) => values,
-                    Err(error) => return self.complain(path, file, error.into()),
+                    Err(error) => return self.report_errors(path, file, error.into()),
                 };
                 // Programs that build runs without the public API may inspect the lists of samples, so only caching
                 // sources share them.
@@ -160,7 +166,7 @@ impl Reader<'_> {
                     values.init_shared();
                 }
                 if dimension == Dimension::Time && !path.contains(".scaled.of.") {
-                    self.notice(path, file, samples.unit_warning(values));
+                    self.report_notices(path, file, samples.unit_warning(values));
                 }
             }
             _ => {}
@@ -168,7 +174,7 @@ impl Reader<'_> {
     }
 
     /// Loads and parses `file` into `cache`, unless it is already there.
-    fn once<T: Clone + Send + 'static>(
+    fn load_once<T: Clone + Send + 'static>(
         &mut self,
         path: &str,
         (file, dimension): (&str, Dimension),
@@ -180,11 +186,11 @@ impl Reader<'_> {
         }
         let read = |bytes| {
             let decoded = text::decode(bytes, MAX_BYTES)?;
-            Ok((identity::of_data(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
+            Ok((identity::hash_data_file(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
         };
         let parsed = self.source.file(file).map_err(FileErrors::for_file).and_then(|bytes| {
-            if bytes.len() <= COPY_MAX {
-                self.copies.insert(file.to_string(), bytes[..].into());
+            if bytes.len() <= MAX_COPY_BYTES {
+                self.raw_bytes.insert(file.to_string(), bytes[..].into());
             }
             let result: Result<_, InputError> = match self.source.parsed_files() {
                 Some(files) => files.get_or_parse(format!("{dimension:?} {file}"), bytes, read),
@@ -192,25 +198,25 @@ impl Reader<'_> {
             };
             let (hash, notice, parsed) = result?;
             self.hashes.insert(file.to_string(), hash);
-            self.notice(path, file, notice);
+            self.report_notices(path, file, notice);
             parsed
         });
         match parsed {
             Ok(Parsed { value, notices }) => {
-                self.notice(path, file, notices);
+                self.report_notices(path, file, notices);
                 cache.insert(file.to_string(), value);
             }
-            Err(errors) => self.complain(path, file, errors),
+            Err(errors) => self.report_errors(path, file, errors),
         }
     }
 
-    fn notice(&mut self, path: &str, file: &str, notices: impl IntoIterator<Item = String>) {
+    fn report_notices(&mut self, path: &str, file: &str, notices: impl IntoIterator<Item = String>) {
         for notice in notices {
             self.cx.notice(format!("{path}: {file}: {notice}"));
         }
     }
 
-    fn complain(&mut self, path: &str, file: &str, errors: FileErrors) {
+    fn report_errors(&mut self, path: &str, file: &str, errors: FileErrors) {
         let path = format!("{path}.file");
         for error in errors.errors {
             self.cx.error_in(self.tree, &path, error.in_file(file));

@@ -2,14 +2,14 @@
 //!
 //! Columns are identified by their headers, since their order differs between releases.
 
-use super::paste::{Paste, Role, SourceLine};
+use super::paste::{LineKind, Paste, SourceLine};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 
 /// What the latencies of a table measure.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Subject {
+pub enum HistogramKind {
     /// Whole requests at their coordinator: `proxyhistograms`.
     Requests,
     /// The storage of one replica: `tablehistograms`, with keyspace and table if the text names them.
@@ -31,9 +31,9 @@ pub struct Percentiles {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Histograms {
     /// The location of the header line.
-    pub place: SourceLine,
+    pub location: SourceLine,
     /// What the table measures, which depends on the command that printed it.
-    pub subject: Subject,
+    pub kind: HistogramKind,
     /// `None` if there were no reads.
     pub read: Option<Percentiles>,
     /// `None` if there were no writes.
@@ -41,7 +41,7 @@ pub struct Histograms {
     /// The median size of a partition.
     pub partition_bytes: Option<u64>,
     /// The names of any other columns that have latencies, such as those of range reads.
-    pub others: Vec<String>,
+    pub other_columns: Vec<String>,
 }
 
 /// A table row: its fraction (0 for `Min`, 1 for `Max`), its line index and its cells.
@@ -54,14 +54,14 @@ struct PercentileRow {
 pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
     let mut tables = Vec::new();
     for index in 0..paste.lines.len() {
-        let Some(columns) = columns(&paste.lines[index].text) else { continue };
-        let location = paste.place(index);
-        let subject = subject(paste, index, &columns).ok_or_else(|| {
+        let Some(columns) = parse_header(&paste.lines[index].text) else { continue };
+        let location = paste.location(index);
+        let subject = detect_kind(paste, index, &columns).ok_or_else(|| {
             location.error("is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
         })?;
-        let rows = rows(paste, index, columns.len())?;
+        let rows = parse_rows(paste, index, columns.len())?;
         let latency_column = |name: &str| match columns.iter().position(|column| column == name) {
-            Some(column) => percentiles(paste, &rows, column, name),
+            Some(column) => extract_percentiles(paste, &rows, column, name),
             None => Ok(None),
         };
         let size = columns.iter().position(|column| column.ends_with("Size"));
@@ -74,19 +74,19 @@ pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
         };
         let others = columns.into_iter().enumerate().filter(is_other).map(|(_, name)| name).collect();
         tables.push(Histograms {
-            place: location,
-            subject,
+            location,
+            kind: subject,
             read,
             write,
             partition_bytes: median.filter(|bytes| *bytes > 0),
-            others,
+            other_columns: others,
         });
     }
     Ok(tables)
 }
 
 /// Returns the column names after `Percentile`, or `None` if `line` is not a header.
-fn columns(line: &str) -> Option<Vec<String>> {
+fn parse_header(line: &str) -> Option<Vec<String>> {
     let mut words = line.split_whitespace();
     words.next().filter(|first| *first == "Percentile" && line.contains(" Latency"))?;
     // A header with units belongs to a quantile table instead.
@@ -107,12 +107,12 @@ fn columns(line: &str) -> Option<Vec<String>> {
     Some(columns)
 }
 
-fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<Subject> {
+fn detect_kind(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<HistogramKind> {
     let previous_line = paste.lines[..header].iter_mut().rev().find(|line| !line.text.is_empty());
     let mut words: Vec<String> = Vec::new();
     if let Some(line) = previous_line.filter(|line| line.text.contains("histograms")) {
         words = line.text.split_whitespace().map(String::from).collect();
-        line.role = Role::Used;
+        line.kind = LineKind::Used;
     }
     let command = words.iter().position(|word| word == "tablehistograms" || word == "cfhistograms");
     let table = match command {
@@ -125,19 +125,19 @@ fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<S
         None => None,
     };
     if command.is_some() || table.is_some() || columns.iter().any(|column| !column.ends_with("Latency")) {
-        return Some(Subject::Storage(table.map(|(keyspace, table)| (keyspace.into(), table.into()))));
+        return Some(HistogramKind::Storage(table.map(|(keyspace, table)| (keyspace.into(), table.into()))));
     }
     let is_proxy = words.iter().any(|word| word.starts_with("proxy")) || columns.len() > 2;
-    is_proxy.then_some(Subject::Requests)
+    is_proxy.then_some(HistogramKind::Requests)
 }
 
-fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<PercentileRow>, InputError> {
-    const ROWS_MAX: usize = 100;
+fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<PercentileRow>, InputError> {
+    const MAX_ROWS: usize = 100;
     let mut rows: Vec<PercentileRow> = Vec::new();
-    paste.lines[header].role = Role::Used;
+    paste.lines[header].kind = LineKind::Used;
     for index in header + 1..paste.lines.len() {
         let words: Vec<&str> = paste.lines[index].text.split_whitespace().collect();
-        let error = |reason: &str| paste.place(index).error(reason);
+        let error = |reason: &str| paste.location(index).error(reason);
         let fraction = match words.first().copied() {
             None | Some("..." | "…") => None,
             Some(unit) if unit.starts_with('(') && rows.is_empty() => {
@@ -149,9 +149,13 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
             Some("Min") => Some(0.0),
             Some("Max") => Some(1.0),
             Some(word) => {
-                match word.strip_suffix('%').and_then(number).filter(|percent| (0.0..=100.0).contains(percent)) {
-                    Some(percent) => Some(from_percent(percent)),
-                    None if goes_on(paste, index, width) => {
+                match word
+                    .strip_suffix('%')
+                    .and_then(parse_localized_number)
+                    .filter(|percent| (0.0..=100.0).contains(percent))
+                {
+                    Some(percent) => Some(percent_to_fraction(percent)),
+                    None if table_continues(paste, index, width) => {
                         return Err(error("not a row of percentiles").hint("correct or remove the line"));
                     }
                     None => break,
@@ -159,7 +163,7 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
             }
         };
         if let Some(fraction) = fraction {
-            let cells: Option<Vec<f64>> = words[1..].iter().map(|cell| number(cell)).collect();
+            let cells: Option<Vec<f64>> = words[1..].iter().map(|cell| parse_localized_number(cell)).collect();
             let Some(cells) = cells.filter(|cells| cells.len() == width) else {
                 let reason = format!("the row {} needs {width} numbers, as the header has columns", words[0]);
                 return Err(error(&reason).hint("is it cut?"));
@@ -167,38 +171,39 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
             if rows.iter().any(|row| row.fraction == fraction) {
                 return Err(error(&format!("a second row {}", words[0])).hint("paste each table with its header"));
             }
-            if rows.len() == ROWS_MAX {
-                return Err(error(&format!("more than {ROWS_MAX} rows of percentiles")));
+            if rows.len() == MAX_ROWS {
+                return Err(error(&format!("more than {MAX_ROWS} rows of percentiles")));
             }
             rows.push(PercentileRow { fraction, index, cells });
         }
-        paste.lines[index].role = Role::Used;
+        paste.lines[index].kind = LineKind::Used;
     }
     if rows.is_empty() {
-        return Err(paste.place(header).error("no rows of percentiles follow this header"));
+        return Err(paste.location(header).error("no rows of percentiles follow this header"));
     }
     sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
     Ok(rows)
 }
 
 /// Returns whether the table continues past an unrecognised line, because that line or the next has a row's numbers.
-fn goes_on(paste: &Paste<'_>, index: usize, width: usize) -> bool {
+fn table_continues(paste: &Paste<'_>, index: usize, width: usize) -> bool {
     let lines = paste.lines[index..].iter().filter(|line| !line.text.is_empty()).take(2);
-    lines.take_while(|line| columns(&line.text).is_none()).any(|line| {
-        let is_cell = |word: &&str| number(word).is_some() && (width > 1 || word.contains(['.', ',']));
+    lines.take_while(|line| parse_header(&line.text).is_none()).any(|line| {
+        let is_cell = |word: &&str| parse_localized_number(word).is_some() && (width > 1 || word.contains(['.', ',']));
         line.text.split_whitespace().filter(is_cell).count() >= width - usize::from(width > 2)
             && !line.text.contains(':')
-            && is_row(&line.text)
+            && is_numeric_row(&line.text)
     })
 }
 
 /// Returns whether at least half of the words in a line are numbers.
-pub fn is_row(line: &str) -> bool {
-    let (numbers, others): (Vec<&str>, Vec<&str>) = line.split_whitespace().partition(|word| number(word).is_some());
+pub fn is_numeric_row(line: &str) -> bool {
+    let (numbers, others): (Vec<&str>, Vec<&str>) =
+        line.split_whitespace().partition(|word| parse_localized_number(word).is_some());
     numbers.len() >= others.len().max(1)
 }
 
-fn percentiles(
+fn extract_percentiles(
     paste: &Paste<'_>,
     rows: &[PercentileRow],
     column: usize,
@@ -208,7 +213,7 @@ fn percentiles(
     let mut result = Percentiles { points: Vec::new(), min: None, max: None };
     // A column without data has zeros or NaN.
     for row in rows.iter().filter(|row| row.cells[column] != 0.0 && !row.cells[column].is_nan()) {
-        let error = |reason: &str| paste.place(row.index).error(reason).field(name);
+        let error = |reason: &str| paste.location(row.index).error(reason).field(name);
         if !(0.001..=HOUR_US).contains(&row.cells[column]) {
             return Err(error("not a latency").allowed("microseconds, at most an hour"));
         }
@@ -232,12 +237,12 @@ fn percentiles(
 }
 
 /// Parses a number as `nodetool` prints it, with a decimal comma in some locales.
-pub fn number(word: &str) -> Option<f64> {
+pub fn parse_localized_number(word: &str) -> Option<f64> {
     word.replace(',', ".").parse().ok()
 }
 
 /// Converts a percentage to a fraction, rounding so that 99.9 % is exactly 0.999.
-pub fn from_percent(percent: f64) -> f64 {
+pub fn percent_to_fraction(percent: f64) -> f64 {
     (percent * 1e6).round() / 1e8
 }
 

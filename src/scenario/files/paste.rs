@@ -7,7 +7,7 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
 /// The maximum number of lines: enough for two listings of the largest ring that a scenario may have.
-const LINES_MAX: usize = 1 << 21;
+const MAX_LINES: usize = 1 << 21;
 
 /// A source location: a file and a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl fmt::Display for SourceLine {
 
 /// The classification of a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Role {
+pub enum LineKind {
     /// Not yet consumed by any parser.
     Unused,
     /// A shell prompt with its command, or the fence of a code block. It ends the output above it.
@@ -47,7 +47,7 @@ pub enum Role {
 
 pub struct Line {
     pub text: String,
-    pub role: Role,
+    pub kind: LineKind,
 }
 
 pub struct Paste<'a> {
@@ -57,41 +57,43 @@ pub struct Paste<'a> {
 
 impl<'a> Paste<'a> {
     pub fn new(file: &'a str, text: &str) -> Result<Paste<'a>, InputError> {
-        check_line_count(text, LINES_MAX).map_err(|error| error.in_file(file))?;
+        check_line_count(text, MAX_LINES).map_err(|error| error.in_file(file))?;
         // A recorded terminal session ends its lines with two carriage returns.
         let raw_lines = text.split('\n').flat_map(|line| line.trim_end_matches('\r').split('\r'));
-        Ok(Paste { file, lines: raw_lines.map(line).collect() })
+        Ok(Paste { file, lines: raw_lines.map(parse_line).collect() })
     }
 
     /// Returns the location of the line at `index`.
-    pub fn place(&self, index: usize) -> SourceLine {
+    pub fn location(&self, index: usize) -> SourceLine {
         SourceLine { file: self.file.into(), line: index + 1 }
     }
 }
 
-fn line(raw: &str) -> Line {
-    let sanitized = plain(raw);
-    let text = unprefixed(&sanitized);
+fn parse_line(raw: &str) -> Line {
+    let sanitized = sanitize(raw);
+    let text = strip_prefixes(&sanitized);
     let trimmed = text.trim();
-    match prompt(trimmed) {
-        Some((prompt, statement)) if prompt.contains("cqlsh") => Line { text: statement.into(), role: Role::Unused },
-        Some(_) => Line { text: trimmed.into(), role: Role::Prompt },
-        None if trimmed.starts_with("```") => Line { text: String::new(), role: Role::Prompt },
-        None => Line { text: text.trim_end().into(), role: Role::Unused },
+    match split_prompt(trimmed) {
+        Some((prompt, statement)) if prompt.contains("cqlsh") => {
+            Line { text: statement.into(), kind: LineKind::Unused }
+        }
+        Some(_) => Line { text: trimmed.into(), kind: LineKind::Prompt },
+        None if trimmed.starts_with("```") => Line { text: String::new(), kind: LineKind::Prompt },
+        None => Line { text: text.trim_end().into(), kind: LineKind::Unused },
     }
 }
 
 /// Strips colours, quote markers and log prefixes from a line.
-pub fn undecorated(raw: &str) -> Cow<'_, str> {
+pub fn strip_decorations(raw: &str) -> Cow<'_, str> {
     if raw.is_ascii() && !raw.contains('\u{1b}') {
-        unprefixed(raw).into()
+        strip_prefixes(raw).into()
     } else {
-        unprefixed(&plain(raw)).to_string().into()
+        strip_prefixes(&sanitize(raw)).to_string().into()
     }
 }
 
 /// Removes colours and invisible characters, and undoes the typography of word processors.
-fn plain(raw: &str) -> String {
+fn sanitize(raw: &str) -> String {
     let mut text = String::with_capacity(raw.len());
     let mut chars = raw.chars();
     while let Some(next) = chars.next() {
@@ -115,8 +117,9 @@ fn plain(raw: &str) -> String {
 }
 
 /// Strips email quote markers and log prefixes, keeping the indentation.
-fn unprefixed(mut text: &str) -> &str {
-    let strippers: [fn(&str) -> Option<&str>; 3] = [|text| text.strip_prefix('>'), after_time, after_container];
+fn strip_prefixes(mut text: &str) -> &str {
+    let strippers: [fn(&str) -> Option<&str>; 3] =
+        [|text| text.strip_prefix('>'), strip_timestamp, strip_container_prefix];
     while let Some(rest) = strippers.iter().find_map(|strip| strip(text.trim_start())) {
         text = rest.strip_prefix(' ').unwrap_or(rest);
     }
@@ -124,7 +127,7 @@ fn unprefixed(mut text: &str) -> &str {
 }
 
 /// Strips a leading timestamp such as `2025-01-01T10:00:00.123Z` or `[2025-01-01 10:00:00]`.
-fn after_time(text: &str) -> Option<&str> {
+fn strip_timestamp(text: &str) -> Option<&str> {
     const PATTERN: &str = "0000-00-00T00:00:00";
     let (time, rest) = text.strip_prefix('[').unwrap_or(text).split_at_checked(PATTERN.len())?;
     let matches_pattern = |(byte, expected): (u8, u8)| match expected {
@@ -141,7 +144,7 @@ fn after_time(text: &str) -> Option<&str> {
 }
 
 /// Strips a leading `[pod/NAME/CONTAINER]` from kubectl, or `NAME-1  |` from Docker Compose.
-fn after_container(text: &str) -> Option<&str> {
+fn strip_container_prefix(text: &str) -> Option<&str> {
     if let Some(rest) = text.strip_prefix("[pod/") {
         return Some(rest.split_once(']')?.1);
     }
@@ -151,7 +154,7 @@ fn after_container(text: &str) -> Option<&str> {
 }
 
 /// Splits a line into a prompt such as `ann@db1:~$` and what was typed after it.
-fn prompt(line: &str) -> Option<(&str, &str)> {
+fn split_prompt(line: &str) -> Option<(&str, &str)> {
     let is_end = |(index, symbol): &(usize, char)| {
         "$#>%".contains(*symbol) && line[index + 1..].chars().next().is_none_or(char::is_whitespace)
     };
@@ -192,14 +195,14 @@ mod tests {
             "  ```yaml",
         ];
         for text in prompts {
-            assert_eq!(line(text).role, Role::Prompt, "{text}");
+            assert_eq!(parse_line(text).kind, LineKind::Prompt, "{text}");
         }
         let others =
             ["50%  12.00", "# a comment", "## more", "num_tokens: 4 # few", "note: >", "UN db1 1 KB 4 50% id a"];
         for text in others {
-            assert_eq!((line(text).role, line(text).text.as_str()), (Role::Unused, text));
+            assert_eq!((parse_line(text).kind, parse_line(text).text.as_str()), (LineKind::Unused, text));
         }
-        assert_eq!(line("ann@cqlsh:shop> USE shop;").text, "USE shop;");
-        assert_eq!(line("> >   key:\u{a0}\u{2018}a\u{2019}").text, "  key: 'a'");
+        assert_eq!(parse_line("ann@cqlsh:shop> USE shop;").text, "USE shop;");
+        assert_eq!(parse_line("> >   key:\u{a0}\u{2018}a\u{2019}").text, "  key: 'a'");
     }
 }

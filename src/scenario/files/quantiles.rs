@@ -18,7 +18,7 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
     let is_point = |row: &TableLine<'_>| !is_summary(row.cell(0)) || parse_named_quantile(row.cell(0)).is_some();
     let first = sheet.rows().find(is_point).ok_or_else(no_rows_error)?;
     let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() }.max(2);
-    let [fraction_column, value_column] = columns(&mut sheet, &first, dimension)?;
+    let [fraction_column, value_column] = select_columns(&mut sheet, &first, dimension)?;
     let decimal_mark = sheet.detect_decimal_mark(&[fraction_column, value_column]);
     let mut values = sheet.column(value_column, dimension, decimal_mark)?;
     sheet.inherit_unit(&mut values);
@@ -69,7 +69,11 @@ pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, po
 }
 
 /// Returns the indices of the fraction column and the value column.
-fn columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<[usize; 2], FileErrors> {
+fn select_columns(
+    sheet: &mut Sheet<'_>,
+    first: &TableLine<'_>,
+    dimension: Dimension,
+) -> Result<[usize; 2], FileErrors> {
     let headings = &sheet.headings;
     let is_quantile_heading = |index: &usize| {
         QUANTILE_HEADINGS.contains(&&*headings[*index].name) || headings[*index].unit.as_deref() == Some("%")
@@ -101,13 +105,13 @@ mod tests {
     use super::*;
     use crate::kernel::time::Span;
 
-    fn points(text: &str) -> Result<Vec<(f64, u64)>, FileErrors> {
+    fn parse_points(text: &str) -> Result<Vec<(f64, u64)>, FileErrors> {
         let parsed = read::<Span>(text, Dimension::Time)?;
         Ok(parsed.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
     }
 
     #[test]
-    fn quantiles_are_read_as_tools_write_them() {
+    fn parses_common_quantile_formats() {
         for text in [
             "0,1ms\n0.999,2.5ms\n1,10ms\n",
             "Latency\n0,1ms\n0.999,2.5ms\n1,10ms\n",
@@ -119,19 +123,19 @@ mod tests {
             "# q value_ms\n0.0e+00 1.0e+00\n9.989999999999999991e-01 2.5e+00\n1.0e+00 1.0e+01\n",
             "p0 1ms\np999 2.5ms\np100 10ms\n",
         ] {
-            assert_eq!(points(text), Ok(vec![(0.0, 1_000), (0.999, 2_500), (1.0, 10_000)]), "{text}");
+            assert_eq!(parse_points(text), Ok(vec![(0.0, 1_000), (0.999, 2_500), (1.0, 10_000)]), "{text}");
         }
     }
 
     #[test]
-    fn quantiles_go_from_0_to_1() {
-        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").render("").contains("from 0 to 1"));
+    fn quantiles_must_span_0_to_1() {
+        assert!(parse_points("0,1ms\n0.5,2ms\n").expect_err("it ends early").render("").contains("from 0 to 1"));
         assert!(
-            points("0,1ms\n1.5,2ms\n")
+            parse_points("0,1ms\n1.5,2ms\n")
                 .expect_err("it is too much")
                 .render("")
                 .starts_with(":2: fraction: not a fraction")
         );
-        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: is missing");
+        assert_eq!(parse_points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: is missing");
     }
 }

@@ -6,15 +6,15 @@ use super::trace::Trace;
 use super::trace_timing::TraceTiming;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
-use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
+use crate::scenario::rules::{MAX_OPERATIONS, MAX_SESSIONS};
 use crate::scenario::scalars::SignedSpan;
 use crate::scenario::spec::{Arrival, ClientGroup, Mix, TraceArrival, TraceContents};
 use crate::workload::config::{OperationKind, Trace as Replayed, TraceRow};
 
 /// A trace with more keys than this is assumed to share keys with all other clients.
-const LISTED_KEYS_MAX: usize = 1_000;
+const MAX_LISTED_KEYS: usize = 1_000;
 
-pub(super) fn contents(trace: &Trace) -> TraceContents {
+pub(super) fn summarize(trace: &Trace) -> TraceContents {
     let mut operations = Mix { get: 0.0, update: 0.0, remove: 0.0, put: 0.0, delete: 0.0, write_then_read: 0.0 };
     for row in trace.rows.iter() {
         *match row.operation {
@@ -26,21 +26,21 @@ pub(super) fn contents(trace: &Trace) -> TraceContents {
             OperationKind::WriteThenRead => &mut operations.write_then_read,
         } += 1.0;
     }
-    let keys = if trace.keys.len() <= LISTED_KEYS_MAX { Some(trace.keys.clone()) } else { None };
-    TraceContents { rows: trace.rows.len(), operations, names_clients: trace.clients.is_some(), keys }
+    let keys = if trace.keys.len() <= MAX_LISTED_KEYS { Some(trace.keys.clone()) } else { None };
+    TraceContents { rows: trace.rows.len(), operations, has_client_ids: trace.clients.is_some(), keys }
 }
 
 /// The errors and notices about a trace and its client group.
 #[derive(Default)]
-pub(super) struct Findings {
+pub(super) struct TraceDiagnostics {
     /// The errors, each as a path and a reason.
-    pub wrong: Vec<(String, String)>,
+    pub errors: Vec<(String, String)>,
     pub notices: Vec<String>,
 }
 
 /// The number of trace operations that fall before their client group starts, and after it stops.
 #[derive(Clone, Copy)]
-struct Outside {
+struct SkippedCounts {
     early: usize,
     late: usize,
 }
@@ -52,7 +52,7 @@ pub(in crate::scenario) struct TimedTrace {
     is_spread: bool,
 }
 
-fn times(trace: &Trace, group: &ClientGroup) -> TraceTiming {
+fn timing_for(trace: &Trace, group: &ClientGroup) -> TraceTiming {
     match group.trace_rate {
         Some(rate) => TraceTiming::Rate(rate.per_second()),
         None if group.spread_trace.unwrap_or(trace.has_truncated_times) => TraceTiming::Spread,
@@ -62,7 +62,7 @@ fn times(trace: &Trace, group: &ClientGroup) -> TraceTiming {
 
 impl TimedTrace {
     pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
-        let timing = times(trace, group);
+        let timing = timing_for(trace, group);
         TimedTrace {
             rows: trace.rows_with_timing(timing),
             clients: trace.clients,
@@ -71,15 +71,15 @@ impl TimedTrace {
     }
 
     /// Like `new`, but also caches the retimed rows in `trace`, so that all runs share them.
-    pub(super) fn prepare(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
-        trace.cache_timing(times(trace, group));
+    pub(super) fn new_cached(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
+        trace.cache_timing(timing_for(trace, group));
         TimedTrace::new(trace, group)
     }
 
     /// Converts the trace to the workload configuration that a group replays.
-    pub fn replayed(&self, arrival: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
+    pub fn to_workload(&self, arrival: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
         let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *arrival;
-        let [first, last] = self.ends();
+        let [first, last] = self.time_range();
         if period.is_none_or(|period| period > last) {
             return Replayed { rows: self.rows.clone(), keys, offset, speed, period };
         }
@@ -89,26 +89,31 @@ impl TimedTrace {
     }
 
     /// Returns the times of the first and last operations.
-    fn ends(&self) -> [Span; 2] {
+    fn time_range(&self) -> [Span; 2] {
         [self.rows.first(), self.rows.last()].map(|row| row.map_or(Span::ZERO, |row| row.at))
     }
 
-    fn outside(&self, arrival: &TraceArrival, start: Span, stop: SimTime) -> Outside {
-        let single_pass = self.replayed(&TraceArrival { period: None, ..arrival.clone() }, Arc::default());
+    fn count_skipped(&self, arrival: &TraceArrival, start: Span, stop: SimTime) -> SkippedCounts {
+        let single_pass = self.to_workload(&TraceArrival { period: None, ..arrival.clone() }, Arc::default());
         let count_before =
             |end: u64| self.rows.partition_point(|row| single_pass.time(row, 0).is_none_or(|at| at.0 < end));
-        Outside { early: count_before(start.0), late: self.rows.len() - count_before(stop.0) }
+        SkippedCounts { early: count_before(start.0), late: self.rows.len() - count_before(stop.0) }
     }
 
     /// Adapts a group to its trace: the group gets one session per client of the trace, and a different `count` in the
     /// file is an error. A trace that lies entirely after the group's active time, as one with dates does, is shifted
     /// to the group's start.
-    pub(super) fn fit(&self, group: &mut ClientGroup, has_explicit_count: bool, duration: Option<Span>) -> Findings {
-        let Arrival::Trace(arrival) = &mut group.arrival else { return Findings::default() };
+    pub(super) fn adapt_group(
+        &self,
+        group: &mut ClientGroup,
+        has_explicit_count: bool,
+        duration: Option<Span>,
+    ) -> TraceDiagnostics {
+        let Arrival::Trace(arrival) = &mut group.arrival else { return TraceDiagnostics::default() };
         let path = format!("clients.{}", group.name);
-        let Findings { wrong: mut errors, mut notices } = Findings::default();
+        let TraceDiagnostics { mut errors, mut notices } = TraceDiagnostics::default();
         let mut add_error = |field: &str, reason| errors.push((format!("{path}.{field}"), reason));
-        let [first, last] = self.ends();
+        let [first, last] = self.time_range();
         let total = self.rows.len();
         if arrival.period.is_some_and(|period| period.0 <= last.0 - first.0) {
             add_error(
@@ -125,13 +130,13 @@ impl TimedTrace {
             Some(clients) if has_explicit_count && clients != group.count => {
                 add_error("count", format!("the trace names {clients} clients (got {}); leave it out", group.count));
             }
-            Some(clients) if clients > SESSIONS => {
-                add_error("arrival.trace.file", format!("{clients} clients (allowed at most {SESSIONS})"));
+            Some(clients) if clients > MAX_SESSIONS => {
+                add_error("arrival.trace.file", format!("{clients} clients (allowed at most {MAX_SESSIONS})"));
             }
             clients => group.count = clients.unwrap_or(group.count),
         }
         let stop = group.stop.into_iter().chain(duration).min().map_or(SimTime::MAX, |stop| SimTime(stop.0));
-        if self.outside(arrival, group.start, stop).late == total {
+        if self.count_skipped(arrival, group.start, stop).late == total {
             let start = if arrival.speed == 1.0 {
                 group.start.0 as i64
             } else {
@@ -143,10 +148,10 @@ impl TimedTrace {
                     .to_string(),
             );
         }
-        if self.replayed(arrival, Arc::default()).expected(stop) >= MAX_OPERATIONS {
+        if self.to_workload(arrival, Arc::default()).expected(stop) >= MAX_OPERATIONS {
             add_error("arrival.trace", "2^32 operations or more".into());
         }
-        let Outside { early, late } = self.outside(arrival, group.start, stop);
+        let SkippedCounts { early, late } = self.count_skipped(arrival, group.start, stop);
         if early + late >= total && (arrival.period.is_none() || early == 0) {
             let reason = format!(
                 "none of its {total} operations comes while the clients run; change `offset`, `speed` or `start`"
@@ -160,8 +165,8 @@ impl TimedTrace {
                 ));
             }
         }
-        Findings {
-            wrong: errors,
+        TraceDiagnostics {
+            errors,
             notices: notices.iter().map(|notice| format!("{path}.arrival.trace: {notice}")).collect(),
         }
     }

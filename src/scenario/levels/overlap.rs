@@ -2,7 +2,7 @@
 //!
 //! Clients are assumed to use coordinators in their own region, so an overlap here is weaker than a guarantee.
 
-use super::{Demand, Demands, QuorumOverride, Replicas, located_region};
+use super::{QuorumOverride, QuorumRequirement, QuorumRequirements, ReplicationFactors, client_region};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
@@ -18,15 +18,15 @@ pub(crate) enum Overlap {
 /// The quorums of one client group. Groups with equal values have the same overlaps.
 #[derive(PartialEq, Eq)]
 pub(crate) struct GroupQuorums {
-    reads: Vec<Demand>,
-    writes: Vec<Demand>,
+    reads: Vec<QuorumRequirement>,
+    writes: Vec<QuorumRequirement>,
     /// An index into [`Quorums::key_sets`].
     key_set: Option<usize>,
 }
 
 impl GroupQuorums {
     pub fn has_local_reads(&self) -> bool {
-        self.reads.iter().any(|read| read.has(super::Scope::Local))
+        self.reads.iter().any(|read| read.has_scope(super::Scope::Local))
     }
 }
 
@@ -44,11 +44,11 @@ impl<'a> Quorums<'a> {
     }
 
     pub fn for_group(&self, group: &ClientGroup) -> GroupQuorums {
-        let location = located_region(group, &self.names);
+        let location = client_region(group, &self.names);
         let region = self.names.regions.iter().position(|name| Some(name.as_str()) == location);
         let region = region.map(|index| index as u32);
-        let mut requirements = self.demands(Vec::new(), Vec::new());
-        for overrides in QuorumOverride::all_of_group(group) {
+        let mut requirements = self.requirements(Vec::new(), Vec::new());
+        for overrides in QuorumOverride::all_from_group(group) {
             if group.reads() {
                 requirements.add_read(overrides, region);
             }
@@ -65,19 +65,19 @@ impl<'a> Quorums<'a> {
         if reader.reads.is_empty() || writer.writes.is_empty() || reader.key_set != writer.key_set {
             return None;
         }
-        let requirements = self.demands(reader.reads.clone(), writer.writes.clone());
-        if requirements.meet(&requirements.reads, &requirements.writes) {
+        let requirements = self.requirements(reader.reads.clone(), writer.writes.clone());
+        if requirements.intersect(&requirements.reads, &requirements.writes) {
             return Some(Overlap::Always);
         }
 
         let mut overlap = Overlap::None;
-        for region in 0..requirements.replicas.regions {
+        for region in 0..requirements.replicas.region_count {
             let reads = in_region(&requirements.reads, region);
             let writes = in_region(&requirements.writes, region);
             if reads.is_empty() || writes.is_empty() {
                 continue;
             }
-            if !requirements.meet(&reads, &writes) {
+            if !requirements.intersect(&reads, &writes) {
                 return Some(Overlap::None);
             }
             overlap = Overlap::WithinRegion;
@@ -85,14 +85,14 @@ impl<'a> Quorums<'a> {
         Some(overlap)
     }
 
-    fn demands(&self, reads: Vec<Demand>, writes: Vec<Demand>) -> Demands<'a> {
-        Demands { replicas: Replicas::of(self.spec, &self.names), reads, writes }
+    fn requirements(&self, reads: Vec<QuorumRequirement>, writes: Vec<QuorumRequirement>) -> QuorumRequirements<'a> {
+        QuorumRequirements { replicas: ReplicationFactors::new(self.spec, &self.names), reads, writes }
     }
 }
 
 /// Restricts quorum requirements to the clients in one region.
-fn in_region(requirements: &[Demand], region: u32) -> Vec<Demand> {
+fn in_region(requirements: &[QuorumRequirement], region: u32) -> Vec<QuorumRequirement> {
     let applicable =
         requirements.iter().filter(|requirement| requirement.region.is_none() || requirement.region == Some(region));
-    applicable.map(|requirement| Demand { region: Some(region), ..*requirement }).collect()
+    applicable.map(|requirement| QuorumRequirement { region: Some(region), ..*requirement }).collect()
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Fanout, Hedge};
 use crate::protocol::level::Scope;
-use crate::scenario::build::{sample::write_share, typical};
+use crate::scenario::build::{representative_dist, sample::write_fraction};
 use crate::scenario::files::{Files, TimedTrace};
-use crate::scenario::levels::{Answers, QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors, RequiredResponses};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{
     Action, Arrival, ClientGroup, DistSpec, Mix, Phase, Reach, Routing, Spec, Step, TraceArrival, WorkersPer,
@@ -18,7 +18,7 @@ use crate::workload::config::{OperationKind, ReplicaOrder};
 
 /// The operation counts of a client group over a whole run. Each get of a multi-get counts separately.
 #[derive(Default)]
-pub(super) struct Load {
+pub(super) struct LoadEstimate {
     pub operations: f64,
     pub writes: f64,
     /// The peak number of requests in flight, including hedged requests.
@@ -26,34 +26,34 @@ pub(super) struct Load {
 }
 
 /// The delays and load factors that determine how fast the client groups run.
-pub(super) struct Pace<'a> {
+pub(super) struct LoadModel<'a> {
     spec: &'a Spec,
     files: &'a Files,
     name_table: &'a NameTable,
-    client_trip: f64,
-    local_trip: f64,
+    client_rtt: f64,
+    local_rtt: f64,
     /// The round-trip time between regions, or 0 if there is only one region.
-    remote_trip: f64,
+    remote_rtt: f64,
     /// The service times of a read and of a write.
-    storage: [f64; 2],
+    service_times: [f64; 2],
     /// The factor by which the script's `load` steps multiply rates.
-    scripted: Factor,
+    script_factor: RateFactor,
 }
 
 /// The estimated timing of one request.
-struct Request {
+struct RequestTiming {
     latency: f64,
     /// How long after the response its coordinator still waits for other regions.
-    lingers_for: f64,
+    linger_time: f64,
     /// The reciprocal of the cluster's maximum throughput in requests per second.
-    busy_for: f64,
+    busy_time: f64,
 }
 
-impl<'a> Pace<'a> {
-    pub fn from_spec(spec: &'a Spec, files: &'a Files, name_table: &'a NameTable) -> Pace<'a> {
+impl<'a> LoadModel<'a> {
+    pub fn from_spec(spec: &'a Spec, files: &'a Files, name_table: &'a NameTable) -> LoadModel<'a> {
         let network = &spec.network;
         let storage = &spec.cluster.storage;
-        let mean = |dist| mean(dist, files);
+        let mean = |dist| mean_secs(dist, files);
         let table = network.round_trips.as_ref().and_then(|table| files.round_trips.get(&table.file));
         let one_way_delays: Vec<f64> =
             match (table.and_then(|table| table.one_way_delays(&name_table.regions).ok()), &network.between_regions) {
@@ -63,40 +63,40 @@ impl<'a> Pace<'a> {
                 (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
             };
         let steps: Vec<Phase> = spec.script.iter().filter_map(load_phase).collect();
-        Pace {
+        LoadModel {
             spec,
             files,
             name_table,
-            client_trip: 2.0 * mean(network.client.as_ref().unwrap_or(&network.within_region)),
-            local_trip: 2.0 * mean(&network.within_region),
-            remote_trip: 2.0 * one_way_delays.iter().sum::<f64>() / one_way_delays.len().max(1) as f64,
-            storage: [
+            client_rtt: 2.0 * mean(network.client.as_ref().unwrap_or(&network.within_region)),
+            local_rtt: 2.0 * mean(&network.within_region),
+            remote_rtt: 2.0 * one_way_delays.iter().sum::<f64>() / one_way_delays.len().max(1) as f64,
+            service_times: [
                 mean(storage.cache.as_on().map_or(&storage.read, |cache| &cache.hit)),
                 if storage.buffer.as_on().is_some() { 0.0 } else { mean(&storage.write) },
             ],
-            scripted: Factor::from_phases(&steps, Span::ZERO, spec.duration.unwrap_or_default()),
+            script_factor: RateFactor::from_phases(&steps, Span::ZERO, spec.duration.unwrap_or_default()),
         }
     }
 
-    pub fn load(&self, group: &ClientGroup) -> Load {
+    pub fn estimate(&self, group: &ClientGroup) -> LoadEstimate {
         let stop = group.stop.into_iter().chain(self.spec.duration).min().unwrap_or_default();
         if stop <= group.start {
-            return Load::default();
+            return LoadEstimate::default();
         }
         let active_secs = Span(stop.0 - group.start.0).as_secs();
         let sessions = f64::from(group.count);
-        let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
+        let Mix { get, update, remove, put, delete, write_then_read } = group.normalized_mix();
         let fraction = |weight: f64| weight / (get + update + remove + put + delete + write_then_read);
         let reads = 1.0 - fraction(put + delete);
-        let mut writes = write_share(group);
+        let mut writes = write_fraction(group);
         let fan_out = group.operations_per_arrival();
-        let [read, write] = self.requests(group);
+        let [read, write] = self.request_timings(group);
 
         // These times are per arrival. Each is at least one clock tick, which keeps rates finite.
-        let pause = fraction(write_then_read) * mean(&group.read_after, self.files);
+        let pause = fraction(write_then_read) * mean_secs(&group.read_after, self.files);
         let latency = (reads * read.latency + writes * write.latency + pause).max(1e-9);
-        let linger_time = reads * read.lingers_for + writes * write.lingers_for;
-        let busy_time = (reads + fan_out - 1.0) * read.busy_for + writes * write.busy_for;
+        let linger_time = reads * read.linger_time + writes * write.linger_time;
+        let busy_time = (reads + fan_out - 1.0) * read.busy_time + writes * write.busy_time;
 
         let max_rate = 1.0 / if group.one_at_a_time { busy_time.max(latency) } else { busy_time };
         // Little's law. Open-loop arrivals above the maximum rate become backlog, which is not counted.
@@ -104,21 +104,21 @@ impl<'a> Pace<'a> {
         let (arrivals, concurrent) = match &group.arrival {
             Arrival::Open(open) => {
                 let rate = open.rate.per_second();
-                let factor = Factor::from_phases(&open.phases, group.start, stop);
+                let factor = RateFactor::from_phases(&open.phases, group.start, stop);
                 (
-                    rate * active_secs * factor.mean * self.scripted.mean,
-                    concurrency_at(rate * factor.max * self.scripted.max),
+                    rate * active_secs * factor.mean * self.script_factor.mean,
+                    concurrency_at(rate * factor.max * self.script_factor.max),
                 )
             }
             Arrival::Closed(closed) => {
-                let think = mean(&closed.think, self.files);
+                let think = mean_secs(&closed.think, self.files);
                 let rate = (sessions / (think + latency)).min(max_rate);
                 let waiting = if group.one_at_a_time { 1.0 } else { (sessions - rate * think).max(0.0) };
                 (waiting + rate * active_secs, waiting + rate * linger_time)
             }
             Arrival::Trace(arrival) => {
                 let rows;
-                (rows, writes) = self.replayed(group, arrival, stop).unwrap_or_default();
+                (rows, writes) = self.trace_load(group, arrival, stop).unwrap_or_default();
                 (rows, concurrency_at(rows / active_secs))
             }
         };
@@ -130,57 +130,58 @@ impl<'a> Pace<'a> {
         };
         let hedges = if is_hedged { reads + fan_out - 1.0 } else { 0.0 };
         let in_flight = concurrent.max(1.0).min(arrivals) * (fan_out + hedges);
-        Load { operations: arrivals * fan_out, writes: arrivals * writes, in_flight }
+        LoadEstimate { operations: arrivals * fan_out, writes: arrivals * writes, in_flight }
     }
 
     /// Estimates the timing of a group's reads and writes.
-    fn requests(&self, group: &ClientGroup) -> [Request; 2] {
+    fn request_timings(&self, group: &ClientGroup) -> [RequestTiming; 2] {
         let cluster = &self.spec.cluster;
         let regions = self.name_table.regions.len().max(1) as u32;
         let n = group.n.unwrap_or(cluster.replication.n);
         let nodes = self.name_table.nodes.len() as f64;
         let to_coordinator = match &group.routing {
             Routing::RingAware(ring) if ring.among == Reach::All && ring.order != ReplicaOrder::Nearest => {
-                self.client_trip + self.remote_trip * (1.0 - 1.0 / f64::from(regions))
+                self.client_rtt + self.remote_rtt * (1.0 - 1.0 / f64::from(regions))
             }
-            _ => self.client_trip,
+            _ => self.client_rtt,
         };
         let workers = cluster
             .storage
-            .workers_by_side()
+            .read_write_workers()
             .map(|workers| if cluster.storage.workers_per != WorkersPer::Partition { workers } else { None });
-        let request = |responses: Answers, contacted: u32, side: usize| {
-            let storage = self.storage[side];
+        let request = |responses: RequiredResponses, contacted: u32, side: usize| {
+            let storage = self.service_times[side];
             let workers = workers[side];
             let is_local = responses.count <= n.div_ceil(regions)
                 || responses.level.is_some_and(|level| level.has_scope(Scope::Local));
             let to_replicas = match group.routing {
-                _ if !is_local => self.remote_trip,
+                _ if !is_local => self.remote_rtt,
                 Routing::ClientDriven(_) => 0.0,
-                _ if responses.count > 1 => self.local_trip,
+                _ if responses.count > 1 => self.local_rtt,
                 // A coordinator that is a replica needs no round trip.
                 Routing::RingAware(_) => 0.0,
-                Routing::LoadBalancer(_) => self.local_trip * (1.0 - f64::from(n) / nodes).max(0.0),
+                Routing::LoadBalancer(_) => self.local_rtt * (1.0 - f64::from(n) / nodes).max(0.0),
             };
             let cpu = cluster.cpu.as_secs();
             let timeout = group.timeout.0.unwrap_or(Span::MAX).as_secs();
             let node_busy_time = workers.map_or(0.0, |workers| storage / f64::from(workers)).max(cpu);
-            Request {
+            RequestTiming {
                 latency: (to_coordinator + to_replicas + storage + cpu).min(timeout),
-                lingers_for: if is_local && contacted > responses.count { self.remote_trip } else { 0.0 },
-                busy_for: node_busy_time * f64::from(contacted) / nodes,
+                linger_time: if is_local && contacted > responses.count { self.remote_rtt } else { 0.0 },
+                busy_time: node_busy_time * f64::from(contacted) / nodes,
             }
         };
-        let [r, w] = Replicas::of(self.spec, self.name_table).answers(QuorumOverride::of_group(group));
+        let [r, w] =
+            ReplicationFactors::new(self.spec, self.name_table).required_responses(QuorumOverride::from_group(group));
         let contacted = if cluster.reads.ask == Fanout::All { n } else { r.count };
         [request(r, contacted, 0), request(w, n, 1)]
     }
 
     /// Returns the number of trace rows that a group replays, and the fraction of writes in the trace.
-    fn replayed(&self, group: &ClientGroup, arrival: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
+    fn trace_load(&self, group: &ClientGroup, arrival: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
         let single_pass = TraceArrival { period: None, ..arrival.clone() };
         let trace =
-            TimedTrace::new(self.files.traces.get(&arrival.file)?, group).replayed(&single_pass, Arc::default());
+            TimedTrace::new(self.files.traces.get(&arrival.file)?, group).to_workload(&single_pass, Arc::default());
         let rows_before =
             |end: Span| trace.rows.partition_point(|row| trace.time(row, 0).is_none_or(|time| time.0 < end.0));
         let rows = match arrival.period {
@@ -205,13 +206,13 @@ fn load_phase(step: &Step) -> Option<Phase> {
 }
 
 /// The mean and maximum factor by which phases multiply a rate, assuming that they do not overlap.
-struct Factor {
+struct RateFactor {
     mean: f64,
     max: f64,
 }
 
-impl Factor {
-    fn from_phases(phases: &[Phase], start: Span, stop: Span) -> Factor {
+impl RateFactor {
+    fn from_phases(phases: &[Phase], start: Span, stop: Span) -> RateFactor {
         let mut sum = 0.0;
         let mut covered = 0.0;
         let mut max = 1.0;
@@ -229,14 +230,14 @@ impl Factor {
                 max = phase.factor.max(max);
             }
         }
-        Factor { mean: sum + f64::max(1.0 - covered, 0.0), max }
+        RateFactor { mean: sum + f64::max(1.0 - covered, 0.0), max }
     }
 }
 
 /// Returns the mean of a distribution in seconds, or its median if the mean is infinite. Returns 0 for an invalid
 /// distribution, which is reported elsewhere.
-fn mean(dist: &DistSpec<Span>, files: &Files) -> f64 {
-    let Some(dist) = typical(dist, files).ok().filter(|dist| dist.check().is_ok()) else { return 0.0 };
+fn mean_secs(dist: &DistSpec<Span>, files: &Files) -> f64 {
+    let Some(dist) = representative_dist(dist, files).ok().filter(|dist| dist.check().is_ok()) else { return 0.0 };
     let mean = Some(dist.mean()).filter(|mean| mean.is_finite()).unwrap_or_else(|| dist.quantile(0.5));
     mean.min(Span::MAX.0 as f64) / 1e9
 }

@@ -13,7 +13,9 @@ impl Popularity {
     /// Models a group with `keys` keys. `latest` counts as uniform, because its writes cycle through all keys.
     pub fn from_group(group: &ClientGroup, keys: f64) -> Popularity {
         Popularity(match &group.keys {
-            KeyChoice::Zipf(zipf) => octaves(if group.scrambled { SCRAMBLED_RANKS } else { keys }, zipf.exponent),
+            KeyChoice::Zipf(zipf) => {
+                power_law_bands(if group.scrambled { SCRAMBLED_RANKS } else { keys }, zipf.exponent)
+            }
             KeyChoice::Hot(hot) if hot.hot > 0 && hot.hot < hot.count => {
                 vec![(f64::from(hot.hot), hot.share.0), (f64::from(hot.count - hot.hot), 1.0 - hot.share.0)]
             }
@@ -22,13 +24,13 @@ impl Popularity {
     }
 
     /// Returns the number of operations that leave state behind, if at most `per_key` operations on each key do.
-    pub fn capped(&self, operations: f64, per_key: f64) -> f64 {
+    pub fn capped_operations(&self, operations: f64, per_key: f64) -> f64 {
         self.0.iter().map(|(keys, fraction)| (keys * per_key).min(operations * fraction)).sum()
     }
 }
 
 /// Splits a power law into bands of doubling size: rank 1, ranks 2 to 3, ranks 4 to 7, and so on.
-fn octaves(ranks: f64, exponent: f64) -> Vec<(f64, f64)> {
+fn power_law_bands(ranks: f64, exponent: f64) -> Vec<(f64, f64)> {
     let first_ranks = std::iter::successors(Some(1.0), |first| Some(2.0 * first)).take_while(|first| *first <= ranks);
     let bands = first_ranks.map(|first: f64| {
         let keys = first.min(ranks - first + 1.0);

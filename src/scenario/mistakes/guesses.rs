@@ -4,11 +4,11 @@
 //! underscores are interchangeable. A fix is suggested only if it decodes.
 
 use super::mend::node_at;
-use super::{Mender, mistakes_of, places, reshape};
-use crate::scenario::errors::{Mistake, MistakeKind};
+use super::{Fixer, decode_errors, places, reshape};
+use crate::scenario::errors::{DecodeError, DecodeErrorKind};
 use crate::scenario::json::{Node, Origin, Value};
-use crate::scenario::path_lookup::{canonical, is_field};
-use crate::scenario::{command_value, paths};
+use crate::scenario::path_lookup::{canonical_path, is_field};
+use crate::scenario::{parse_override_value, paths};
 
 struct Mechanism {
     /// The names that users try, separated by spaces.
@@ -28,13 +28,13 @@ impl Mechanism {
         Mechanism { names, path, main_fields, switch: None, caveat: None }
     }
 
-    const fn switched_by(self, path: &'static str, on: &'static str, off: &'static str) -> Mechanism {
+    const fn with_switch_at(self, path: &'static str, on: &'static str, off: &'static str) -> Mechanism {
         Mechanism { switch: Some((path, [on, off])), ..self }
     }
 
-    const fn switched(self, on: &'static str, off: &'static str) -> Mechanism {
+    const fn with_switch(self, on: &'static str, off: &'static str) -> Mechanism {
         let path = self.path;
-        self.switched_by(path, on, off)
+        self.with_switch_at(path, on, off)
     }
 
     const fn caveat(self, caveat: &'static str) -> Mechanism {
@@ -43,50 +43,50 @@ impl Mechanism {
 }
 
 const MECHANISMS: &[Mechanism] = &[
-    Mechanism::new("hints hint hinted_handoff handoff", "hints", &[]).switched("on", "off"),
-    Mechanism::new("read_repair readrepair", "read_repair", &["mode", "chance"]).switched("on", "off"),
+    Mechanism::new("hints hint hinted_handoff handoff", "hints", &[]).with_switch("on", "off"),
+    Mechanism::new("read_repair readrepair", "read_repair", &["mode", "chance"]).with_switch("on", "off"),
     Mechanism::new(
         "anti_entropy antientropy aae merkle merkle_tree merkle_trees merkle_sync",
         "anti_entropy",
         &["every"],
     )
-    .switched("on", "off"),
+    .with_switch("on", "off"),
     Mechanism::new("repair", "anti_entropy", &["every"])
-        .switched("on", "off")
+        .with_switch("on", "off")
         .caveat("`read_repair` and `hints` also repair replicas"),
     Mechanism::new("gossip membership membership_gossip", "membership", &["gossip_every", "mode"])
-        .switched_by("membership.gossip_every", "1s", "never")
+        .with_switch_at("membership.gossip_every", "1s", "never")
         .caveat("failure detection is separate, in `detector`"),
     Mechanism::new("detector failure_detector failure_detection", "detector", &[])
-        .switched("local", r#"{"local":{"failures":1000000}}"#)
+        .with_switch("local", r#"{"local":{"failures":1000000}}"#)
         .caveat("a cluster always has a detector, but one can be too patient to suspect a node"),
-    Mechanism::new("phi phi_accrual", "detector.phi", &["threshold"]).switched_by("detector", "phi", "local"),
+    Mechanism::new("phi phi_accrual", "detector.phi", &["threshold"]).with_switch_at("detector", "phi", "local"),
     Mechanism::new("heartbeat heartbeat_interval", "detector.phi.heartbeat_every", &[]),
-    Mechanism::new("sloppy sloppy_quorum quorum_sloppy", "replication.quorum", &[]).switched("sloppy", "strict"),
-    Mechanism::new("strict strict_quorum quorum_strict", "replication.quorum", &[]).switched("strict", "sloppy"),
+    Mechanism::new("sloppy sloppy_quorum quorum_sloppy", "replication.quorum", &[]).with_switch("sloppy", "strict"),
+    Mechanism::new("strict strict_quorum quorum_strict", "replication.quorum", &[]).with_switch("strict", "sloppy"),
     Mechanism::new("replication", "replication", &["n", "quorum"]),
     Mechanism::new(
         "vnodes virtual_nodes vnodes_per_node tokens_per_node ring_vnodes ring_virtual_nodes ring_tokens",
         "ring",
         &["random_tokens.per_node", "*.per_node"],
     )
-    .switched_by("ring.random_tokens.per_node", "128", "1"),
+    .with_switch_at("ring.random_tokens.per_node", "128", "1"),
     Mechanism::new("partitions", "ring", &["*.partitions"]),
     Mechanism::new("ring partitioning", "ring", &[]),
-    Mechanism::new("consistent_hashing", "ring", &[]).switched("random_tokens", "modulo"),
-    Mechanism::new("rack_aware rack_awareness", "placement.spread", &[]).switched("racks", "nodes"),
+    Mechanism::new("consistent_hashing", "ring", &[]).with_switch("random_tokens", "modulo"),
+    Mechanism::new("rack_aware rack_awareness", "placement.spread", &[]).with_switch("racks", "nodes"),
     Mechanism::new("versioning clock clocks vector_clock vector_clocks vclock vclocks", "versioning", &[])
-        .switched("vector_clock", "last_write_wins"),
-    Mechanism::new("lww last_write_wins", "versioning.last_write_wins", &[]).switched_by(
+        .with_switch("vector_clock", "last_write_wins"),
+    Mechanism::new("lww last_write_wins", "versioning.last_write_wins", &[]).with_switch_at(
         "versioning",
         "last_write_wins",
         "dotted",
     ),
     Mechanism::new("hedge hedging hedged_reads reads_hedge speculative_retry", "reads.hedge", &[])
-        .switched("99p", "never"),
+        .with_switch("99p", "never"),
     Mechanism::new("tombstone tombstones tombstone_ttl", "deletes.tombstone", &["keep"]),
-    Mechanism::new("write_buffer", "storage.buffer", &[]).switched("on", "off"),
-    Mechanism::new("admission admission_control", "storage.background.admission", &["target"]).switched_by(
+    Mechanism::new("write_buffer", "storage.buffer", &[]).with_switch("on", "off"),
+    Mechanism::new("admission admission_control", "storage.background.admission", &["target"]).with_switch_at(
         "storage.background",
         "admission",
         "unlimited",
@@ -103,9 +103,9 @@ struct Guess {
 
 impl Guess {
     /// Returns the override that caused an error, unless the file or several overrides did.
-    fn from_mistake(error: &Mistake, tree: &Node) -> Option<Guess> {
+    fn from_error(error: &DecodeError, tree: &Node) -> Option<Guess> {
         let is_override = |node: &Node| matches!(node.origin, Origin::Command(_) | Origin::Point { .. });
-        let mut path = error.steps.clone();
+        let mut path = error.segments.clone();
         let mut value = node_at(tree, &path)?;
         let mut invalid_depth = path.len();
         while let Value::Map(entries) = &value.value {
@@ -136,7 +136,7 @@ fn split_name(name: &str) -> Option<(&'static Mechanism, &str)> {
 }
 
 /// Returns whether a value means on or off, or `None` for any other value.
-pub(super) fn switch_position(value: &Node) -> Option<bool> {
+pub(super) fn parse_on_off(value: &Node) -> Option<bool> {
     if let Value::Bool(is_on) = value.value {
         return Some(is_on);
     }
@@ -147,17 +147,17 @@ pub(super) fn switch_position(value: &Node) -> Option<bool> {
     }
 }
 
-impl Mender<'_> {
+impl Fixer<'_> {
     /// Replaces the override that caused `error` by the intended one, and returns the error message.
-    pub(super) fn fix_guess(&mut self, error: &Mistake) -> Option<String> {
-        let guess = Guess::from_mistake(error, &self.tree)?;
-        let (name, value) = reshape::with_unit_of_name(&guess.path.join("_"), &guess.value);
+    pub(super) fn fix_guess(&mut self, error: &DecodeError) -> Option<String> {
+        let guess = Guess::from_error(error, &self.tree)?;
+        let (name, value) = reshape::move_unit_to_value(&guess.path.join("_"), &guess.value);
         let (mechanism, field) = split_name(name.trim_start_matches("cluster_"))?;
         if !field.is_empty() && is_field(self.schema, &guess.path.join(".")) {
             return None;
         }
 
-        let advice = match switch_position(&value) {
+        let advice = match parse_on_off(&value) {
             Some(is_on) if field.is_empty() => self.fix_switch(error, &guess, mechanism, is_on)?,
             _ => {
                 let candidates = self.candidate_paths(mechanism, field);
@@ -165,16 +165,16 @@ impl Mender<'_> {
             }
         };
         let problem = match error.kind {
-            MistakeKind::UnknownField => "unknown field",
+            DecodeErrorKind::UnknownField => "unknown field",
             _ => error.problem.message.split("; ").next().unwrap_or_default(),
         };
         Some(format!("{problem}; {advice}"))
     }
 
-    fn fix_switch(&mut self, error: &Mistake, guess: &Guess, mechanism: &Mechanism, is_on: bool) -> Option<String> {
+    fn fix_switch(&mut self, error: &DecodeError, guess: &Guess, mechanism: &Mechanism, is_on: bool) -> Option<String> {
         let (path, [on, off]) = mechanism.switch?;
         let (wanted, opposite) = if is_on { (on, off) } else { (off, on) };
-        let value = command_value(wanted, &guess.value.origin);
+        let value = parse_override_value(wanted, &guess.value.origin);
         let mut advice = self.try_override(error, guess, &format!("cluster.{path}"), &value)?;
         // An axis gets one message for all its values.
         if matches!(guess.value.origin, Origin::Point { .. }) {
@@ -198,31 +198,33 @@ impl Mender<'_> {
         let segments: Vec<_> = object.split('.').map(String::from).collect();
         let mut candidates = Vec::new();
         // Prefer the scenario's current variant, since another variant would change more than this field.
-        if self.root.at(&segments).is_choice() {
+        if self.root.descend_path(&segments).is_choice() {
             candidates.push(format!("{object}.*.{field}"));
         }
-        let inner = places::meant(&self.root, &segments, field).into_iter().filter(|path| path.starts_with(&segments));
+        let inner = places::candidate_paths(&self.root, &segments, field)
+            .into_iter()
+            .filter(|path| path.starts_with(&segments));
         candidates.extend(inner.map(|path| path.join(".")));
         candidates
     }
 
     /// Replaces the guess by this override if that adds no error, and returns the corresponding advice.
-    fn try_override(&mut self, error: &Mistake, guess: &Guess, path: &str, value: &Node) -> Option<String> {
+    fn try_override(&mut self, error: &DecodeError, guess: &Guess, path: &str, value: &Node) -> Option<String> {
         if !self.charge_trial() {
             return None;
         }
         let mut tree = self.tree.clone();
         super::mend::remove(&mut tree, &guess.path[..guess.invalid_depth])?;
         paths::set(&mut tree, path, value.clone(), self.schema).ok()?;
-        let remaining = mistakes_of(&tree);
-        if !remaining.iter().all(|found| self.is_other_known_mistake(found, error)) {
+        let remaining = decode_errors(&tree);
+        if !remaining.iter().all(|found| self.is_preexisting_error(found, error)) {
             return None;
         }
 
         let text = value.as_text().map_or_else(|| value.to_json().to_string(), String::from);
-        let advice = format!("set `{}` to `{text}`", canonical(&tree, path));
+        let advice = format!("set `{}` to `{text}`", canonical_path(&tree, path));
         self.tree = tree;
-        self.mistakes = remaining;
+        self.errors = remaining;
         Some(advice)
     }
 }

@@ -33,7 +33,7 @@ const IDIOMS: [(&str, &str, &str, &str); 14] = [
     ),
 ];
 
-pub(super) fn advice(word: &str) -> Option<String> {
+pub(super) fn advice_for(word: &str) -> Option<String> {
     let (_, description, object, fields) =
         IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|keyword| keyword == word))?;
     let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("a member of `{list}`"));

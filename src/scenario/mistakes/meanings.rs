@@ -3,11 +3,11 @@
 
 use serde_json::{Value as Json, json};
 
-use super::mend::Mend;
+use super::mend::Fix;
 use super::places;
 use crate::scenario::json::{Node, Value};
 use crate::scenario::numbers::parse_number;
-use crate::scenario::shapes::Shapes;
+use crate::scenario::shapes::SchemaCursor;
 
 /// Each entry has the names of a boolean switch, the equivalent field, and that field's values for `true` and `false`.
 const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
@@ -20,13 +20,18 @@ const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
     ("token_aware ring_aware", "clients.#.routing", ["ring_aware", "load_balancer"]),
 ];
 
-const PERCENT: [&str; 3] = ["percent", "percentage", "pct"];
+const PERCENT_SUFFIXES: [&str; 3] = ["percent", "percentage", "pct"];
 
 /// Returns the fix for the unknown field of `object` at `field_path`. `name` is the field's name in snake case.
-pub(super) fn translated(root: &Shapes<'_>, object: &Node, field_path: &[String], name: &str) -> Option<Mend> {
+pub(super) fn translate_field(
+    root: &SchemaCursor<'_>,
+    object: &Node,
+    field_path: &[String],
+    name: &str,
+) -> Option<Fix> {
     let (written_name, parent) = field_path.split_last()?;
     let value = object.get(written_name)?;
-    let cursor = root.at(parent);
+    let cursor = root.descend_path(parent);
     let child_path = |field: &str| [parent, &[field.into()]].concat();
     let (to, new_value) = match value.value {
         Value::Bool(is_true) => {
@@ -41,21 +46,21 @@ pub(super) fn translated(root: &Shapes<'_>, object: &Node, field_path: &[String]
                     let to = field.unwrap_or_else(|| path.split('.').map(String::from).collect());
                     (to, json!(words[usize::from(!is_on)]))
                 }
-                None => (places::meant(root, parent, negated?).into_iter().next()?, json!(is_on)),
+                None => (places::candidate_paths(root, parent, negated?).into_iter().next()?, json!(is_on)),
             }
         }
-        _ if cursor.is("ClientGroup") => (child_path("mix"), mix(object, name, share(name, value)?)?),
+        _ if cursor.is_type("ClientGroup") => (child_path("mix"), infer_mix(object, name, parse_weight(name, value)?)?),
         _ => return None,
     };
-    Some(Mend { from: field_path.into(), to, value: Node::from_json(&new_value, &value.origin) })
+    Some(Fix { from: field_path.into(), to, value: Node::from_json(&new_value, &value.origin) })
 }
 
 /// Returns the `mix` field for a name such as `writes`, `read_ratio` or YCSB's `updateproportion`.
-fn operation(name: &str) -> Option<&'static str> {
+fn mix_field(name: &str) -> Option<&'static str> {
     let name = name.to_lowercase();
     let stem = ["ratio", "fraction", "share", "proportion"]
         .iter()
-        .chain(&PERCENT)
+        .chain(&PERCENT_SUFFIXES)
         .find_map(|suffix| name.strip_suffix(suffix));
     match stem.unwrap_or(&name).trim_end_matches(['_', 's']) {
         "read" | "get" => Some("get"),
@@ -66,20 +71,20 @@ fn operation(name: &str) -> Option<&'static str> {
     }
 }
 
-fn share(name: &str, node: &Node) -> Option<f64> {
+fn parse_weight(name: &str, node: &Node) -> Option<f64> {
     let (Value::Number(text) | Value::Text(text)) = &node.value else { return None };
-    let is_percent = PERCENT.iter().any(|suffix| name.to_lowercase().ends_with(suffix)) && !text.contains('%');
+    let is_percent = PERCENT_SUFFIXES.iter().any(|suffix| name.to_lowercase().ends_with(suffix)) && !text.contains('%');
     parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
 }
 
 /// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remainder needs one too.
-fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
-    let kind = operation(name)?;
+fn infer_mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
+    let kind = mix_field(name)?;
     let Value::Map(entries) = &group.value else { return None };
-    if let Some(mix) = group.given("mix") {
-        return (share(kind, mix.get(kind)?)? == weight).then(|| mix.to_json());
+    if let Some(mix) = group.get_non_null("mix") {
+        return (parse_weight(kind, mix.get(kind)?)? == weight).then(|| mix.to_json());
     }
-    let shares = entries.iter().filter_map(|entry| operation(&entry.name).zip(share(&entry.name, &entry.node)));
+    let shares = entries.iter().filter_map(|entry| mix_field(&entry.name).zip(parse_weight(&entry.name, &entry.node)));
     let mut mix = Json::from_iter(shares.chain([(kind, weight)]));
     let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
     // Unless the values are percentages, `"writes": 2` could also mean W.
@@ -94,9 +99,9 @@ fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
 }
 
 /// Returns the message for an unknown group field that names an operation, if no `mix` is certain to be equivalent.
-pub(super) fn unclear_share(group: &Node, name: &str) -> Option<String> {
-    operation(name)?;
-    if mix(group, &name.to_lowercase(), share(name, group.get(name)?)?).is_some() {
+pub(super) fn ambiguous_weight_message(group: &Node, name: &str) -> Option<String> {
+    mix_field(name)?;
+    if infer_mix(group, &name.to_lowercase(), parse_weight(name, group.get(name)?)?).is_some() {
         return None;
     }
     Some("unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into())

@@ -3,46 +3,46 @@
 use serde_json::Value as Json;
 
 use super::examples;
-use super::places::MEMBER;
-use crate::scenario::errors::{Mistake, MistakeKind};
-use crate::scenario::json::{Node, Origin, Value, child, member};
-use crate::scenario::layout::inline;
-use crate::scenario::shapes::Shapes;
-use crate::scenario::spelling::respell_at;
+use super::places::LIST_ITEM;
+use crate::scenario::errors::{DecodeError, DecodeErrorKind};
+use crate::scenario::json::{Node, Origin, Value, child, find_item};
+use crate::scenario::layout::format_inline;
+use crate::scenario::shapes::SchemaCursor;
+use crate::scenario::spelling::normalize_at;
 
 /// The maximum length of a fragment in a message. Longer ones are shown without their nested values.
-const FRAGMENT_MAX: usize = 240;
+const MAX_FRAGMENT_LEN: usize = 240;
 
 /// An edit that removes the value at `from`, and merges `value` into `to`, which may be the same path.
-pub(super) struct Mend {
+pub(super) struct Fix {
     pub from: Vec<String>,
     pub to: Vec<String>,
     pub value: Node,
 }
 
-impl Mend {
-    pub fn replace(path: &[String], value: Node) -> Mend {
-        Mend { from: path.into(), to: path.into(), value }
+impl Fix {
+    pub fn replace(path: &[String], value: Node) -> Fix {
+        Fix { from: path.into(), to: path.into(), value }
     }
 
     /// Returns an equivalent fix whose target is a field of an object that exists in `tree`. The missing intermediate
     /// objects are added to the value, with examples for their required fields.
-    pub fn nested(mut self, tree: &Node, root: &Shapes<'_>) -> Mend {
+    pub fn with_missing_parents(mut self, tree: &Node, root: &SchemaCursor<'_>) -> Fix {
         if let [list, group, ..] = &mut self.to[..]
-            && (list.as_str(), group.as_str()) == ("clients", MEMBER)
+            && (list.as_str(), group.as_str()) == ("clients", LIST_ITEM)
             && tree.get(list).and_then(|groups| child(groups, "0")).is_some()
         {
             *group = "0".into();
         }
         while let Some((segment, parent)) = self.to.split_last()
             && self.to != self.from
-            && (segment == MEMBER || !node_at(tree, parent).is_some_and(|node| matches!(node.value, Value::Map(_))))
+            && (segment == LIST_ITEM || !node_at(tree, parent).is_some_and(|node| matches!(node.value, Value::Map(_))))
         {
-            if segment == MEMBER {
+            if segment == LIST_ITEM {
                 self.value = Node::new(Value::List(vec![self.value.clone()]), self.value.origin);
             } else {
-                self.value = self.value.under(segment);
-                examples::complete(&mut self.value, &root.at(parent));
+                self.value = self.value.wrap_in(segment);
+                examples::fill_required_fields(&mut self.value, &root.descend_path(parent));
             }
             self.to.pop();
         }
@@ -50,7 +50,7 @@ impl Mend {
     }
 
     /// Returns the fixed tree, or `None` if the fix would overwrite something that the user wrote.
-    pub fn applied_to(&self, tree: &Node, schema: &Json) -> Option<Node> {
+    pub fn apply(&self, tree: &Node, schema: &Json) -> Option<Node> {
         let mut tree = tree.clone();
         let mut value = self.value.clone();
         if self.from == self.to {
@@ -58,14 +58,14 @@ impl Mend {
             return Some(tree);
         }
         remove(&mut tree, &self.from)?;
-        respell_at(&self.to.join("."), &mut value, schema);
+        normalize_at(&self.to.join("."), &mut value, schema);
         let (name, parent) = self.to.split_last()?;
-        merge(node_at_mut(&mut tree, parent)?, value.under(name)).then_some(tree)
+        merge(node_at_mut(&mut tree, parent)?, value.wrap_in(name)).then_some(tree)
     }
 
-    pub fn message(&self, error: &Mistake, tree: &Node) -> String {
+    pub fn message(&self, error: &DecodeError, tree: &Node) -> String {
         let advice = self.advice(&error.problem.origin, tree);
-        if error.kind != MistakeKind::UnknownField {
+        if error.kind != DecodeErrorKind::UnknownField {
             // The advice replaces the decoder's own hint.
             return format!("{}; {advice}", error.problem.message.split("; ").next().unwrap_or_default());
         }
@@ -83,7 +83,9 @@ impl Mend {
 
     /// Describes what to write, in the syntax of the error's origin: a file, a command-line option or an axis.
     pub fn advice(&self, origin: &Origin, tree: &Node) -> String {
-        let Some((name, parent)) = self.to.split_last() else { return format!("write `{}`", fragment(&self.value)) };
+        let Some((name, parent)) = self.to.split_last() else {
+            return format!("write `{}`", format_fragment(&self.value));
+        };
         if matches!(origin, Origin::Command(_) | Origin::Point { .. }) {
             let mut path = self.to.join(".");
             let mut value = &self.value;
@@ -103,15 +105,15 @@ impl Mend {
                 path = format!("{path}.{}", entry.name);
                 value = &entry.node;
             }
-            let value = value.as_text().map_or_else(|| fragment(value), String::from);
+            let value = value.as_text().map_or_else(|| format_fragment(value), String::from);
             return format!("set `{path}` to `{value}`");
         }
         let text = match node_at(tree, parent).map(|node| &node.value) {
-            Some(Value::List(_)) => fragment(&self.value),
-            _ => fields_text(&self.value.clone().under(name)),
+            Some(Value::List(_)) => format_fragment(&self.value),
+            _ => format_fields(&self.value.clone().wrap_in(name)),
         };
         match self.from.split_last() {
-            Some((_, old_parent)) if old_parent == self.to => format!("write `{}`", fields_text(&self.value)),
+            Some((_, old_parent)) if old_parent == self.to => format!("write `{}`", format_fields(&self.value)),
             Some((_, old_parent)) if old_parent != parent && parent.is_empty() => {
                 format!("write `{text}` at the top level")
             }
@@ -166,23 +168,23 @@ pub(super) fn remove(tree: &mut Node, path: &[String]) -> Option<()> {
 
 fn node_at_mut<'a>(tree: &'a mut Node, path: &[String]) -> Option<&'a mut Node> {
     path.iter().try_fold(tree, |node, segment| match &mut node.value {
-        Value::List(list) => member(list, segment).map(|index| &mut list[index]),
+        Value::List(list) => find_item(list, segment).map(|index| &mut list[index]),
         Value::Map(entries) => entries.iter_mut().find(|entry| entry.name == *segment).map(|entry| &mut entry.node),
         _ => None,
     })
 }
 
 /// Formats the fields of an object, without its braces.
-pub(super) fn fields_text(object: &Node) -> String {
-    let Value::Map(entries) = &object.value else { return fragment(object) };
-    let fields = entries.iter().map(|entry| format!("{}: {}", Json::from(&*entry.name), fragment(&entry.node)));
+pub(super) fn format_fields(object: &Node) -> String {
+    let Value::Map(entries) = &object.value else { return format_fragment(object) };
+    let fields = entries.iter().map(|entry| format!("{}: {}", Json::from(&*entry.name), format_fragment(&entry.node)));
     Vec::from_iter(fields).join(", ")
 }
 
-fn fragment(node: &Node) -> String {
-    match (inline(&node.to_json()), &node.value) {
-        (text, Value::List(_)) if text.len() > FRAGMENT_MAX => "[ { … } ]".into(),
-        (text, Value::Map(entries)) if text.len() > FRAGMENT_MAX => {
+fn format_fragment(node: &Node) -> String {
+    match (format_inline(&node.to_json()), &node.value) {
+        (text, Value::List(_)) if text.len() > MAX_FRAGMENT_LEN => "[ { … } ]".into(),
+        (text, Value::Map(entries)) if text.len() > MAX_FRAGMENT_LEN => {
             let fields = entries.iter().map(|entry| format!("{}: …", Json::from(&*entry.name)));
             format!("{{ {} }}", Vec::from_iter(fields).join(", "))
         }

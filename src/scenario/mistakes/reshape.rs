@@ -2,60 +2,66 @@
 
 use serde_json::{Value as Json, json};
 
-use super::guesses::switch_position;
-use super::mend::Mend;
+use super::guesses::parse_on_off;
+use super::mend::Fix;
 use super::{examples, places};
 use crate::scenario::errors::nearest;
 use crate::scenario::json::{Entry, Node, Origin, Value};
-use crate::scenario::shapes::Shapes;
-use crate::scenario::short_forms::long_path;
+use crate::scenario::shapes::SchemaCursor;
+use crate::scenario::short_forms::expand_path;
 use crate::scenario::synonyms::synonyms;
 
 /// The fields that select a variant in other formats, as in `{ "type": "crash", … }`.
-const TAGS: [&str; 7] = ["type", "kind", "action", "fault", "event", "distribution", "dist"];
+const TAG_FIELDS: [&str; 7] = ["type", "kind", "action", "fault", "event", "distribution", "dist"];
 
 /// Returns alternative shapes of `node`, most likely first.
-pub(super) fn variants(node: &Node, cursor: &Shapes<'_>) -> Vec<Node> {
+pub(super) fn alternatives(node: &Node, cursor: &SchemaCursor<'_>) -> Vec<Node> {
     let new_node = |value| Node::new(value, node.origin.clone());
-    let expects_nodes = cursor.is("Selector") || cursor.is("Name");
-    let mut candidates = Vec::from_iter(untagged(node, cursor));
+    let expects_nodes = cursor.is_type("Selector") || cursor.is_type("Name");
+    let mut candidates = Vec::from_iter(convert_tagged_object(node, cursor));
     match &node.value {
-        Value::Number(number) if cursor.is("Rate") => candidates.push(new_node(Value::Text(format!("{number}/s")))),
+        Value::Number(number) if cursor.is_type("Rate") => {
+            candidates.push(new_node(Value::Text(format!("{number}/s"))))
+        }
         Value::Number(number) if expects_nodes => candidates.push(new_node(Value::Text(format!("n{number}")))),
         Value::Text(text) if text.parse::<f64>().is_ok() => candidates.push(new_node(Value::Number(text.clone()))),
-        Value::Text(text) if cursor.is("Selector") && text.contains(',') => {
+        Value::Text(text) if cursor.is_type("Selector") && text.contains(',') => {
             candidates.push(new_node(Value::List(
                 text.split(',').map(|name| new_node(Value::Text(name.trim().into()))).collect(),
             )));
         }
         Value::Text(text)
-            if cursor.is("Percentile") && text.contains(char::is_numeric) && text.contains(['p', 'P']) =>
+            if cursor.is_type("Percentile") && text.contains(char::is_numeric) && text.contains(['p', 'P']) =>
         {
             candidates.push(new_node(Value::Text(format!("{}p", text.trim_matches(char::is_alphabetic)))));
         }
         Value::Text(text) => {
-            candidates.extend(words_meant(text, cursor.allowed_words()).map(|word| new_node(Value::Text(word.into()))));
-            let is_location =
-                cursor.with("pattern").any(|pattern| pattern.as_str().is_some_and(|text| text.starts_with("^(region")));
+            candidates.extend(
+                matching_keywords(text, cursor.allowed_keywords()).map(|word| new_node(Value::Text(word.into()))),
+            );
+            let is_location = cursor
+                .keyword_values("pattern")
+                .any(|pattern| pattern.as_str().is_some_and(|text| text.starts_with("^(region")));
             if is_location {
                 candidates.extend(["region", "rack"].map(|prefix| new_node(Value::Text(format!("{prefix}:{text}")))));
             }
             let variant = if cursor.is_choice() { cursor.field_name(text) } else { None };
-            candidates.extend(variant.map(|variant| examples::of(&cursor.field(variant), variant).under(variant)));
+            candidates
+                .extend(variant.map(|variant| examples::for_field(&cursor.field(variant), variant).wrap_in(variant)));
         }
-        Value::Map(entries) => candidates.extend(of_object(node, entries, cursor)),
+        Value::Map(entries) => candidates.extend(object_alternatives(node, entries, cursor)),
         Value::List(list) if list.len() == 1 && !cursor.has_type("array") => candidates.push(list[0].clone()),
         _ => {}
     }
-    if cursor.has_type("array") && matches!(node.value, Value::Map(_) | Value::Text(_)) && !cursor.is("Selector") {
+    if cursor.has_type("array") && matches!(node.value, Value::Map(_) | Value::Text(_)) && !cursor.is_type("Selector") {
         candidates.push(new_node(Value::List(vec![node.clone()])));
     }
-    candidates.extend(as_required_field(node, cursor));
-    candidates.extend(as_optional_field(node, cursor));
+    candidates.extend(wrap_in_required_field(node, cursor));
+    candidates.extend(wrap_in_optional_fields(node, cursor));
     candidates
 }
 
-fn of_object(node: &Node, entries: &[Entry], cursor: &Shapes<'_>) -> Vec<Node> {
+fn object_alternatives(node: &Node, entries: &[Entry], cursor: &SchemaCursor<'_>) -> Vec<Node> {
     let mut candidates = Vec::new();
     let item = cursor.item(0);
     let mut variants = Vec::new();
@@ -66,9 +72,9 @@ fn of_object(node: &Node, entries: &[Entry], cursor: &Shapes<'_>) -> Vec<Node> {
         if ["constant", "fixed", "count"].contains(&entry.name.as_str()) {
             candidates.push(entry.node.clone());
         }
-        let similar =
-            words_meant(&entry.name, variants.iter().copied()).chain(nearest(&entry.name, variants.iter().copied()));
-        candidates.extend(similar.map(|variant| entry.node.clone().under(variant)));
+        let similar = matching_keywords(&entry.name, variants.iter().copied())
+            .chain(nearest(&entry.name, variants.iter().copied()));
+        candidates.extend(similar.map(|variant| entry.node.clone().wrap_in(variant)));
     }
     // An override has added a second variant to the one in the file.
     if let [first, last] = entries
@@ -76,11 +82,11 @@ fn of_object(node: &Node, entries: &[Entry], cursor: &Shapes<'_>) -> Vec<Node> {
         && !matches!(last.origin, Origin::File { .. })
         && cursor.is_choice()
     {
-        candidates.push(last.node.clone().under(&last.name));
+        candidates.push(last.node.clone().wrap_in(&last.name));
     }
     let accepts_all_fields =
         |variant: &&str| entries.iter().all(|entry| cursor.field(variant).field_name(&entry.name).is_some());
-    candidates.extend(variants.iter().copied().filter(accepts_all_fields).map(|variant| node.clone().under(variant)));
+    candidates.extend(variants.iter().copied().filter(accepts_all_fields).map(|variant| node.clone().wrap_in(variant)));
     let is_named_item =
         |entry: &Entry| matches!(entry.node.value, Value::Map(_)) && item.field_name(&entry.name).is_none();
     if item.field_name("name").is_some() && entries.iter().all(is_named_item) {
@@ -94,55 +100,59 @@ fn of_object(node: &Node, entries: &[Entry], cursor: &Shapes<'_>) -> Vec<Node> {
 }
 
 /// Wraps a value in an object as its required field, such as `{ "nodes": 5 }` for a cluster given as `5`.
-fn as_required_field(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
+fn wrap_in_required_field(node: &Node, cursor: &SchemaCursor<'_>) -> Option<Node> {
     // A bare number could be meant as any parameter of any distribution.
     if cursor.types.iter().any(|name| name.starts_with("DistSpec")) {
         return None;
     }
-    let name =
-        cursor.with("required").chain(cursor.with("allOf").map(|groups| &groups[0]["oneOf"][0]["required"])).next()?[0]
-            .as_str()?;
-    let inner = if cursor.is_choice() { as_required_field(node, &cursor.field(name))? } else { node.clone() };
-    let mut object = inner.under(name);
-    examples::complete(&mut object, cursor);
+    let name = cursor
+        .keyword_values("required")
+        .chain(cursor.keyword_values("allOf").map(|groups| &groups[0]["oneOf"][0]["required"]))
+        .next()?[0]
+        .as_str()?;
+    let inner = if cursor.is_choice() { wrap_in_required_field(node, &cursor.field(name))? } else { node.clone() };
+    let mut object = inner.wrap_in(name);
+    examples::fill_required_fields(&mut object, cursor);
     if !matches!(name, "name" | "version" | "at") { Some(object) } else { None }
 }
 
 /// Wraps a keyword in each field that allows it, or a quantity in each of the first two fields of its object.
-fn as_optional_field(node: &Node, cursor: &Shapes<'_>) -> Vec<Node> {
+fn wrap_in_optional_fields(node: &Node, cursor: &SchemaCursor<'_>) -> Vec<Node> {
     let names = cursor.fields().map(|(name, _)| name.as_str());
     match &node.value {
         _ if ["integer", "string"].iter().any(|kind| cursor.has_type(kind)) => Vec::new(),
-        _ if cursor.is("Membership") && switch_position(node) == Some(false) => {
-            vec![Node::new(Value::Text("never".into()), node.origin.clone()).under("gossip_every")]
+        _ if cursor.is_type("Membership") && parse_on_off(node) == Some(false) => {
+            vec![Node::new(Value::Text("never".into()), node.origin.clone()).wrap_in("gossip_every")]
         }
         // Toggling one field of an object would not toggle the whole object.
         Value::Text(word) if word == "on" || word == "off" => Vec::new(),
         // A single weight would make up the whole mix.
-        _ if cursor.is("Mix") => Vec::new(),
+        _ if cursor.is_type("Mix") => Vec::new(),
         Value::Text(word) if word.starts_with(char::is_alphabetic) => {
             let mut candidates = Vec::new();
             for name in names {
                 let field = cursor.field(name);
-                let keyword = words_meant(word, field.allowed_words()).next();
+                let keyword = matching_keywords(word, field.allowed_keywords()).next();
                 let value = match keyword {
                     Some(word) => Some(Node::new(Value::Text(word.into()), node.origin.clone())),
-                    None if cursor.is_choice() => as_optional_field(node, &field).pop(),
+                    None if cursor.is_choice() => wrap_in_optional_fields(node, &field).pop(),
                     None => None,
                 };
-                candidates.extend(value.map(|value| value.under(name)));
+                candidates.extend(value.map(|value| value.wrap_in(name)));
             }
             candidates
         }
-        Value::Text(_) | Value::Number(_) if !cursor.is_choice() && cursor.with("required").next().is_none() => {
-            names.take(2).map(|name| node.clone().under(name)).collect()
+        Value::Text(_) | Value::Number(_)
+            if !cursor.is_choice() && cursor.keyword_values("required").next().is_none() =>
+        {
+            names.take(2).map(|name| node.clone().wrap_in(name)).collect()
         }
         _ => Vec::new(),
     }
 }
 
 /// Returns the allowed keywords that are synonyms of `text` or start with it, such as `cassandra-4.1` for `cassandra`.
-fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
+fn matching_keywords<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
     let text = text.to_lowercase();
     allowed.filter(move |word| {
         synonyms(&text).any(|synonym| synonym == *word) || text.len() > 2 && word.starts_with(&text)
@@ -150,7 +160,7 @@ fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl I
 }
 
 /// Converts an object that has a tag field or an `enabled` field to the notation of this format.
-pub(super) fn untagged(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
+pub(super) fn convert_tagged_object(node: &Node, cursor: &SchemaCursor<'_>) -> Option<Node> {
     let Value::Map(entries) = &node.value else { return None };
     let object = |entries| Node::new(Value::Map(entries), node.origin.clone());
     let without = |name: &str| entries.iter().filter(|entry| entry.name != name).cloned().collect::<Vec<_>>();
@@ -161,7 +171,7 @@ pub(super) fn untagged(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
             Node::new(Value::Text("off".into()), origin.clone())
         });
     }
-    let (tag, text) = TAGS.iter().find_map(|tag| Some((tag, node.get(tag)?.as_text()?)))?;
+    let (tag, text) = TAG_FIELDS.iter().find_map(|tag| Some((tag, node.get(tag)?.as_text()?)))?;
     let variant = cursor.field_name(text).or_else(|| synonyms(text).find_map(|synonym| cursor.field_name(synonym)))?;
     let (outer, inner) = without(tag).into_iter().partition(|entry| cursor.field_name(&entry.name).is_some());
     let mut outer = object(outer);
@@ -171,7 +181,7 @@ pub(super) fn untagged(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
 
 /// Converts a field name to snake case and moves its unit into the value: `"timeoutMs": 50` becomes
 /// `"timeout": "50ms"`.
-pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
+pub(super) fn move_unit_to_value(name: &str, node: &Node) -> (String, Node) {
     let mut snake = String::new();
     for (previous, letter) in " ".chars().chain(name.chars()).zip(name.chars().take(200)) {
         if previous.is_lowercase() && letter.is_uppercase() {
@@ -190,17 +200,18 @@ pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
 }
 
 /// Converts a list placed directly in `sweep` to the short form of an axis.
-pub(super) fn as_axis(root: &Shapes<'_>, parent: &[String], name: &str, values: &Node) -> Option<Node> {
+pub(super) fn convert_to_axis(root: &SchemaCursor<'_>, parent: &[String], name: &str, values: &Node) -> Option<Node> {
     if parent != ["sweep"] || !matches!(values.value, Value::List(_)) {
         return None;
     }
-    let suggested_path = || Some(places::meant(root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
-    let path = long_path(name).contains('.').then(|| name.into()).or_else(suggested_path)?;
-    Some(values.clone().under(&path))
+    let suggested_path =
+        || Some(places::candidate_paths(root, &[], name).first()?.join(".").replace(places::LIST_ITEM, "0"));
+    let path = expand_path(name).contains('.').then(|| name.into()).or_else(suggested_path)?;
+    Some(values.clone().wrap_in(&path))
 }
 
 /// Fixes regions that specify their own node counts, such as `{ "us": 3 }` or `[{ "name": "us", "nodes": 3 }]`.
-pub(super) fn regions_with_nodes(tree: &Node, error_path: &[String]) -> Option<Mend> {
+pub(super) fn fix_region_node_counts(tree: &Node, error_path: &[String]) -> Option<Fix> {
     let from = error_path.get(..2).filter(|path| *path == ["cluster", "regions"])?;
     let cluster = tree.get("cluster")?;
     let regions = cluster.get("regions")?;
@@ -220,8 +231,8 @@ pub(super) fn regions_with_nodes(tree: &Node, error_path: &[String]) -> Option<M
     if counts.iter().any(|(_, count)| *count != counts[0].1) {
         value["nodes"] =
             counts.iter().map(|(name, count)| json!({ "name": name, "count": count, "region": name })).collect();
-    } else if cluster.given("nodes").is_none() {
+    } else if cluster.get_non_null("nodes").is_none() {
         value["nodes"] = counts.iter().map(|(_, count)| *count).fold(0, u64::saturating_add).into();
     }
-    Some(Mend { from: from.into(), to: vec!["cluster".into()], value: Node::from_json(&value, &regions.origin) })
+    Some(Fix { from: from.into(), to: vec!["cluster".into()], value: Node::from_json(&value, &regions.origin) })
 }

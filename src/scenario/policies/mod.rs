@@ -35,7 +35,7 @@ pub(super) struct Registry<T: ?Sized>(BTreeMap<String, Constructor<T>>);
 #[derive(Clone)]
 pub struct Policies {
     program: String,
-    code: u128,
+    code_hash: u128,
     pub(super) selections: Registry<dyn ReplicaSelection>,
     pub(super) levels: Registry<dyn Levels>,
     pub(super) detectors: Registry<dyn FailureDetector>,
@@ -51,7 +51,7 @@ impl Policies {
     pub fn new(program: &str, code: &str) -> Policies {
         Policies {
             program: program.into(),
-            code: identity::of_data(code),
+            code_hash: identity::hash_data_file(code),
             selections: Registry(BTreeMap::new()),
             levels: Registry(BTreeMap::new()),
             detectors: Registry(BTreeMap::new()),
@@ -70,7 +70,7 @@ impl Policies {
         name: &str,
         new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
     ) -> Policies {
-        self.selections.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self.selections.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
         self
     }
 
@@ -82,7 +82,7 @@ impl Policies {
         name: &str,
         new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
     ) -> Policies {
-        self.levels.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self.levels.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
         self
     }
 
@@ -92,7 +92,7 @@ impl Policies {
         name: &str,
         new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
     ) -> Policies {
-        self.detectors.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self.detectors.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
         self
     }
 
@@ -103,18 +103,18 @@ impl Policies {
         name: &str,
         new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
     ) -> Policies {
-        self.merges.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self.merges.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
         self
     }
 
     /// Rewrites a shell command of the simulator to call the user's program instead.
-    pub(crate) fn command(&self, command: &str) -> String {
+    pub(crate) fn rewrite_command(&self, command: &str) -> String {
         command.replacen(PROGRAM, &self.program, 1)
     }
 
     /// Validates the policies that a setting uses, and records their hashes.
     pub(super) fn check(&self, spec: &Spec, tree: &Node, hashes: &mut BTreeMap<String, u128>, cx: &mut Errors) {
-        let mut validator = Uses { code: self.code, tree, hashes, cx };
+        let mut validator = PolicyValidator { code_hash: self.code_hash, tree, hashes, cx };
         let cluster = &spec.cluster;
         validator.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
         validator.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
@@ -158,7 +158,7 @@ impl Policies {
 }
 
 impl<T: ?Sized + 'static> Registry<T> {
-    fn add(&mut self, name: &str, new: Constructor<T>) {
+    fn register(&mut self, name: &str, new: Constructor<T>) {
         let name = parse_name(name).unwrap_or_else(|reason| panic!("the name of a policy is {reason}"));
         assert!(self.0.insert(name.0.clone(), new).is_none(), "two policies of one kind have the name {name}");
     }
@@ -178,14 +178,14 @@ impl<T: ?Sized + 'static> Registry<T> {
 }
 
 /// Validates the policies that one setting uses.
-struct Uses<'a> {
-    code: u128,
+struct PolicyValidator<'a> {
+    code_hash: u128,
     tree: &'a Node,
     hashes: &'a mut BTreeMap<String, u128>,
     cx: &'a mut Errors,
 }
 
-impl Uses<'_> {
+impl PolicyValidator<'_> {
     /// Validates one use of a policy. `validate` returns the error in an instance, if any.
     fn check<T: ?Sized + 'static>(
         &mut self,
@@ -205,14 +205,14 @@ impl Uses<'_> {
             };
             return self.cx.error_in(self.tree, path, format!("unknown policy {:?}{hint}", name.0));
         };
-        self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.code);
+        self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.code_hash);
         let mut parameters = Parameters::new(&policy.parameters);
         match catch_policy_panic(name, || validate(&new(&mut parameters))) {
             Ok(error) => error.into_iter().for_each(|error| self.cx.error_in(self.tree, path, error)),
             Err(panic) => return self.cx.error_in(self.tree, path, panic),
         }
         for (parameter, problem) in parameters.problems() {
-            self.cx.error_in(self.tree, &format!("{path}.{}.{parameter}", policy.form()), problem);
+            self.cx.error_in(self.tree, &format!("{path}.{}.{parameter}", policy.variant_name()), problem);
         }
     }
 }
@@ -233,7 +233,7 @@ impl<T: ?Sized> Clone for Registry<T> {
 /// Two sets of policies are equal if their code is equal.
 impl PartialEq for Policies {
     fn eq(&self, other: &Policies) -> bool {
-        self.code == other.code
+        self.code_hash == other.code_hash
     }
 }
 

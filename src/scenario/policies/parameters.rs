@@ -13,8 +13,8 @@ use crate::scenario::spec::{Map, Scalar};
 /// does not read, is reported as an error in the scenario.
 #[derive(Debug)]
 pub struct Parameters {
-    given: Map<Scalar>,
-    read: Vec<String>,
+    values: Map<Scalar>,
+    read_names: Vec<String>,
     /// The errors so far, as the parameter's name and a message.
     problems: Vec<(String, String)>,
 }
@@ -23,10 +23,10 @@ impl Parameters {
     /// Reads a number, which may be negative or a percentage.
     pub fn number(&mut self, name: &str, default: f64) -> f64 {
         let literal =
-            self.given.get(name).and_then(|value| if let Scalar::Number(text) = value { Some(text) } else { None });
+            self.values.get(name).and_then(|value| if let Scalar::Number(text) = value { Some(text) } else { None });
         match literal.and_then(|text| text.parse::<f64>().ok()).filter(|number| number.is_finite()) {
             Some(number) => {
-                self.read.push(name.into());
+                self.read_names.push(name.into());
                 number
             }
             None => self.get(name).unwrap_or(default),
@@ -55,8 +55,8 @@ impl Parameters {
 
     /// Returns all parameters as a JSON object, for a constructor that validates them itself.
     pub fn json(&mut self) -> String {
-        self.read.extend(self.given.names().map(String::from));
-        self.given.encode().to_string()
+        self.read_names.extend(self.values.names().map(String::from));
+        self.values.encode().to_string()
     }
 
     /// Reports a parameter as an error in the scenario, with a reason such as "must be at most 1".
@@ -65,13 +65,13 @@ impl Parameters {
     }
 
     pub(super) fn new(given: &Map<Scalar>) -> Parameters {
-        Parameters { given: given.clone(), read: Vec::new(), problems: Vec::new() }
+        Parameters { values: given.clone(), read_names: Vec::new(), problems: Vec::new() }
     }
 
     fn get<T: Decode>(&mut self, name: &str) -> Option<T> {
-        self.read.push(name.into());
+        self.read_names.push(name.into());
         let mut cx = Errors::default();
-        let value = T::decode(&self.given.get(name)?.encode_node(), &mut cx);
+        let value = T::decode(&self.values.get(name)?.encode_node(), &mut cx);
         for problem in cx.problems() {
             self.reject(name, &problem.message);
         }
@@ -80,8 +80,8 @@ impl Parameters {
 
     /// Returns all errors, including one for each unread parameter. Call this after the constructor has run.
     pub(super) fn problems(mut self) -> Vec<(String, String)> {
-        for name in self.given.names().filter(|name| self.read.iter().all(|read| read != name)) {
-            let hint = suggestion(name, self.read.iter().map(String::as_str));
+        for name in self.values.names().filter(|name| self.read_names.iter().all(|read| read != name)) {
+            let hint = suggestion(name, self.read_names.iter().map(String::as_str));
             self.problems.push((name.into(), format!("unknown parameter{hint}")));
         }
         self.problems

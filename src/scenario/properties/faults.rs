@@ -1,47 +1,47 @@
 //! Determines which kinds of faults and membership changes a scenario can contain.
 
-use super::Facts;
+use super::KeySetFacts;
 use crate::protocol::config::Flush;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::name_table::{NodeInfo, any_action};
 use crate::scenario::spec::*;
 
-impl Facts<'_> {
+impl KeySetFacts<'_> {
     /// Returns whether a script step satisfies `in_script`, or the chaos section satisfies `in_chaos`.
-    pub(super) fn script_or_chaos_does(&self, in_script: fn(&Action) -> bool, in_chaos: fn(&Chaos) -> bool) -> bool {
+    pub(super) fn any_in_script_or_chaos(&self, in_script: fn(&Action) -> bool, in_chaos: fn(&Chaos) -> bool) -> bool {
         any_action(self.spec, in_script) || self.spec.chaos.as_ref().is_some_and(in_chaos)
     }
 
     /// Returns whether a write may be acknowledged before it is durable.
-    pub(super) fn acks_early(&self) -> bool {
+    pub(super) fn acks_before_durable(&self) -> bool {
         let storage = &self.spec.cluster.storage;
         storage.flush != Flush::BeforeAck || storage.buffer != Mechanism::Off
     }
 
     /// Returns whether a crash may lose acknowledged writes.
     pub(super) fn loses_unflushed_writes(&self) -> bool {
-        self.acks_early() && self.ends_processes()
+        self.acks_before_durable() && self.may_crash()
     }
 
     /// Returns whether a node may crash, or shut down because of a disk error.
-    pub(super) fn ends_processes(&self) -> bool {
-        any_action(self.spec, |action| self.spec.cluster.storage.ends_processes_in(action))
+    pub(super) fn may_crash(&self) -> bool {
+        any_action(self.spec, |action| self.spec.cluster.storage.may_crash_on(action))
             || self.spec.chaos.as_ref().is_some_and(|chaos| chaos.crash != Mechanism::Off)
     }
 
-    pub(super) fn loses_data(&self) -> bool {
+    pub(super) fn may_lose_data(&self) -> bool {
         let crash_loses_disk = |chaos: &Chaos| chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0);
-        self.script_or_chaos_does(destroys_data, |chaos| chaos.wipe != Mechanism::Off)
+        self.any_in_script_or_chaos(destroys_data, |chaos| chaos.wipe != Mechanism::Off)
             || self.spec.chaos.as_ref().is_some_and(crash_loses_disk)
     }
 
-    pub(super) fn leaves(&self) -> bool {
-        self.script_or_chaos_does(|action| matches!(action, Action::Leave(_)), |chaos| chaos.leave != Mechanism::Off)
+    pub(super) fn has_leaves(&self) -> bool {
+        self.any_in_script_or_chaos(|action| matches!(action, Action::Leave(_)), |chaos| chaos.leave != Mechanism::Off)
     }
 
     pub(super) fn changes_membership(&self) -> bool {
         let joins = |action: &Action| matches!(action, Action::Join(_) | Action::Replace(_));
-        self.leaves() || self.script_or_chaos_does(joins, |chaos| chaos.join != Mechanism::Off)
+        self.has_leaves() || self.any_in_script_or_chaos(joins, |chaos| chaos.join != Mechanism::Off)
     }
 
     /// Returns whether racks or regions influence preference lists.
@@ -52,10 +52,10 @@ impl Facts<'_> {
             && self.name_table().nodes.windows(2).any(differ)
     }
 
-    pub(super) fn replaces_elsewhere(&self) -> bool {
+    pub(super) fn replaces_across_racks(&self) -> bool {
         any_action(self.spec, |action| {
             let Action::Replace(replace) = action else { return false };
-            self.name_table().in_different_racks(&replace.node, &replace.with).is_some()
+            self.name_table().nodes_if_racks_differ(&replace.node, &replace.with).is_some()
         })
     }
 
@@ -69,17 +69,17 @@ impl Facts<'_> {
     /// count.
     pub(super) fn is_degraded(&self) -> bool {
         let chaos_degrades = |chaos: &Chaos| chaos.link != Mechanism::Off || chaos.slow != Mechanism::Off;
-        self.loses_messages() || self.script_or_chaos_does(degrades, chaos_degrades)
+        self.loses_messages() || self.any_in_script_or_chaos(is_degradation, chaos_degrades)
     }
 
     pub(super) fn has_faults(&self) -> bool {
-        self.loses_messages() || self.spec.failures.is_some() || self.script_or_chaos_does(Action::may_last, |_| true)
+        self.loses_messages() || self.spec.failures.is_some() || self.any_in_script_or_chaos(Action::may_last, |_| true)
     }
 
     /// Returns whether a fault may still be active when the workload ends.
-    pub(super) fn is_unhealed(&self) -> bool {
+    pub(super) fn has_unhealed_faults(&self) -> bool {
         // A node that is replaced never comes back.
-        self.spec.failures.as_ref().is_some_and(Failures::replaces) || !self.script.heals
+        self.spec.failures.as_ref().is_some_and(Failures::replaces_nodes) || !self.script.heals
     }
 
     /// Returns whether a join can move partitions between nodes other than the joining node and those it takes load
@@ -87,8 +87,10 @@ impl Facts<'_> {
     pub(super) fn join_moves_other_partitions(&self) -> bool {
         let differ = |pair: &[NodeInfo]| pair[0].capacity != pair[1].capacity;
         matches!(self.spec.cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_))
-            && self
-                .script_or_chaos_does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off)
+            && self.any_in_script_or_chaos(
+                |action| matches!(action, Action::Join(_)),
+                |chaos| chaos.join != Mechanism::Off,
+            )
             && (self.has_topology_aware_lists() || self.name_table().nodes.windows(2).any(differ))
     }
 }
@@ -120,7 +122,7 @@ fn destroys_data(action: &Action) -> bool {
     }
 }
 
-fn degrades(action: &Action) -> bool {
+fn is_degradation(action: &Action) -> bool {
     match action {
         Action::Link(_) | Action::DiskError(_) | Action::Slow(_) => true,
         Action::Get(_)

@@ -1,21 +1,21 @@
 //! Determines whether a run is long enough for tombstones or hints to expire, or for hints to reach their limit.
 
-use super::Facts;
+use super::KeySetFacts;
 use crate::check::assumptions::Threat;
 use crate::cluster::DRAIN_LIMIT;
 use crate::kernel::time::Span;
 use crate::scenario::spec::*;
 
-impl Facts<'_> {
+impl KeySetFacts<'_> {
     /// Returns whether something with this lifetime can expire before the run ends.
-    pub(super) fn outlives(&self, lifetime: Span) -> bool {
+    pub(super) fn may_expire(&self, lifetime: Span) -> bool {
         let Some(duration) = self.spec.duration else { return true };
-        if self.is_endless {
+        if self.runs_forever {
             return true;
         }
         let settle = self.spec.settle.0;
         let cool_down = self.drain_time_ns(duration).unwrap_or(u64::MAX).min(settle.saturating_add(DRAIN_LIMIT.0));
-        lifetime.0 <= duration.0.saturating_add(cool_down.max(settle)).saturating_add(self.greatest_skew())
+        lifetime.0 <= duration.0.saturating_add(cool_down.max(settle)).saturating_add(self.max_skew_ns())
     }
 
     /// Returns how long operations can continue after the load ends, in nanoseconds, or `None` if client timeouts do
@@ -25,33 +25,33 @@ impl Facts<'_> {
         self.spec
             .clients
             .iter()
-            .try_fold(script_drain, |longest: u64, group| Some(longest.max(group.longest_operation()?)))
+            .try_fold(script_drain, |longest: u64, group| Some(longest.max(group.max_operation_ns()?)))
     }
 
     /// Returns an upper bound on the difference between any two clocks, in nanoseconds.
-    fn greatest_skew(&self) -> u64 {
+    fn max_skew_ns(&self) -> u64 {
         let has_random_skew = self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off);
-        self.spec.script.iter().map(total_skew).fold(if has_random_skew { u64::MAX } else { 0 }, u64::saturating_add)
+        self.spec.script.iter().map(total_skew_ns).fold(if has_random_skew { u64::MAX } else { 0 }, u64::saturating_add)
     }
 
     /// Returns whether a node may accumulate this many hints.
-    pub(super) fn may_hold(&self, hints: u64) -> bool {
+    pub(super) fn may_accumulate_hints(&self, hints: u64) -> bool {
         // A write may be duplicated on each of two hops, and leaves a hint for each owner.
-        let per_write = 4.0 * f64::from(self.demands.n());
+        let per_write = 4.0 * f64::from(self.requirements.max_n());
         let is_scaled = self.spec.sample.is_some() || self.has(Threat::CopiesChange);
-        self.is_endless || is_scaled || self.spec.most_writes() * per_write >= hints as f64
+        self.runs_forever || is_scaled || self.spec.max_writes() * per_write >= hints as f64
     }
 
-    pub(super) fn forgets_deletes(&self) -> bool {
+    pub(super) fn may_forget_deletes(&self) -> bool {
         let expires = match self.spec.cluster.deletes {
-            Deletes::Tombstone { keep, .. } => keep.is_some_and(|keep| self.outlives(keep)),
+            Deletes::Tombstone { keep, .. } => keep.is_some_and(|keep| self.may_expire(keep)),
             Deletes::Remove => true,
         };
-        expires && self.deletes()
+        expires && self.has_deletes()
     }
 }
 
-fn total_skew(step: &Step) -> u64 {
+fn total_skew_ns(step: &Step) -> u64 {
     match &step.action {
         Action::Skew(skew) => {
             skew.by.0.unsigned_abs().saturating_mul(step.repeat.as_ref().map_or(1, |repeat| repeat.times.into()))

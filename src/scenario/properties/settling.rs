@@ -1,6 +1,6 @@
 //! Determines whether `settle` is long enough for the properties that must hold eventually.
 
-use super::Facts;
+use super::KeySetFacts;
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
@@ -12,16 +12,18 @@ use crate::scenario::spec::*;
 
 /// The rounds of anti-entropy needed, per six peers, for one of three replicas to meet another in all but one in
 /// millions of runs. There are two other replicas, and either side of a pair can start the exchange.
-const ROUNDS: u64 = 20;
+const ANTI_ENTROPY_ROUNDS: u64 = 20;
 
 impl Spec {
     /// Returns the shortest standard cool-down, no shorter than `settle`, in which anti-entropy reaches every range.
     /// Falls back to the shortest candidate if none is long enough.
-    pub(crate) fn settle_for_repairs(&self) -> Span {
+    pub(crate) fn min_settle_for_repair(&self) -> Span {
         let mut spec = self.clone();
         for factor in [1, 3, 6, 12, 24, 48] {
             spec.settle = self.settle.max(REPAIR_SETTLE_TIME * factor);
-            if !spec.threats().has(Threat::FewRepairRounds) && !spec.threats().lacks_only_time(Property::Convergence) {
+            if !spec.threats().has(Threat::FewRepairRounds)
+                && !spec.threats().needs_only_longer_settle(Property::Convergence)
+            {
                 return spec.settle;
             }
         }
@@ -29,10 +31,10 @@ impl Spec {
     }
 }
 
-impl Facts<'_> {
+impl KeySetFacts<'_> {
     /// Returns whether too few rounds of anti-entropy follow the last fault for replicas to meet. Peers are chosen at
     /// random, so more peers need more rounds.
-    pub(super) fn has_few_repairs(&self) -> bool {
+    pub(super) fn has_too_few_repair_rounds(&self) -> bool {
         let cluster = &self.spec.cluster;
         let Some(repair) = cluster.anti_entropy.as_on() else { return false };
         let peers = self.name_table().nodes.len().saturating_sub(1) as u64;
@@ -44,53 +46,60 @@ impl Facts<'_> {
             // Three passes over all pairs of owners. Token-based rings have so many ranges that no run is long enough.
             Pairs::OneRange => partitions
                 .map_or(u64::MAX, |count| 3 * u64::from(count) * u64::from(cluster.replication.n.saturating_sub(1))),
-            Pairs::Random | Pairs::InTurn | Pairs::All => ROUNDS.max((ROUNDS * peers).div_ceil(6)),
+            Pairs::Random | Pairs::InTurn | Pairs::All => {
+                ANTI_ENTROPY_ROUNDS.max((ANTI_ENTROPY_ROUNDS * peers).div_ceil(6))
+            }
         };
         // An exchange descends the tree, and then reads and writes keys at the slowest owner.
         let capacities = self.name_table().nodes.iter().map(|node| node.capacity).filter(|capacity| *capacity > 0.0);
-        let exchange_time =
-            || self.timing.series(Leg::AntiEntropy, u32::from(repair.depth) + 4, 3.0 / capacities.fold(1.0, f64::min));
+        let exchange_time = || {
+            self.timing.round_duration(
+                Leg::AntiEntropy,
+                u32::from(repair.depth) + 4,
+                3.0 / capacities.fold(1.0, f64::min),
+            )
+        };
         repair.every.is_some_and(|every| {
             self.spec.settle.0 / every.0.max(1) < rounds
-                || self.rounds_after(EXCHANGE_TIMEOUT, every.max(exchange_time())) < rounds
+                || self.rounds_after_suspicions(EXCHANGE_TIMEOUT, every.max(exchange_time())) < rounds
         })
     }
 
     /// Returns how long connections may stay stalled after the last network partition or packet loss.
-    pub(super) fn longest_stall(&self) -> Span {
+    pub(super) fn max_stall(&self) -> Span {
         let has_cuts =
-            self.script_or_chaos_does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
-        let has_link_faults =
-            self.script_or_chaos_does(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
+            self.any_in_script_or_chaos(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
+        let has_link_faults = self
+            .any_in_script_or_chaos(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
         if has_cuts || has_link_faults || self.loses_messages() {
-            self.timing.longest_stall(has_cuts, self.spec.duration.unwrap_or(Span::MAX))
+            self.timing.max_stall(has_cuts, self.spec.duration.unwrap_or(Span::MAX))
         } else {
             Span::ZERO
         }
     }
 
     /// Returns the part of `settle` during which messages are delivered, in nanoseconds.
-    fn settling_time(&self) -> u64 {
-        self.spec.settle.0.saturating_sub(self.longest_stall().0)
+    fn settling_time_ns(&self) -> u64 {
+        self.spec.settle.0.saturating_sub(self.max_stall().0)
     }
 
     /// Returns how many hint or gossip rounds with period `every` fit into the settling time.
     pub(super) fn rounds_while_settling(&self, leg: Leg, every: Span) -> u64 {
-        self.rounds_after(Span::ZERO, every.max(self.timing.series(leg, 2, 0.0)))
+        self.rounds_after_suspicions(Span::ZERO, every.max(self.timing.round_duration(leg, 2, 0.0)))
     }
 
     /// Returns how many rounds remain after the last suspicion is cleared. A round interrupted by a fault blocks
     /// further rounds for `timeout`.
-    fn rounds_after(&self, timeout: Span, every: Span) -> u64 {
+    fn rounds_after_suspicions(&self, timeout: Span, every: Span) -> u64 {
         let blocked = if self.has_faults() {
-            timeout.0.saturating_add(self.timing.distrust().0)
-        } else if self.timing.may_answer_late() {
-            self.timing.distrust().0
+            timeout.0.saturating_add(self.timing.max_stale_suspicion().0)
+        } else if self.timing.may_respond_late() {
+            self.timing.max_stale_suspicion().0
         } else {
             0
         };
         // The required round counts already include a 10% margin.
-        let time = self.settling_time();
+        let time = self.settling_time_ns();
         time.saturating_sub(blocked.saturating_sub(time / 10)) / every.0.max(1)
     }
 
@@ -103,11 +112,11 @@ impl Facts<'_> {
             } else {
                 1
             };
-        self.timing.longest_request().is_some_and(|timeout| {
+        self.timing.max_request_time().is_some_and(|timeout| {
             let attempts_ns =
-                |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |limit| limit.max(timeout)));
+                |group: &ClientGroup| group.max_request_ns(group.timeout.0.map_or(timeout, |limit| limit.max(timeout)));
             let longest = self.groups().map(attempts_ns).max().unwrap_or(0);
-            self.settling_time() > longest.saturating_add(timeout.0.saturating_mul(requests))
+            self.settling_time_ns() > longest.saturating_add(timeout.0.saturating_mul(requests))
         })
     }
 }

@@ -19,7 +19,7 @@ fn scripted_writes_overlap_unless_one_waits_for_the_other() {
         let steps = [put("a", r#""at": "0s""#), put("b", second), put("c", third)].join(", ");
         let text = format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3 }}, "script": [{steps}] }}"#);
         let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        Facts::per_key_set(&loaded.base)[0].script.has_overlapping_writes
+        KeySetFacts::per_key_set(&loaded.base)[0].script.has_overlapping_writes
     };
     assert!(!overlaps(r#""after": "a""#, r#""after": "b""#));
     assert!(!overlaps(r#""at": "5s""#, r#""after": "b""#));
@@ -28,7 +28,7 @@ fn scripted_writes_overlap_unless_one_waits_for_the_other() {
 }
 
 #[test]
-fn a_property_knows_what_it_assumes() {
+fn guarantee_reports_violated_precondition() {
     use Guarantee::{CannotHold, Guaranteed, NotGuaranteed};
     let regular = |replication: &str| {
         guarantee(Property::Regular, &format!(r#""versioning": "dotted", "replication": {{ {replication} }}"#))
@@ -45,7 +45,7 @@ fn a_property_knows_what_it_assumes() {
 }
 
 /// Returns the guarantee for `property` in a scenario with the given nodes, `settle`, cluster fields and script.
-fn in_time(property: Property, nodes: u32, settle: &str, cluster: &str, script: &str) -> Guarantee {
+fn guarantee_with_settle(property: Property, nodes: u32, settle: &str, cluster: &str, script: &str) -> Guarantee {
     let text = format!(
         r#"{{ "version": 1, "duration": "10s", "settle": "{settle}", "cluster": {{ "nodes": {nodes}, "spares": 1 {cluster} }},
            "clients": [{{ "name": "u", "count": 2, "arrival": "closed" }}], "script": [{script}] }}"#
@@ -58,7 +58,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     use Guarantee::Guaranteed;
     let repair = r#", "anti_entropy": { "every": "1s" }"#;
     let converges = |nodes: u32, settle: &str, script: &str| {
-        in_time(Property::Convergence, nodes, settle, repair, script) == Guaranteed
+        guarantee_with_settle(Property::Convergence, nodes, settle, repair, script) == Guaranteed
     };
     assert!(converges(6, "20s", ""));
     assert!(!converges(6, "19s", ""));
@@ -95,26 +95,28 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert!(converges(6, "26s", &rolling_pause("3s")) && !converges(6, "26s", &rolling_pause("4s")));
     assert!(!converges(6, "26s", &rolling_pause("recovered")), "nobody knows how long that takes");
 
-    let no_lost_writes = in_time(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
+    let no_lost_writes =
+        guarantee_with_settle(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
     assert_eq!(no_lost_writes, Guarantee::NotGuaranteed("a fault may outlast the load"));
 
     let join = r#"{ "at": "1s", "join": { "node": "n6" } }"#;
     let gossip = r#", "membership": { "gossip_every": "2s" }"#;
-    let views = |settle: &str| in_time(Property::ViewsConverge, 5, settle, gossip, join) == Guaranteed;
+    let views = |settle: &str| guarantee_with_settle(Property::ViewsConverge, 5, settle, gossip, join) == Guaranteed;
     assert!(views("40s") && !views("39s"));
-    let ownership_kept = |transfer: &str| in_time(Property::OwnershipKept, 5, "40s", transfer, join);
+    let ownership_kept = |transfer: &str| guarantee_with_settle(Property::OwnershipKept, 5, "40s", transfer, join);
     assert_eq!(ownership_kept(""), Guaranteed);
     assert_eq!(
         ownership_kept(r#", "transfer": { "confirm": false }"#),
         Guarantee::NotGuaranteed("transfers are not confirmed")
     );
-    let without_changes = in_time(Property::MinimalMovement, 5, "40s", gossip, "");
+    let without_changes = guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, "");
     assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves"));
-    assert_eq!(in_time(Property::MinimalMovement, 5, "40s", gossip, join), Guaranteed);
+    assert_eq!(guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, join), Guaranteed);
 
     // The client times out after 2 s, and the coordinator after 1 s.
-    let is_leak_free =
-        |settle: &str, coordination: &str| in_time(Property::NothingLeaks, 5, settle, coordination, "") == Guaranteed;
+    let is_leak_free = |settle: &str, coordination: &str| {
+        guarantee_with_settle(Property::NothingLeaks, 5, settle, coordination, "") == Guaranteed
+    };
     assert!(!is_leak_free("3s", "") && is_leak_free("3001ms", ""));
     assert!(!is_leak_free("1h", r#", "coordination": { "timeout": "never" }"#), "nobody ends what got no answer");
 }

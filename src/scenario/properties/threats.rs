@@ -1,7 +1,7 @@
 //! Decides for each `Threat` (a violated precondition of a property) whether it applies to a scenario.
 
-use super::Facts;
-use super::writers::contexts;
+use super::KeySetFacts;
+use super::writers::context_rules;
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
 use crate::kernel::mutant::{self, Mutant};
@@ -13,7 +13,7 @@ use crate::protocol::config::{
 };
 use crate::protocol::level::Scope;
 use crate::ring::{Assignment, Spread};
-use crate::scenario::levels::{Demand, Replicas};
+use crate::scenario::levels::{QuorumRequirement, ReplicationFactors};
 use crate::scenario::name_table::any_action;
 use crate::scenario::spec::*;
 use crate::version::NextCounter;
@@ -22,7 +22,7 @@ use crate::workload::config::ContextRule;
 /// The number of hint scans after which each stand-in has retried every owner, even if one batch was lost.
 const HINT_SCANS: u64 = 3;
 
-impl Facts<'_> {
+impl KeySetFacts<'_> {
     /// Returns whether `threat` applies to this configuration.
     #[expect(clippy::too_many_lines, reason = "a table with a row for each threat")]
     pub(super) fn has(&self, threat: Threat) -> bool {
@@ -34,21 +34,21 @@ impl Facts<'_> {
         let gossip_every = cluster.membership.gossip_every.0;
         use Threat::*;
         match threat {
-            DisksLoseData => self.loses_data() && !mutant::is(Mutant::OVERLOOKS_LOST_DISKS),
+            DisksLoseData => self.may_lose_data() && !mutant::is(Mutant::OVERLOOKS_LOST_DISKS),
             CrashesLoseAcked => self.loses_unflushed_writes(),
-            EarlyAcks => self.acks_early(),
+            EarlyAcks => self.acks_before_durable(),
             PartialQuorums => !self.intersects && !self.has_levels(),
             LevelsMiss => !self.intersects && self.has_levels(),
             NotFoundEarly => cluster.reads.not_found != NotFoundPolicy::Counts,
-            AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
+            AcksWithoutCopy => self.requirements.writes.iter().any(|write| write.has_scope(Scope::HintsToo)),
             Cleanups => {
-                let joins = self.script_or_chaos_does(
+                let joins = self.any_in_script_or_chaos(
                     |action| matches!(action, Action::Join(_)),
                     |chaos| chaos.join != Mechanism::Off,
                 );
                 (self.changes_membership() || self.has(CopiesBeyondOwners))
                     && any_action(self.spec, |action| matches!(action, Action::Cleanup(_)))
-                    || cluster.transfer.cleanup_before_leave && joins && self.leaves()
+                    || cluster.transfer.cleanup_before_leave && joins && self.has_leaves()
             }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
             StrandedCopies => self.has(LeftoversKept) || self.has(ReplacedNodesBanned),
@@ -57,7 +57,9 @@ impl Facts<'_> {
                 cluster.membership.replaced_nodes == ReplacedNodePolicy::Banned
                     && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
             }
-            CopiesBeyondOwners => self.demands.n() > cluster.replication.n && cluster.replication.per_region.is_none(),
+            CopiesBeyondOwners => {
+                self.requirements.max_n() > cluster.replication.n && cluster.replication.per_region.is_none()
+            }
             NoHintScans => hints.is_some_and(|hints| hints.scan_every.is_none()),
             PendingAwaited => self.changes_membership() && cluster.replication.pending == PendingReplicaPolicy::Add,
             LossWhileMoving => self.changes_membership() && self.loses_messages(),
@@ -65,58 +67,60 @@ impl Facts<'_> {
             SloppyQuorums => !self.strict,
             NoWriteBack => !self.writes_back(),
             SeveralWriters => self.has_several_writers(),
-            CoordinatedTwice => self.coordinates_twice(),
-            BlindWrites => contexts(self).contains(&ContextRule::None),
-            ForeignContexts => self.operations().any(|step| self.spec.foreign_key_in_context(step).is_some()),
-            OwnWritesUnseen => contexts(self).contains(&ContextRule::LastRead),
+            CoordinatedTwice => self.may_coordinate_twice(),
+            BlindWrites => context_rules(self).contains(&ContextRule::None),
+            ForeignContexts => self.operations().any(|step| self.spec.foreign_context_key(step).is_some()),
+            OwnWritesUnseen => context_rules(self).contains(&ContextRule::LastRead),
             SiblingsDiscarded => cluster.versioning == Versioning::NewestSibling,
             TimestampsDiscard => last_write_wins && self.has_updates(),
             TimestampsSkewed => self.has_skewed_timestamps(),
             TimestampsTie => self.has_tied_timestamps(),
             TimestampsCount => self.has_lamport_clocks(),
-            TimestampsOfForwards => self.stamps_forwards_again(),
-            TimestampsRenewed => self.renews_timestamps(),
+            TimestampsOfForwards => self.may_restamp_forwarded_writes(),
+            TimestampsRenewed => self.may_restamp_writes(),
             TimestampsDecide | TimestampsTrackNothing | TimestampsHaveNoDots => last_write_wins,
             NoTimestamps => !last_write_wins,
             ServerIds | FalseSiblings => vector_clock,
             ServerIdsOfSeveralWriters => vector_clock && self.has_several_writers(),
-            ServerIdsOfLateWrites => vector_clock && (self.abandons_writes() || self.coordinates_twice()),
-            WritesAbandoned => self.abandons_writes(),
+            ServerIdsOfLateWrites => vector_clock && (self.may_abandon_writes() || self.may_coordinate_twice()),
+            WritesAbandoned => self.may_abandon_writes(),
             ServerIdsOfOwnWrites => vector_clock && (self.has(BlindWrites) || self.has(OwnWritesUnseen)),
             ServerIdsOfStaleReads => {
                 vector_clock
                     && (!self.strict || !self.intersects || self.changes_membership() || self.has(NotFoundEarly))
             }
             ClocksTruncated => self.prunes_clocks(),
-            ClocksNeverTruncated => self.entries_max().is_none(),
+            ClocksNeverTruncated => self.max_clock_entries().is_none(),
             ClocksMerged => has_next(NextCounter::Merged),
             ClocksFromContext => has_next(NextCounter::Context),
-            OldIdentity => self.loses_data() && self.keeps_old_identity(),
+            OldIdentity => self.may_lose_data() && self.keeps_old_identity(),
             NoTombstones => cluster.deletes == Deletes::Remove,
-            TombstonesExpire => self.forgets_deletes(),
-            TombstonesExpireWhileMoving => self.forgets_deletes() && self.changes_membership(),
+            TombstonesExpire => self.may_forget_deletes(),
+            TombstonesExpireWhileMoving => self.may_forget_deletes() && self.changes_membership(),
             TombstonesExpireApart => {
-                self.forgets_deletes()
+                self.may_forget_deletes()
                     && !self.has(NoTombstones)
                     && any_action(self.spec, |action| matches!(action, Action::Skew(_)))
             }
-            FaultsStay => self.is_unhealed(),
-            FaultsStayForHints => hints.is_some() && self.is_unhealed(),
+            FaultsStay => self.has_unhealed_faults(),
+            FaultsStayForHints => hints.is_some() && self.has_unhealed_faults(),
             LossStays => self.loses_messages(),
             LossStaysForHints => hints.is_some() && self.loses_messages(),
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
-            FewRepairRounds => self.has_few_repairs(),
-            NoHints => hints.is_none() && self.demands.all().any(|requirement| requirement.quorum == Quorum::Sloppy),
+            FewRepairRounds => self.has_too_few_repair_rounds(),
+            NoHints => {
+                hints.is_none() && self.requirements.iter().any(|requirement| requirement.quorum == Quorum::Sloppy)
+            }
             HintsUndelivered => {
                 hints.is_some_and(|hints| hints.scan_every.is_none() || hints.deliver.may_stall())
-                    && self.demands.all().any(may_rest_on_hints)
+                    && self.requirements.iter().any(may_rely_on_hints)
             }
             HintsLimited => {
                 hints.is_some_and(|hints| {
-                    hints.ttl.is_some_and(|ttl| self.outlives(ttl))
-                        || hints.max_per_node.is_some_and(|limit| self.may_hold(limit))
+                    hints.ttl.is_some_and(|ttl| self.may_expire(ttl))
+                        || hints.max_per_node.is_some_and(|limit| self.may_accumulate_hints(limit))
                         || !cluster.membership.redirects_hints && self.changes_membership()
-                }) && self.demands.all().any(may_rest_on_hints)
+                }) && self.requirements.iter().any(may_rely_on_hints)
             }
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
             FewHintScans => hints.is_some_and(|hints| {
@@ -145,7 +149,7 @@ impl Facts<'_> {
                         .any(|step| matches!(&step.action, Action::Update(update) if update.merge_policy.is_some()))
             }
             Shedding => cluster.storage.queue.can_shed(),
-            ConnectionsStall => self.longest_stall() > Span::ZERO,
+            ConnectionsStall => self.max_stall() > Span::ZERO,
             SharedNodes => cluster.placement.spread == Spread::Partitions,
             RingsReclaimed => {
                 self.changes_membership()
@@ -163,17 +167,17 @@ impl Facts<'_> {
             RequestsOpen => !self.requests_end_in_time(),
             RegionsMove => self.changes_membership() && cluster.replication.per_region.is_some(),
             ShortRegions => {
-                let copies = Replicas::of(self.spec, &self.name_table).per_region;
+                let copies = ReplicationFactors::new(self.spec, &self.name_table).per_region;
                 self.name_table
                     .regions
                     .iter()
                     .zip(copies)
-                    .any(|(region, copies)| self.name_table.holders_in(region) < copies as usize)
+                    .any(|(region, copies)| self.name_table.data_nodes_in(region) < copies as usize)
             }
             MembersChange => self.changes_membership(),
             MembersStay => !self.changes_membership(),
-            LeaversScatter => self.leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),
-            ReplacedElsewhere => self.has_topology_aware_lists() && self.replaces_elsewhere(),
+            LeaversScatter => self.has_leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),
+            ReplacedElsewhere => self.has_topology_aware_lists() && self.replaces_across_racks(),
             JoinersDisplace => self.join_moves_other_partitions(),
             Unconfirmed => !cluster.transfer.confirm,
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.changes_membership(),
@@ -187,8 +191,8 @@ impl Facts<'_> {
 }
 
 /// Returns whether hints count towards the acknowledgement of a write.
-fn may_rest_on_hints(write: &Demand) -> bool {
-    write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo)
+fn may_rely_on_hints(write: &QuorumRequirement) -> bool {
+    write.quorum == Quorum::Sloppy || write.has_scope(Scope::HintsToo)
 }
 
 /// Returns the number of scans with period `every` that are needed to deliver all hints.

@@ -1,14 +1,14 @@
 //! Detects conditions under which last write wins can give a version a greater timestamp than a version that it does
 //! not supersede.
 
-use super::Facts;
+use super::KeySetFacts;
 use crate::network::Leg;
 use crate::protocol::config::StampClock;
 use crate::protocol::operation::Outcome;
 use crate::scenario::spec::*;
 
-impl Facts<'_> {
-    fn timestamps(&self) -> Option<&LastWriteWins> {
+impl KeySetFacts<'_> {
+    fn last_write_wins(&self) -> Option<&LastWriteWins> {
         match &self.spec.cluster.versioning {
             Versioning::LastWriteWins(timestamps) => Some(timestamps),
             Versioning::VectorClock(_) | Versioning::Dotted(_) | Versioning::NewestSibling => None,
@@ -21,7 +21,7 @@ impl Facts<'_> {
     }
 
     pub(super) fn has_lamport_clocks(&self) -> bool {
-        self.timestamps().is_some_and(|timestamps| timestamps.clock == StampClock::Lamport)
+        self.last_write_wins().is_some_and(|timestamps| timestamps.clock == StampClock::Lamport)
     }
 
     /// Returns whether any clock that assigns timestamps is skewed.
@@ -33,7 +33,7 @@ impl Facts<'_> {
                 .any(|step| matches!(&step.action, Action::Skew(skew) if skew.by.0 != 0 && predicate(skew)))
         };
         let chaos_targets = self.spec.chaos.as_ref().and_then(|chaos| chaos.skew.as_on()).map(|skew| &skew.among);
-        match self.timestamps().map(|timestamps| timestamps.clock) {
+        match self.last_write_wins().map(|timestamps| timestamps.clock) {
             None | Some(StampClock::Lamport) => false,
             Some(StampClock::Client) => {
                 any_scripted_skew(&|skew| !self.name_table.clients_of(&skew.nodes).is_empty())
@@ -50,7 +50,7 @@ impl Facts<'_> {
     /// Returns whether two sequential writes may get the same timestamp. At least two client messages separate the
     /// assignment of their timestamps.
     pub(super) fn has_tied_timestamps(&self) -> bool {
-        let Some(timestamps) = self.timestamps() else { return false };
+        let Some(timestamps) = self.last_write_wins() else { return false };
         if self.has_lamport_clocks() {
             return false;
         }
@@ -59,15 +59,14 @@ impl Facts<'_> {
             let overrides = step.action.operation().and_then(|operation| operation.legs.as_ref());
             overrides.is_some_and(|overrides| legs.iter().any(|leg| overrides.get(leg.name()).is_some()))
         };
-        self.timing.fastest_client_message() < timestamps.tick.0 as f64
-            || self.spec.script.iter().any(overrides_client_legs)
+        self.timing.min_client_delay() < timestamps.tick.0 as f64 || self.spec.script.iter().any(overrides_client_legs)
     }
 
     /// Returns whether a write may get a new timestamp after it has been acknowledged or read.
-    pub(super) fn renews_timestamps(&self) -> bool {
-        let Some(timestamps) = self.timestamps() else { return false };
+    pub(super) fn may_restamp_writes(&self) -> bool {
+        let Some(timestamps) = self.last_write_wins() else { return false };
         let closes_connections =
-            self.spec.network.connections.as_on().is_some_and(|config| config.close_on_crash) && self.ends_processes();
+            self.spec.network.connections.as_on().is_some_and(|config| config.close_on_crash) && self.may_crash();
         let retries = |group: &ClientGroup| {
             group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout)
                 || closes_connections && group.resends_puts()
@@ -76,8 +75,9 @@ impl Facts<'_> {
             || timestamps.clock != StampClock::Client && self.duplicates_messages()
     }
 
-    pub(super) fn stamps_forwards_again(&self) -> bool {
-        self.timestamps().is_some_and(|timestamps| timestamps.clock != StampClock::Client) && self.forwards_again()
+    pub(super) fn may_restamp_forwarded_writes(&self) -> bool {
+        self.last_write_wins().is_some_and(|timestamps| timestamps.clock != StampClock::Client)
+            && self.may_forward_twice()
     }
 
     pub(super) fn duplicates_messages(&self) -> bool {
@@ -85,12 +85,12 @@ impl Facts<'_> {
         let link_chances = network.links.iter().filter_map(|link| link.duplicate);
         let scripted = |action: &Action| matches!(action, Action::Link(link) if link.duplicate.is_some());
         link_chances.chain([network.duplicate]).any(|chance| chance.0 > 0.0)
-            || self.script_or_chaos_does(scripted, |chaos| chaos.link != Mechanism::Off)
+            || self.any_in_script_or_chaos(scripted, |chaos| chaos.link != Mechanism::Off)
     }
 
     /// Returns whether a node may forward a write to a second coordinator while the first is merely slow.
-    pub(super) fn forwards_again(&self) -> bool {
+    pub(super) fn may_forward_twice(&self) -> bool {
         let overrides_legs = |step: &Step| step.action.operation().is_some_and(|operation| operation.legs.is_some());
-        self.timing.forwards_again(self.has_faults() || self.spec.script.iter().any(overrides_legs))
+        self.timing.may_forward_twice(self.has_faults() || self.spec.script.iter().any(overrides_legs))
     }
 }

@@ -34,7 +34,7 @@ impl AxisUnit {
     }
 
     /// Returns the numeric value of `label`, if it has this unit.
-    pub fn number(self, label: &str) -> Option<f64> {
+    pub fn parse_value(self, label: &str) -> Option<f64> {
         let number = match self {
             AxisUnit::None => label.parse().ok(),
             AxisUnit::Ms => parse_duration(label).ok().map(|span| span.as_ms()),
@@ -46,8 +46,8 @@ impl AxisUnit {
     }
 
     /// Returns the unit shared by all labels, or `None` if there is none, for example because one label is `off`.
-    pub fn of(labels: &[String]) -> Option<AxisUnit> {
-        let fits = |unit: &AxisUnit| !labels.is_empty() && labels.iter().all(|label| unit.number(label).is_some());
+    pub fn detect(labels: &[String]) -> Option<AxisUnit> {
+        let fits = |unit: &AxisUnit| !labels.is_empty() && labels.iter().all(|label| unit.parse_value(label).is_some());
         AxisUnit::ALL.into_iter().find(fits)
     }
 }
@@ -62,7 +62,7 @@ pub fn same_label(left: &str, right: &str) -> bool {
     left == right
         || equal(labels, str::parse::<u128>)
             .or_else(|| equal(labels, str::parse::<i128>))
-            .or_else(|| equal(labels, label_number))
+            .or_else(|| equal(labels, parse_label_number))
             .or_else(|| equal(labels, parse_duration))
             .or_else(|| equal(labels, parse_rate))
             .or_else(|| equal(labels, parse_size))
@@ -70,13 +70,13 @@ pub fn same_label(left: &str, right: &str) -> bool {
             .unwrap_or(false)
 }
 
-fn label_number(label: &str) -> Result<f64, ()> {
-    let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.number(label) };
+fn parse_label_number(label: &str) -> Result<f64, ()> {
+    let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.parse_value(label) };
     number.ok_or(())
 }
 
 /// Finds the label that matches `query` exactly, or else the first one that denotes an equal quantity.
-pub fn label_meant<'a>(query: &str, labels: &'a [String]) -> Option<&'a String> {
+pub fn find_label<'a>(query: &str, labels: &'a [String]) -> Option<&'a String> {
     labels.iter().find(|label| *label == query).or_else(|| labels.iter().find(|label| same_label(label, query)))
 }
 
@@ -85,12 +85,12 @@ mod tests {
     use super::*;
 
     fn numbers(labels: &[&str]) -> Option<(AxisUnit, Vec<f64>)> {
-        let unit = AxisUnit::of(&labels.iter().map(|label| label.to_string()).collect::<Vec<_>>())?;
-        Some((unit, labels.iter().filter_map(|label| unit.number(label)).collect()))
+        let unit = AxisUnit::detect(&labels.iter().map(|label| label.to_string()).collect::<Vec<_>>())?;
+        Some((unit, labels.iter().filter_map(|label| unit.parse_value(label)).collect()))
     }
 
     #[test]
-    fn labels_of_one_kind_are_numbers_in_one_unit() {
+    fn labels_convert_to_a_common_unit() {
         assert_eq!(numbers(&["500us", "2s"]), Some((AxisUnit::Ms, vec![0.5, 2_000.0])));
         assert_eq!(numbers(&["120/min", "1/ms"]), Some((AxisUnit::PerSecond, vec![2.0, 1_000.0])));
         assert_eq!(numbers(&["1KiB", "2kB"]), Some((AxisUnit::Bytes, vec![1_024.0, 2_000.0])));
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_are_the_same_if_their_quantities_are_equal() {
+    fn equal_quantities_are_the_same_label() {
         let same = "10ms=0.01s 1kB=1000B 60/min=1/s 4.1/s=246/min 0.50=0.5 2=2.0 7%=0.07 1MB/s=1000kB/s off=off";
         let different = "1ms=1 1s=1/s 1kB=1KiB 1kB=1kB/s 1/s=1.000001/s 1%=1 off=Off inf=infinity =0 \
                          9007199254740992=9007199254740993 200d=17280000000000001ns";
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn words_and_mixed_kinds_are_no_numbers() {
+    fn keywords_and_mixed_units_are_not_numeric() {
         for labels in [&["1s", "off"][..], &["1s", "1kB"], &["1", "quorum"], &["inf"], &[]] {
             assert_eq!(numbers(labels), None, "{labels:?}");
         }

@@ -5,7 +5,7 @@
 use serde_json::{Value as Json, json};
 
 use super::FIELD;
-use super::requests::PossibleRequests;
+use super::requests::RequestAdapter;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::input_error::InputError;
@@ -44,20 +44,20 @@ struct BaseGroup {
     name: String,
     spec: ClientGroup,
     /// The fields as written, with the store's defaults.
-    written: Json,
+    raw: Json,
     /// The fields that differ from their defaults, in canonical form, plus the `merge` of a scripted update.
     canonical: Json,
 }
 
 /// Returns the base scenario with normalized spelling and the store's defaults applied.
-fn normalized(base: &Node) -> Json {
+fn normalize_base(base: &Node) -> Json {
     let mut tree = base.clone();
-    spelling::respell(&mut tree, &shared_schema());
+    spelling::normalize_tree(&mut tree, &shared_schema());
     version::with_defaults(&tree).to_json()
 }
 
 /// Decodes the client groups of a normalized base scenario. Returns `None` if `clients` is invalid.
-fn base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
+fn decode_base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
     if base["clients"].is_null() {
         return Some(Vec::new());
     }
@@ -70,7 +70,7 @@ fn base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
         update.merge_policy.clone_from(&group.merge_policy);
         let mut canonical = group.encode();
         canonical["merge"] = update.encode()["merge"].take();
-        groups.push(BaseGroup { name: group.name.0.clone(), spec: group, written: raw.clone(), canonical });
+        groups.push(BaseGroup { name: group.name.0.clone(), spec: group, raw: raw.clone(), canonical });
     }
     Some(groups)
 }
@@ -78,7 +78,7 @@ fn base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
 /// Removes from `test` the settings that its clients can inherit from `base`, and records each client's group.
 /// `source_group` returns the group that a scripted client was derived from.
 pub(crate) fn extract(test: &mut Json, base: &Json, source_group: &dyn Fn(&str) -> Option<String>) {
-    let groups = base_groups(&normalized(&Node::from_json(base, &Origin::Nowhere))).unwrap_or_default();
+    let groups = decode_base_groups(&normalize_base(&Node::from_json(base, &Origin::Nowhere))).unwrap_or_default();
     let mut links = serde_json::Map::new();
 
     for step in test.get_mut("script").and_then(Json::as_array_mut).into_iter().flatten() {
@@ -108,7 +108,7 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
     let Some(object) = object.as_object_mut() else { return };
     for &field in fields {
         let value = object.get(field).cloned().unwrap_or_default();
-        if value == group.canonical[field] || (!value.is_null() && value == group.written[field]) {
+        if value == group.canonical[field] || (!value.is_null() && value == group.raw[field]) {
             object.shift_remove(field);
         } else {
             object.insert(field.into(), value);
@@ -119,11 +119,14 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
 /// Copies the current settings of their groups in `base` to the clients of `test`, except those that they override.
 /// Returns a notice for each kind of request that had to be replaced.
 pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
-    let Some(links) = test.get(FIELD).and_then(|marker| marker.given("groups")).cloned() else { return Ok(Vec::new()) };
-    let base = normalized(base);
-    let groups = base_groups(&base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
+    let Some(links) = test.get(FIELD).and_then(|marker| marker.get_non_null("groups")).cloned() else {
+        return Ok(Vec::new());
+    };
+    let base = normalize_base(base);
+    let groups =
+        decode_base_groups(&base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
     let specs: Vec<&ClientGroup> = groups.iter().map(|group| &group.spec).collect();
-    let mut requests = PossibleRequests::new(&base, &specs, test);
+    let mut requests = RequestAdapter::new(&base, &specs, test);
     let group_name = |client: Option<&Node>| links.get(client?.as_text()?)?.as_text();
 
     let scripted_fields = OPERATION_FIELDS.map(|(_, fields)| fields).concat();
@@ -137,7 +140,7 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
         for (kind, fields) in OPERATION_FIELDS {
             let Some(operation) = step.get_mut(kind) else { continue };
             if operation.as_text().is_some() {
-                *operation = operation.clone().under("key");
+                *operation = operation.clone().wrap_in("key");
             }
             add_missing_fields(operation, fields, &group.canonical);
         }
@@ -145,7 +148,7 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
     for test_group in items_mut(test, "clients") {
         let Some(name) = group_name(test_group.get("name")) else { continue };
         let Some(group) = find_group(&groups, name, GROUP_FIELDS)? else { continue };
-        add_missing_fields(test_group, GROUP_FIELDS, &group.written);
+        add_missing_fields(test_group, GROUP_FIELDS, &group.raw);
     }
     Ok(requests.replacements.iter().map(|replacement| format!("{FIELD}: {replacement}")).collect())
 }

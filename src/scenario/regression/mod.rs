@@ -13,21 +13,21 @@ use super::spec::{Digest, Spec};
 pub(crate) const FIELD: &str = "regression";
 
 /// The fields that describe the system under test. All others describe the base's own experiment.
-pub(super) const INHERITED: [&str; 6] = ["version", "store", "cluster", "network", "addresses", "untested"];
+pub(super) const INHERITED_FIELDS: [&str; 6] = ["version", "store", "cluster", "network", "addresses", "untested"];
 
 /// The `network` fields that a test with its own `within_region` does not inherit, since they would change its timing.
-pub(super) const DELAYS: [&str; 6] =
+pub(super) const DELAY_FIELDS: [&str; 6] =
     ["within_region", "within_rack", "between_regions", "round_trips", "client", "links"];
 
 /// Returns the part of `base` that is inherited by a test that must resolve to the scenario `target`.
-pub(crate) fn inherited(base: &Json, target: &Json) -> Json {
+pub(crate) fn inherited_fields(base: &Json, target: &Json) -> Json {
     let mut fields = base.as_object().cloned().unwrap_or_default();
-    fields.retain(|name, _| INHERITED.contains(&name.as_str()));
+    fields.retain(|name, _| INHERITED_FIELDS.contains(&name.as_str()));
 
     let delay = &target["network"]["within_region"];
     let has_own_delays = !delay.is_null() && *delay != base["network"]["within_region"];
     if has_own_delays && let Some(Json::Object(network)) = fields.get_mut("network") {
-        network.retain(|name, _| !DELAYS.contains(&name.as_str()));
+        network.retain(|name, _| !DELAY_FIELDS.contains(&name.as_str()));
     }
     fields.into()
 }
@@ -43,7 +43,7 @@ impl Spec {
     }
 
     /// Returns whether this is a regression test that needs a different ring to reproduce its failure.
-    pub(crate) fn needs_another_ring(&self) -> bool {
+    pub(crate) fn requires_different_ring(&self) -> bool {
         let required_ring = self.regression.as_ref().and_then(|test| test.ring);
         required_ring.is_some_and(|digest| digest != self.ring_digest())
     }

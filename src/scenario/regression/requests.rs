@@ -12,7 +12,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
 /// Rewrites scripted requests into ones that the clients of the base scenario can send.
-pub(super) struct PossibleRequests {
+pub(super) struct RequestAdapter {
     /// The kinds of writes that no group sends.
     unused_writes: Vec<&'static str>,
     names: NameTable,
@@ -22,10 +22,10 @@ pub(super) struct PossibleRequests {
     pub replacements: BTreeSet<String>,
 }
 
-impl PossibleRequests {
+impl RequestAdapter {
     /// Creates an adapter. `base` must include the store's defaults. If its cluster is invalid, no coordinator is
     /// replaced.
-    pub fn new(base: &Json, groups: &[&ClientGroup], test: &Node) -> PossibleRequests {
+    pub fn new(base: &Json, groups: &[&ClientGroup], test: &Node) -> RequestAdapter {
         let mut unused_writes = Vec::new();
         if !groups.iter().any(|group| group.updates()) {
             unused_writes.push("update");
@@ -39,7 +39,7 @@ impl PossibleRequests {
             _ => BTreeSet::new(),
         };
         let names = cluster.as_ref().map(NameTable::of).unwrap_or_default();
-        PossibleRequests { unused_writes, names, roles, replacements: BTreeSet::new() }
+        RequestAdapter { unused_writes, names, roles, replacements: BTreeSet::new() }
     }
 
     /// Rewrites the operation in `step` if a client of `group` would not send it.
@@ -50,7 +50,7 @@ impl PossibleRequests {
         let Json::Object(mut fields) = entry.node.to_json() else { return };
         let mut is_changed = false;
 
-        if self.unused_writes.contains(&entry.name.as_str()) && group.shares().put > 0.0 {
+        if self.unused_writes.contains(&entry.name.as_str()) && group.normalized_mix().put > 0.0 {
             self.replacements.insert(format!("each {} is sent as a put, since no client group has any", entry.name));
             entry.name = "put".into();
             let value = fields.get("add").cloned().unwrap_or_else(|| "v".into());

@@ -1,6 +1,6 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
-use super::Rules;
+use super::RuleChecker;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{self, pluralize};
@@ -8,27 +8,27 @@ use crate::network::Leg;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
 use crate::scenario::errors::suggestion;
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
 use crate::scenario::path_lookup;
 use crate::scenario::properties::{has_writes, weakest_quorum};
 use crate::scenario::spec::WorkersPer;
-use crate::scenario::spec::percentiles::{note_default_max, straight_piece_warning};
+use crate::scenario::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
 use crate::scenario::spec::*;
 use crate::scenario::visit::{DistAt, distributions, outermost};
 
-pub(super) fn check(rules: &mut Rules<'_>) {
-    nodes(rules);
-    ring(rules);
-    replication(rules);
-    hints(rules);
-    admission(rules);
-    mechanisms(rules);
-    network(rules);
-    delays(rules);
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
+    check_nodes(rules);
+    check_ring(rules);
+    check_replication(rules);
+    check_hints(rules);
+    check_admission(rules);
+    check_mechanisms(rules);
+    check_network(rules);
+    check_distributions(rules);
 }
 
-fn nodes(rules: &mut Rules<'_>) {
+fn check_nodes(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
     let (count, any_member) = match &spec.cluster.nodes {
@@ -57,7 +57,7 @@ fn nodes(rules: &mut Rules<'_>) {
     }
     if let Nodes::List(list) = &spec.cluster.nodes {
         for NodeEntry(node) in list {
-            rules.positive(format!("cluster.nodes.{}.count", node.name), node.count);
+            rules.require_positive(format!("cluster.nodes.{}.count", node.name), node.count);
         }
     }
     let mut names: Vec<&str> = name_table.node_names().collect();
@@ -95,19 +95,19 @@ fn nodes(rules: &mut Rules<'_>) {
     }
 }
 
-fn ring(rules: &mut Rules<'_>) {
+fn check_ring(rules: &mut RuleChecker<'_>) {
     let members = rules.name_table.holders() as u64;
     let ring = &rules.spec.cluster.ring;
     let path = format!("cluster.ring.{}", ring.form());
     let (per_node, partitions) = ring.counts();
     if let Some(per_node) = per_node {
-        rules.positive(format!("{path}.per_node"), per_node);
+        rules.require_positive(format!("{path}.per_node"), per_node);
     }
     let (path, partitions) = match ring {
-        Ring::Tokens(tokens) => return explicit_tokens(rules, tokens),
+        Ring::Tokens(tokens) => return check_explicit_tokens(rules, tokens),
         Ring::Owners(owners) => {
             for (index, owner) in owners.iter().enumerate() {
-                owner_is_member(rules, &format!("{path}.{index}"), owner);
+                check_owner(rules, &format!("{path}.{index}"), owner);
             }
             (path, Some(owners.len() as u64))
         }
@@ -120,8 +120,8 @@ fn ring(rules: &mut Rules<'_>) {
     }
 }
 
-fn owner_is_member(rules: &mut Rules<'_>, path: &str, name: &str) {
-    if let Some(node) = rules.node(path, name) {
+fn check_owner(rules: &mut RuleChecker<'_>, path: &str, name: &str) {
+    if let Some(node) = rules.resolve_node(path, name) {
         let node = &rules.name_table.nodes[node];
         if !node.member || node.capacity <= 0.0 {
             let reason = if node.member { "has capacity 0" } else { "is not a member" };
@@ -130,13 +130,13 @@ fn owner_is_member(rules: &mut Rules<'_>, path: &str, name: &str) {
     }
 }
 
-fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
+fn check_explicit_tokens(rules: &mut RuleChecker<'_>, tokens: &Map<Vec<Token>>) {
     let mut token_owners: Vec<(Position, &str)> = Vec::new();
     for (name, positions) in tokens.iter() {
         let path = format!("cluster.ring.tokens.{name}");
         // A spare owns its tokens only once it has joined.
         if !is_spare(rules, name) {
-            owner_is_member(rules, &path, name);
+            check_owner(rules, &path, name);
         }
         token_owners.extend(positions.iter().map(|token| (token.0, name)));
     }
@@ -155,7 +155,7 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
     }
 }
 
-fn is_spare(rules: &Rules<'_>, name: &str) -> bool {
+fn is_spare(rules: &RuleChecker<'_>, name: &str) -> bool {
     rules
         .name_table
         .node(name)
@@ -163,14 +163,14 @@ fn is_spare(rules: &Rules<'_>, name: &str) -> bool {
         .is_some_and(|node| !node.member && node.capacity > 0.0)
 }
 
-fn replication(rules: &mut Rules<'_>) {
+fn check_replication(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Replication { n, r, w, read_level, write_level, .. } = spec.cluster.replication;
     let is_regional = spec.cluster.replication.per_region.is_some();
     // Consistency levels and per-region replication are validated separately.
     let count_to_check = |count: u32, level: Option<Level>| if level.is_some() { 1 } else { count };
     if !is_regional || n > 0 {
-        quorum(rules, "cluster.replication", n, count_to_check(r, read_level), count_to_check(w, write_level));
+        check_quorum(rules, "cluster.replication", n, count_to_check(r, read_level), count_to_check(w, write_level));
     }
     let holders = rules.name_table.holders();
     if n as usize > holders && !is_regional {
@@ -178,15 +178,15 @@ fn replication(rules: &mut Rules<'_>) {
         let member_count = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {member_count}"));
     }
-    if Replicas::of(spec, rules.name_table)
-        .answers(QuorumOverride::default())
+    if ReplicationFactors::new(spec, rules.name_table)
+        .required_responses(QuorumOverride::default())
         .iter()
         .any(|responses| responses.level.is_some())
     {
         return;
     }
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {
-        rules.partial_quorum(
+        rules.warn_partial_quorum(
             "cluster.replication",
             format!(
                 "partial quorum (r {r} + w {w} ≤ n {n}): reads may be stale, so `regular` and `linearizable` are not asserted"
@@ -194,7 +194,7 @@ fn replication(rules: &mut Rules<'_>) {
         );
     }
     if w > 0 && w <= n / 2 {
-        rules.partial_quorum(
+        rules.warn_partial_quorum(
             "cluster.replication.w",
             format!("{w} is not a majority of n {n}: two writes may have no replica in common"),
         );
@@ -202,7 +202,7 @@ fn replication(rules: &mut Rules<'_>) {
 }
 
 /// Warns if the file configures or needs hints, but no node can ever store one.
-fn hints(rules: &mut Rules<'_>) {
+fn check_hints(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let cluster = &rules.spec.cluster;
     let hints_configured = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
@@ -214,7 +214,7 @@ fn hints(rules: &mut Rules<'_>) {
         return;
     }
     if !has_stand_ins && hints_configured {
-        rules.idle_field(
+        rules.warn_unused_field(
             "cluster.hints",
             "has no effect: a strict quorum has no stand-ins, so no hints are stored; the value \
              {\"holder\":\"coordinator\"} lets coordinators store them",
@@ -234,32 +234,32 @@ fn hints(rules: &mut Rules<'_>) {
 }
 
 /// Checks that `r` and `w` lie between 1 and `n`.
-pub(super) fn quorum(rules: &mut Rules<'_>, path: &str, n: u32, r: u32, w: u32) {
-    rules.positive(format!("{path}.n"), n);
+pub(super) fn check_quorum(rules: &mut RuleChecker<'_>, path: &str, n: u32, r: u32, w: u32) {
+    rules.require_positive(format!("{path}.n"), n);
     for (field, value) in [("r", r), ("w", w)] {
-        rules.positive(format!("{path}.{field}"), value);
+        rules.require_positive(format!("{path}.{field}"), value);
         if n > 0 && value > n {
             rules.fail(format!("{path}.{field}"), format!("{value} exceeds {path}.n {n}"));
         }
     }
 }
 
-fn admission(rules: &mut Rules<'_>) {
-    let admission = rules.spec.cluster.coordination.admission.config();
+fn check_admission(rules: &mut RuleChecker<'_>) {
+    let admission = rules.spec.cluster.coordination.admission.to_config();
     match admission.limit {
-        Some(limit) => rules.positive("cluster.coordination.admission.limit", limit),
-        None if admission.queue.is_some() => rules.idle_field(
+        Some(limit) => rules.require_positive("cluster.coordination.admission.limit", limit),
+        None if admission.queue.is_some() => rules.warn_unused_field(
             "cluster.coordination.admission.queue",
             "has no effect without a `limit`, since no request waits",
         ),
         None => {}
     }
     if let Some(timeout) = admission.timeout {
-        rules.nonzero("cluster.coordination.admission.timeout", timeout);
+        rules.require_nonzero("cluster.coordination.admission.timeout", timeout);
     }
 }
 
-fn mechanisms(rules: &mut Rules<'_>) {
+fn check_mechanisms(rules: &mut RuleChecker<'_>) {
     let cluster = &rules.spec.cluster;
     for (path, count) in [
         ("cluster.membership.fan_out", Some(cluster.membership.fan_out)),
@@ -269,7 +269,7 @@ fn mechanisms(rules: &mut Rules<'_>) {
         ("cluster.storage.cache.count", cluster.storage.cache.as_on().map(|cache| cache.count)),
     ] {
         if let Some(count) = count {
-            rules.positive(path, count);
+            rules.require_positive(path, count);
         }
     }
     if cluster.storage.write_workers.is_some() && cluster.storage.workers_per != WorkersPer::Stage {
@@ -279,30 +279,35 @@ fn mechanisms(rules: &mut Rules<'_>) {
         );
     }
     let expires_for_cpu = cluster.storage.queue.limit.is_none() && cluster.cpu != Span::ZERO;
-    if cluster.storage.queue.can_shed() && cluster.storage.workers_by_side() == [None; 2] && !expires_for_cpu {
-        rules.idle_field("cluster.storage.queue", "has no effect with unlimited `workers`, since no request waits");
+    if cluster.storage.queue.can_shed() && cluster.storage.read_write_workers() == [None; 2] && !expires_for_cpu {
+        rules.warn_unused_field(
+            "cluster.storage.queue",
+            "has no effect with unlimited `workers`, since no request waits",
+        );
     }
     match &cluster.storage.background {
-        Background::Slices { count } => rules.positive("cluster.storage.background.slices.count", *count),
+        Background::Slices { count } => rules.require_positive("cluster.storage.background.slices.count", *count),
         Background::Admission { slices, over, .. } => {
-            rules.positive("cluster.storage.background.admission.slices", *slices);
-            rules.nonzero("cluster.storage.background.admission.over", *over);
+            rules.require_positive("cluster.storage.background.admission.slices", *slices);
+            rules.require_nonzero("cluster.storage.background.admission.over", *over);
         }
         Background::Unlimited => {}
     }
     match &cluster.versioning {
         Versioning::VectorClock(clock) => {
             let max_entries = clock.max_entries.0.unwrap_or(u32::MAX);
-            rules.positive("cluster.versioning.vector_clock.max_entries", max_entries);
+            rules.require_positive("cluster.versioning.vector_clock.max_entries", max_entries);
         }
-        Versioning::LastWriteWins(clock) => rules.nonzero("cluster.versioning.last_write_wins.tick", clock.tick),
+        Versioning::LastWriteWins(clock) => {
+            rules.require_nonzero("cluster.versioning.last_write_wins.tick", clock.tick)
+        }
         Versioning::Dotted(_) | Versioning::NewestSibling => {}
     }
-    detector(rules);
-    periods_and_limits(rules);
+    check_detector(rules);
+    check_periods_and_limits(rules);
 }
 
-fn periods_and_limits(rules: &mut Rules<'_>) {
+fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     let cluster = &rules.spec.cluster;
     let restart_period = cluster
         .hints
@@ -327,27 +332,27 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
     ];
     for (path, period) in periods {
         if let Some(period) = period {
-            rules.nonzero(path, period);
+            rules.require_nonzero(path, period);
         }
     }
     if let Some(ticks) = cluster.membership.handoff_ticks.as_on() {
-        rules.positive("cluster.membership.handoff_ticks.partitions", ticks.partitions);
+        rules.require_positive("cluster.membership.handoff_ticks.partitions", ticks.partitions);
     }
     if let Some(max_siblings) = cluster.coordination.max_siblings.0 {
-        rules.positive("cluster.coordination.max_siblings", max_siblings);
+        rules.require_positive("cluster.coordination.max_siblings", max_siblings);
     }
     let network = &rules.spec.network;
     if network.reconnect_every.0.is_some()
         && network.connections.as_on().is_none()
         && rules.spec.expanded_store.is_none()
     {
-        rules.idle_field("network.reconnect_every", "has no effect without `connections`");
+        rules.warn_unused_field("network.reconnect_every", "has no effect without `connections`");
     }
     if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", "too deep (allowed at most 24)");
     }
     for (index, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
-        rules.node(&format!("cluster.membership.seeds.{index}"), seed);
+        rules.resolve_node(&format!("cluster.membership.seeds.{index}"), seed);
     }
     let zero = DistSpec::Constant(Span::ZERO);
     let has_activity = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
@@ -356,58 +361,59 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
     }
 }
 
-fn detector(rules: &mut Rules<'_>) {
+fn check_detector(rules: &mut RuleChecker<'_>) {
     let cluster = &rules.spec.cluster;
     match &cluster.detector {
         Detector::Local { failures, retry_every } | Detector::Gossiped { failures, retry_every } => {
             let form = if matches!(cluster.detector, Detector::Local { .. }) { "local" } else { "gossiped" };
-            rules.positive(format!("cluster.detector.{form}.failures"), *failures);
-            rules.nonzero(format!("cluster.detector.{form}.retry_every"), *retry_every);
+            rules.require_positive(format!("cluster.detector.{form}.failures"), *failures);
+            rules.require_nonzero(format!("cluster.detector.{form}.retry_every"), *retry_every);
         }
         Detector::Phi { window, heartbeat_every, .. } => {
-            rules.positive("cluster.detector.phi.window", *window);
-            rules.nonzero("cluster.detector.phi.heartbeat_every", *heartbeat_every);
+            rules.require_positive("cluster.detector.phi.window", *window);
+            rules.require_nonzero("cluster.detector.phi.heartbeat_every", *heartbeat_every);
         }
         Detector::Ping { every, timeout, failures, announce_every } => {
             if let Some(period) = announce_every {
-                rules.nonzero("cluster.detector.ping.announce_every", *period);
+                rules.require_nonzero("cluster.detector.ping.announce_every", *period);
             }
-            rules.nonzero("cluster.detector.ping.every", *every);
-            rules.nonzero("cluster.detector.ping.timeout", *timeout);
-            rules.positive("cluster.detector.ping.failures", *failures);
+            rules.require_nonzero("cluster.detector.ping.every", *every);
+            rules.require_nonzero("cluster.detector.ping.timeout", *timeout);
+            rules.require_positive("cluster.detector.ping.failures", *failures);
         }
         Detector::Perfect | Detector::Policy { .. } => {}
     }
 }
 
 /// Checks that the weights have a finite sum, which sampling requires.
-pub(super) fn finite(rules: &mut Rules<'_>, path: &str, weights: impl Iterator<Item = f64>) {
+pub(super) fn check_finite_weights(rules: &mut RuleChecker<'_>, path: &str, weights: impl Iterator<Item = f64>) {
     if weights.sum::<f64>().is_infinite() {
         rules.fail(path, "the sum of the weights is too large (allowed below 1.8e308)");
     }
 }
 
-fn network(rules: &mut Rules<'_>) {
+fn check_network(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
     for (index, link) in spec.network.links.iter().enumerate() {
         let path = format!("network.links.{index}");
         for (end_index, end) in link.between.iter().flatten().enumerate() {
-            rules.selector(&format!("{path}.between.{end_index}"), end, true);
+            rules.check_selector(&format!("{path}.between.{end_index}"), end, true);
         }
         if let Some(end) = &link.from {
-            rules.selector(&format!("{path}.from"), end, true);
+            rules.check_selector(&format!("{path}.from"), end, true);
         }
         if let Some(end) = &link.to {
-            rules.selector(&format!("{path}.to"), end, true);
+            rules.check_selector(&format!("{path}.to"), end, true);
         }
     }
     let has_region_delays = spec.network.between_regions.is_some() || spec.network.round_trips.is_some();
-    if let Some((from, to)) = disconnected_regions(spec, name_table)
+    if let Some((from, to)) = find_disconnected_regions(spec, name_table)
         && !has_region_delays
     {
-        let links_single_nodes =
-            |link: &Link| link.delay.is_some() && ends(link).any(|end| whole_regions(name_table, end).is_none());
+        let links_single_nodes = |link: &Link| {
+            link.delay.is_some() && link_endpoints(link).any(|end| selected_regions(name_table, end).is_none())
+        };
         let (from, to) = (&name_table.regions[from], &name_table.regions[to]);
         let missing = format!("there is no delay from region {from:?} to region {to:?}");
         match spec.network.links.iter().position(links_single_nodes) {
@@ -422,12 +428,12 @@ fn network(rules: &mut Rules<'_>) {
     }
 }
 
-fn ends(link: &Link) -> impl Iterator<Item = &Selector> {
+fn link_endpoints(link: &Link) -> impl Iterator<Item = &Selector> {
     link.between.iter().flatten().chain(&link.from).chain(&link.to)
 }
 
 /// Returns the region indices of a selector, or `None` if it selects anything other than whole regions.
-fn whole_regions(name_table: &NameTable, selector: &Selector) -> Option<Vec<usize>> {
+fn selected_regions(name_table: &NameTable, selector: &Selector) -> Option<Vec<usize>> {
     selector.0.iter().map(|term| region_index(name_table, term)).collect()
 }
 
@@ -439,10 +445,10 @@ fn region_index(name_table: &NameTable, term: &Select) -> Option<usize> {
 }
 
 /// Returns a pair of regions with no route from the first to the second, if there is one.
-fn disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, usize)> {
+fn find_disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, usize)> {
     let mut edges = Vec::new();
     for link in spec.network.links.iter().filter(|link| link.delay.is_some()) {
-        let ends: Option<Vec<_>> = ends(link).map(|end| whole_regions(name_table, end)).collect();
+        let ends: Option<Vec<_>> = link_endpoints(link).map(|end| selected_regions(name_table, end)).collect();
         let Some([first, second]) = ends.as_deref() else { continue };
         for (&from, &to) in first.iter().flat_map(|from| second.iter().map(move |to| (from, to))) {
             edges.push((from, to));
@@ -454,12 +460,12 @@ fn disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, u
     // All regions are connected if each is reachable from the first, and the first is reachable from each.
     let regions = name_table.regions.len();
     let reversed = edges.iter().map(|&(from, to)| (to, from));
-    let unreachable = unreachable_region(regions, edges.iter().copied()).map(|to| (0, to));
-    unreachable.or_else(|| unreachable_region(regions, reversed).map(|from| (from, 0)))
+    let unreachable = find_unreachable_region(regions, edges.iter().copied()).map(|to| (0, to));
+    unreachable.or_else(|| find_unreachable_region(regions, reversed).map(|from| (from, 0)))
 }
 
 /// Returns a region that is not reachable from the first region along `edges`.
-fn unreachable_region(regions: usize, edges: impl Iterator<Item = (usize, usize)> + Clone) -> Option<usize> {
+fn find_unreachable_region(regions: usize, edges: impl Iterator<Item = (usize, usize)> + Clone) -> Option<usize> {
     let mut reached: Vec<bool> = (0..regions).map(|region| region == 0).collect();
     for _ in 0..regions {
         for (from, to) in edges.clone() {
@@ -470,28 +476,28 @@ fn unreachable_region(regions: usize, edges: impl Iterator<Item = (usize, usize)
 }
 
 /// Checks distributions for misplaced delay-only forms, mixtures without weight, and infinite means.
-fn delays(rules: &mut Rules<'_>) {
-    for (path, dist, is_delay) in outermost(rules.spec, &rules.steps) {
+fn check_distributions(rules: &mut RuleChecker<'_>) {
+    for (path, dist, is_delay) in outermost(rules.spec, &rules.step_paths) {
         if let DistAt::Duration(dist) = dist {
-            legs(rules, &path, dist, is_delay, is_delay);
+            check_leg_forms(rules, &path, dist, is_delay, is_delay);
         } else if let DistAt::Size(dist) = dist {
-            legs(rules, &path, dist, false, false);
+            check_leg_forms(rules, &path, dist, false, false);
         }
     }
-    for (path, dist) in distributions(rules.spec, &rules.steps) {
+    for (path, dist) in distributions(rules.spec, &rules.step_paths) {
         match dist {
-            DistAt::Duration(dist) => shape(rules, &path, dist),
-            DistAt::Size(dist) => shape(rules, &path, dist),
+            DistAt::Duration(dist) => check_distribution(rules, &path, dist),
+            DistAt::Size(dist) => check_distribution(rules, &path, dist),
         }
     }
 }
 
-fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
+fn check_distribution<T: Quantity>(rules: &mut RuleChecker<'_>, path: &str, dist: &DistSpec<T>) {
     match dist {
         DistSpec::Mixture(parts) if parts.iter().all(|part| part.weight == 0.0) => {
             rules.fail(path, "all weights are 0");
         }
-        DistSpec::Mixture(parts) => finite(rules, path, parts.iter().map(|part| part.weight)),
+        DistSpec::Mixture(parts) => check_finite_weights(rules, path, parts.iter().map(|part| part.weight)),
         DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
             rules.notice(
                 path,
@@ -501,8 +507,8 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
         DistSpec::Quantiles(quantiles) => {
             let as_percentiles = format!("{}percentiles", path.trim_end_matches(dist.form()));
             if let Some(node) = path_lookup::get(rules.tree, &as_percentiles) {
-                note_default_max::<T>(&as_percentiles, node, rules.cx);
-            } else if let Some(warning) = quantiles.points.as_deref().and_then(straight_piece_warning) {
+                warn_default_max::<T>(&as_percentiles, node, rules.cx);
+            } else if let Some(warning) = quantiles.points.as_deref().and_then(sparse_quantiles_warning) {
                 rules.notice(path, warning);
             }
         }
@@ -513,7 +519,13 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
     }
 }
 
-fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_delay: bool, is_outermost: bool) {
+fn check_leg_forms<T: Quantity>(
+    rules: &mut RuleChecker<'_>,
+    path: &str,
+    dist: &DistSpec<T>,
+    is_delay: bool,
+    is_outermost: bool,
+) {
     match dist {
         DistSpec::Published(_) if !is_delay => {
             rules.fail(format!("{path}.published"), "applies only to network delays")
@@ -528,7 +540,7 @@ fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_d
                     let hint = suggestion(leg, Leg::ALL.iter().map(|leg| leg.name()).chain(["other"]));
                     rules.fail(format!("{path}.by_leg.{leg}"), format!("unknown leg{hint}"));
                 }
-                legs(rules, &format!("{path}.by_leg.{leg}"), dist, is_delay, false);
+                check_leg_forms(rules, &format!("{path}.by_leg.{leg}"), dist, is_delay, false);
             }
             let missing: Vec<&str> =
                 Leg::ALL.iter().map(|leg| leg.name()).filter(|leg| by_leg.get(leg).is_none()).collect();
@@ -541,11 +553,15 @@ fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_d
         }
         DistSpec::Mixture(parts) => {
             for (index, part) in parts.iter().enumerate() {
-                legs(rules, &format!("{path}.mixture.{index}.of"), &part.of, is_delay, false);
+                check_leg_forms(rules, &format!("{path}.mixture.{index}.of"), &part.of, is_delay, false);
             }
         }
-        DistSpec::Shifted(shifted) => legs(rules, &format!("{path}.shifted.of"), &shifted.of, is_delay, is_outermost),
-        DistSpec::Scaled(scaled) => legs(rules, &format!("{path}.scaled.of"), &scaled.of, is_delay, is_outermost),
+        DistSpec::Shifted(shifted) => {
+            check_leg_forms(rules, &format!("{path}.shifted.of"), &shifted.of, is_delay, is_outermost)
+        }
+        DistSpec::Scaled(scaled) => {
+            check_leg_forms(rules, &format!("{path}.scaled.of"), &scaled.of, is_delay, is_outermost)
+        }
         _ => {}
     }
 }

@@ -1,13 +1,13 @@
 //! Validates the `failures` section.
 
-use super::Rules;
+use super::RuleChecker;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{FailureDomain, Fraction};
 
 /// The maximum number of entries in each of `rack`, `region` and `burst`.
-const ENTRIES_MAX: usize = 4;
+const MAX_ENTRIES: usize = 4;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Some(failures) = &spec.failures else { return };
     let entries = failures.entries();
@@ -19,23 +19,23 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
     for entry in &entries {
         let path = format!("failures.{}", entry.name);
-        rate(rules, &path, entry.mtbf, entry.afr);
+        check_rate(rules, &path, entry.mtbf, entry.afr);
         if entry.failure_domain == FailureDomain::Burst(0.0) {
             rules.fail(format!("{path}.share"), "must be above 0");
         }
-        if entry.name.ends_with(&format!(".{ENTRIES_MAX}")) {
-            rules.fail(path, format!("too many entries (allowed at most {ENTRIES_MAX})"));
+        if entry.name.ends_with(&format!(".{MAX_ENTRIES}")) {
+            rules.fail(path, format!("too many entries (allowed at most {MAX_ENTRIES})"));
         }
     }
-    if failures.replaces() && spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some()) {
+    if failures.replaces_nodes() && spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some()) {
         let reason = "random joins would take the nodes that replace failed ones; turn them off, or set \
                       `failures.disk.repair` to \"anti_entropy\"";
         rules.fail("chaos.join", reason);
     }
 }
 
-fn rate(rules: &mut Rules<'_>, path: &str, mtbf: Option<Span>, afr: Option<Fraction>) {
-    rules.nonzero(format!("{path}.mtbf"), mtbf.unwrap_or(Span::MAX));
+fn check_rate(rules: &mut RuleChecker<'_>, path: &str, mtbf: Option<Span>, afr: Option<Fraction>) {
+    rules.require_nonzero(format!("{path}.mtbf"), mtbf.unwrap_or(Span::MAX));
     // Squared weights must stay within floating-point range.
     if let Some(Fraction(afr)) = afr.filter(|afr| afr.0 < 1e-9) {
         rules.fail(format!("{path}.afr"), format!("too small (got {afr}, allowed at least 1e-9)"));

@@ -1,21 +1,21 @@
 //! Validates per-region replication, consistency levels, and the related read and driver settings.
 
-use super::{Rules, WRITE_COORDINATOR};
+use super::{RuleChecker, WRITE_COORDINATOR};
 use crate::cluster::notice::NoticeKind;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
-use crate::scenario::effects::own_quorums;
+use crate::scenario::effects::quorum_overrides;
 use crate::scenario::errors::suggestion;
 use crate::scenario::json::Origin;
-use crate::scenario::levels::{Demands, QuorumOverride, Replicas, max_answers};
+use crate::scenario::levels::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
 use crate::scenario::paths;
 use crate::scenario::spec::*;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let replication = &spec.cluster.replication;
-    if replication.per_region.is_some() && !per_region(rules) {
+    if replication.per_region.is_some() && !check_per_region(rules) {
         return;
     }
     let overrides = QuorumOverride {
@@ -23,34 +23,34 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         w: (None, replication.write_level),
         ..QuorumOverride::default()
     };
-    levels(rules, "cluster.replication", overrides);
-    overridden_in_vain(rules);
+    check_levels(rules, "cluster.replication", overrides);
+    warn_unused_quorum_override(rules);
     for group in &spec.clients {
-        levels(rules, &format!("clients.{}", group.name), QuorumOverride::of_group(group));
-        listed(rules, group);
-        driver(rules, group);
+        check_levels(rules, &format!("clients.{}", group.name), QuorumOverride::from_group(group));
+        check_level_choice(rules, group);
+        check_driver(rules, group);
     }
     for (index, step) in spec.script.iter().enumerate() {
         if let Some(operation) = step.action.operation() {
-            levels(
+            check_levels(
                 rules,
-                &format!("{}.{}", rules.steps[index], step.action.name()),
-                QuorumOverride::of_operation(&operation),
+                &format!("{}.{}", rules.step_paths[index], step.action.name()),
+                QuorumOverride::from_operation(&operation),
             );
         } else if let Action::Replicate(change) = &step.action {
-            replicate(rules, &format!("{}.replicate.n", rules.steps[index]), change);
+            check_replicate_step(rules, &format!("{}.replicate.n", rules.step_paths[index]), change);
         }
     }
     if rules.cx.is_empty() {
-        demands(rules);
+        check_quorum_requirements(rules);
     }
-    reads(rules);
+    check_reads(rules);
     if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: TombstoneTtlStart::AllHaveIt }) {
-        rules.idle_field("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
+        rules.warn_unused_field("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
     }
 }
 
-fn known_regions(rules: &mut Rules<'_>, path: &str, per_region: &PerRegion) {
+fn check_region_names(rules: &mut RuleChecker<'_>, path: &str, per_region: &PerRegion) {
     let PerRegion::Named(named) = per_region else { return };
     let name_table = rules.name_table;
     for name in named.names().filter(|name| name_table.regions.iter().all(|region| region != name)) {
@@ -61,14 +61,14 @@ fn known_regions(rules: &mut Rules<'_>, path: &str, per_region: &PerRegion) {
 
 /// Checks that a new replication factor has the same form as the old one, and is large enough for the quorums of
 /// operations.
-fn replicate(rules: &mut Rules<'_>, path: &str, change: &Replicate) {
+fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replicate) {
     let spec = rules.spec;
     let name_table = rules.name_table;
-    let (n, per_region) = change.copies(&name_table.regions);
+    let (n, per_region) = change.replica_counts(&name_table.regions);
     if let Some(copies) = &change.per_region {
-        known_regions(rules, &format!("{path}.per_region"), copies);
+        check_region_names(rules, &format!("{path}.per_region"), copies);
     }
-    let has_members = |(region, copies): (&String, &u32)| *copies > 0 && name_table.holders_in(region) > 0;
+    let has_members = |(region, copies): (&String, &u32)| *copies > 0 && name_table.data_nodes_in(region) > 0;
     let nodes = name_table.nodes.iter().filter(|node| node.capacity > 0.0).count();
     if !(1..=u8::MAX.into()).contains(&n) {
         rules.fail(path, format!("{n} copies in all (allowed 1 to 255)"));
@@ -84,11 +84,11 @@ fn replicate(rules: &mut Rules<'_>, path: &str, change: &Replicate) {
     } else if change.per_region.is_none() && n as usize > nodes {
         rules.fail(path, format!("{n} exceeds the {} that can hold data", pluralize(nodes, "node")));
     } else {
-        let requirements = Demands::from_spec(spec, name_table);
+        let requirements = QuorumRequirements::from_spec(spec, name_table);
         let counts = requirements
-            .all()
-            .filter(|requirement| requirement.answers.level.is_none())
-            .map(|requirement| requirement.answers.count);
+            .iter()
+            .filter(|requirement| requirement.responses.level.is_none())
+            .map(|requirement| requirement.responses.count);
         if let Some(count) = counts.max().filter(|count| *count > n) {
             rules.notice(
                 path,
@@ -101,17 +101,17 @@ fn replicate(rules: &mut Rules<'_>, path: &str, change: &Replicate) {
 }
 
 /// Checks the per-region replication factors. Returns whether consistency levels can be computed from them.
-fn per_region(rules: &mut Rules<'_>) -> bool {
+fn check_per_region(rules: &mut RuleChecker<'_>) -> bool {
     const PATH: &str = "cluster.replication.n.per_region";
     let replication = &rules.spec.cluster.replication;
     let name_table = rules.name_table;
     let errors_before = rules.cx.problems().len();
     if let Some(copies) = &replication.per_region {
-        known_regions(rules, PATH, copies);
+        check_region_names(rules, PATH, copies);
     }
     let mut placed = 0;
-    for (region, copies) in name_table.regions.iter().zip(Replicas::of(rules.spec, name_table).per_region) {
-        let holders = name_table.holders_in(region) as u64;
+    for (region, copies) in name_table.regions.iter().zip(ReplicationFactors::new(rules.spec, name_table).per_region) {
+        let holders = name_table.data_nodes_in(region) as u64;
         placed += holders.min(copies.into());
         if holders > 0
             && matches!(&replication.per_region, Some(PerRegion::Named(named)) if named.get(region).is_none())
@@ -135,15 +135,15 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
 }
 
 /// Checks the consistency levels that the cluster, a group or a step sets.
-fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
-    let replicas = Replicas::of(rules.spec, rules.name_table);
+fn check_levels(rules: &mut RuleChecker<'_>, path: &str, overrides: QuorumOverride) {
+    let replicas = ReplicationFactors::new(rules.spec, rules.name_table);
     if overrides.n.is_some() && !replicas.per_region.is_empty() {
         rules.fail(format!("{path}.n"), "cannot be used with `cluster.replication.n.per_region`");
     }
     for (field, level) in [("r", overrides.r.1), ("w", overrides.w.1)] {
         let path = format!("{path}.{field}");
         for requirement in level.iter().flat_map(Level::requirements) {
-            let available = max_answers(requirement, replicas.copies(overrides.n));
+            let available = max_responses(requirement, replicas.replica_counts(overrides.n));
             let is_sole_requirement = level == Some(Level::single(Count::Number(1), Scope::HintsToo));
             let lacks_regional_factors = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
             match (requirement.of, requirement.count) {
@@ -154,7 +154,7 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
                 (Scope::EachRegion, _) if lacks_regional_factors => {
                     rules.fail(&path, "a need of each region requires `cluster.replication.n` {\"per_region\": …}");
                 }
-                (_, Count::Number(0)) => rules.positive(&path, 0u32),
+                (_, Count::Number(0)) => rules.require_positive(&path, 0u32),
                 (_, Count::Number(count)) if u32::from(count) > available => {
                     rules.fail(
                         &path,
@@ -168,25 +168,25 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
 }
 
 /// Checks the lists of levels from which a policy chooses.
-fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
+fn check_level_choice(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let Some(choice) = &group.levels else { return };
     let path = format!("clients.{}.levels", group.name);
-    let overrides = QuorumOverride::of_group(group);
+    let overrides = QuorumOverride::from_group(group);
     let n = group.n.unwrap_or(rules.spec.cluster.replication.n);
     for (field, list, fixed) in [("r", &choice.r, overrides.r), ("w", &choice.w, overrides.w)] {
         if list.is_some() && fixed != (None, None) {
-            rules.idle_field(
+            rules.warn_unused_field(
                 &format!("clients.{}.{field}", group.name),
                 format!("has no effect beside `levels.{field}`"),
             );
         }
-        for &ListedLevel(count, level) in list.iter().flatten() {
+        for &CandidateLevel(count, level) in list.iter().flatten() {
             let base = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
             match count {
                 Some(count) if count > n => rules.fail(format!("{path}.{field}"), format!("{count} exceeds n {n}")),
-                Some(count) => rules.positive(format!("{path}.{field}"), count),
-                None if field == "r" => levels(rules, &path, QuorumOverride { r: (None, level), ..base }),
-                None => levels(rules, &path, QuorumOverride { w: (None, level), ..base }),
+                Some(count) => rules.require_positive(format!("{path}.{field}"), count),
+                None if field == "r" => check_levels(rules, &path, QuorumOverride { r: (None, level), ..base }),
+                None => check_levels(rules, &path, QuorumOverride { w: (None, level), ..base }),
             }
         }
     }
@@ -196,9 +196,9 @@ fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
 }
 
 /// Checks the constraints that involve the quorums of all operations together.
-fn demands(rules: &mut Rules<'_>) {
+fn check_quorum_requirements(rules: &mut RuleChecker<'_>) {
     let cluster = &rules.spec.cluster;
-    let requirements = Demands::from_spec(rules.spec, rules.name_table);
+    let requirements = QuorumRequirements::from_spec(rules.spec, rules.name_table);
     let holder = cluster.hints.as_on().map(|hints| hints.holder);
     if holder == Some(HintHolder::Coordinator) && requirements.writes.iter().any(|write| write.quorum == Quorum::Sloppy)
     {
@@ -207,7 +207,7 @@ fn demands(rules: &mut Rules<'_>) {
             "coordinators keep hints only under a strict quorum: set `quorum` to \"strict\"",
         );
     }
-    if requirements.writes.iter().any(|write| write.has(Scope::Local))
+    if requirements.writes.iter().any(|write| write.has_scope(Scope::Local))
         && cluster.coordination.write_coordinator != WriteCoordinator::Contacted
     {
         let message =
@@ -219,34 +219,34 @@ fn demands(rules: &mut Rules<'_>) {
         let text = format!("{WRITE_COORDINATOR} is \"contacted\" where writes have a local level");
         rules.cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }
-    if requirements.all().any(|requirement| requirement.answers.level.is_some())
-        && !requirements.meet(&requirements.reads, &requirements.writes)
+    if requirements.iter().any(|requirement| requirement.responses.level.is_some())
+        && !requirements.intersect(&requirements.reads, &requirements.writes)
     {
-        let is_local = requirements.all().any(|requirement| requirement.has(Scope::Local));
+        let is_local = requirements.iter().any(|requirement| requirement.has_scope(Scope::Local));
         let reason = if is_local { " (local levels meet only within one region)" } else { "" };
         let message = format!(
             "a read and a write may have no replica in common{reason}: reads may be stale, so `regular` and \
              `linearizable` are not asserted"
         );
-        rules.partial_quorum("cluster.replication", message);
+        rules.warn_partial_quorum("cluster.replication", message);
     }
 }
 
-fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
+fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let path = format!("clients.{}", group.name);
     let cluster = &rules.spec.cluster;
     if let FailuresKnown::ByEffects(driver) = &group.failures_known {
-        rules.nonzero(format!("{path}.failures_known.by_effects.reconnect"), driver.reconnect);
+        rules.require_nonzero(format!("{path}.failures_known.by_effects.reconnect"), driver.reconnect);
     }
-    hedge(rules, &format!("{path}.hedge"), group.hedge);
+    check_hedge(rules, &format!("{path}.hedge"), group.hedge);
     if let Some(Backoff { base, cap, .. }) = group.retry_rule.backoff {
-        rules.nonzero(format!("{path}.retries.backoff.base"), base);
+        rules.require_nonzero(format!("{path}.retries.backoff.base"), base);
         if cap < base {
             rules.fail(format!("{path}.retries.backoff.cap"), format!("{cap} is less than `base` {base}"));
         }
     }
     if let Some(budget) = group.retry_rule.budget {
-        rules.positive(format!("{path}.retries.budget.burst"), budget.burst);
+        rules.require_positive(format!("{path}.retries.budget.burst"), budget.burst);
     }
     let Routing::ClientDriven(polling) = &group.routing else { return };
     let coordinates_writes = cluster.versioning.keeps_one_version();
@@ -256,34 +256,34 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
         rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
     }
-    let replicas = Replicas::of(rules.spec, rules.name_table);
+    let replicas = ReplicationFactors::new(rules.spec, rules.name_table);
     let mut responses =
-        QuorumOverride::all_of_group(group).into_iter().flat_map(|overrides| replicas.answers(overrides));
+        QuorumOverride::all_from_group(group).into_iter().flat_map(|overrides| replicas.required_responses(overrides));
     let is_local = responses.any(|required| required.level.is_some_and(|level| level.has_scope(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
     }
 }
 
-fn reads(rules: &mut Rules<'_>) {
+fn check_reads(rules: &mut RuleChecker<'_>) {
     let reads = rules.spec.cluster.reads;
     if let ReadOrder::Latency { every, reset, tick, .. } = reads.order {
         for (field, span) in [("every", every), ("reset", reset), ("tick", tick)] {
-            rules.nonzero(format!("cluster.reads.order.latency.{field}"), span);
+            rules.require_nonzero(format!("cluster.reads.order.latency.{field}"), span);
         }
     }
-    hedge(rules, "cluster.reads.hedge", reads.hedge);
-    early_fault(rules);
+    check_hedge(rules, "cluster.reads.hedge", reads.hedge);
+    warn_fault_before_hedge_warmup(rules);
     match reads.ask {
-        Fanout::AtLeast(count) => rules.positive("cluster.reads.ask", count),
+        Fanout::AtLeast(count) => rules.require_positive("cluster.reads.ask", count),
         Fanout::All if reads.hedge != Hedge::Never => {
-            rules.idle_field(
+            rules.warn_unused_field(
                 "cluster.reads.hedge",
                 "has no effect while reads ask all replicas: set `ask` to \"needed\"",
             );
         }
         Fanout::All if reads.order != ReadOrder::List && !reads.digests => {
-            rules.idle_field(
+            rules.warn_unused_field(
                 "cluster.reads.order",
                 "has no effect while reads ask all replicas: set `ask` to \"needed\"",
             );
@@ -294,7 +294,7 @@ fn reads(rules: &mut Rules<'_>) {
 
 /// Warns about a fault that starts before the hedge delay is first computed. A warmed-up coordinator knows its latency
 /// percentile, but a new one waits for half the timeout.
-fn early_fault(rules: &mut Rules<'_>) {
+fn warn_fault_before_hedge_warmup(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, warm: false, .. }) =
         spec.cluster.reads.hedge
@@ -310,11 +310,11 @@ fn early_fault(rules: &mut Rules<'_>) {
             "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
              cluster that has been running"
         );
-        rules.notice(&format!("{}.at", rules.steps[index]), message);
+        rules.notice(&format!("{}.at", rules.step_paths[index]), message);
     }
 }
 
-fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
+fn check_hedge(rules: &mut RuleChecker<'_>, path: &str, hedge: Hedge) {
     let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, of, warm, .. }) = hedge else {
         return;
     };
@@ -324,16 +324,16 @@ fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
     if of == HedgeSamples::Replies && path.starts_with("clients") {
         rules.fail(format!("{path}.of"), "only a coordinator sees the replies of replicas: use `cluster.reads.hedge`");
     }
-    rules.nonzero(format!("{path}.every"), every);
-    rules.nonzero(format!("{path}.half_life"), half_life);
+    rules.require_nonzero(format!("{path}.every"), every);
+    rules.require_nonzero(format!("{path}.half_life"), half_life);
     if let Some(at_most) = at_most.filter(|at_most| *at_most < at_least) {
         rules.fail(format!("{path}.at_most"), format!("{at_most} is less than `at_least` {at_least}"));
     }
 }
 
 /// Adds a notice if an override or an axis sets a cluster-wide N, R or W that no client group uses.
-fn overridden_in_vain(rules: &mut Rules<'_>) {
-    for ((groups, is_unused), field) in own_quorums(rules.spec).into_iter().zip(["n", "r", "w"]) {
+fn warn_unused_quorum_override(rules: &mut RuleChecker<'_>) {
+    for ((groups, is_unused), field) in quorum_overrides(rules.spec).into_iter().zip(["n", "r", "w"]) {
         let path = format!("cluster.replication.{field}");
         let is_axis = rules.spec.sweep.axes.iter().any(|axis| axis.path.as_ref() == Some(&path));
         let is_set = || paths::get(rules.tree, &path).is_some_and(|node| matches!(node.origin, Origin::Command(_)));

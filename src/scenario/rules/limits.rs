@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Rules;
+use super::RuleChecker;
 use crate::network::REGIONS_MAX;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
@@ -11,16 +11,16 @@ use crate::scenario::visit::{DistAt, distributions};
 use crate::version::VALUE_BYTES_MAX;
 
 /// The maximum number of keys that client groups may declare by count.
-pub(in crate::scenario) const KEYS: u64 = 1 << 26;
+pub(in crate::scenario) const MAX_KEYS: u64 = 1 << 26;
 /// The maximum total number of sessions.
-pub(crate) const SESSIONS: u32 = 1 << 22;
+pub(crate) const MAX_SESSIONS: u32 = 1 << 22;
 /// The maximum number of partitions, or of tokens across all nodes.
-const PARTITIONS: u64 = 1 << 20;
+const MAX_PARTITIONS: u64 = 1 << 20;
 /// The maximum number of faults that repeated steps may generate.
-const FAULTS: u64 = 1 << 20;
+const MAX_REPEATED_FAULTS: u64 = 1 << 20;
 
 /// The maximum number of client groups.
-const GROUPS: usize = 4_096;
+const MAX_GROUPS: usize = 4_096;
 
 /// Returns whether the lists are short enough for the rules that take quadratic time. Reports an error if not.
 pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> bool {
@@ -31,7 +31,7 @@ pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> b
     let lists = [
         ("cluster.regions", spec.cluster.regions.len(), "regions", REGIONS_MAX as usize),
         ("cluster.nodes", node_regions.len(), "regions", REGIONS_MAX as usize),
-        ("clients", spec.clients.len(), "groups", GROUPS),
+        ("clients", spec.clients.len(), "groups", MAX_GROUPS),
     ];
     let too_long = lists.into_iter().find(|(_, count, _, limit)| count > limit);
     if let Some((path, count, noun, limit)) = too_long {
@@ -40,24 +40,24 @@ pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> b
     too_long.is_none()
 }
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let sessions = spec.clients.iter().map(|group| (format!("clients.{}.count", group.name), group.count));
-    check_total(rules, "sessions", SESSIONS.into(), sessions.collect());
+    check_total(rules, "sessions", MAX_SESSIONS.into(), sessions.collect());
     let keys =
         spec.clients.iter().filter_map(|group| Some((format!("clients.{}.keys", group.name), group.keys.count()?)));
     // With sampling, keys are counted later, when the data files are read.
     if spec.sample.is_none_or(|sample| sample == 1) {
-        check_total(rules, "keys", KEYS, keys.collect());
+        check_total(rules, "keys", MAX_KEYS, keys.collect());
     }
-    let steps = spec.script.iter().zip(&rules.steps);
+    let steps = spec.script.iter().zip(&rules.step_paths);
     let times = steps.filter_map(|(step, path)| Some((format!("{path}.repeat.times"), step.repeat.as_ref()?.times)));
     let times = times.collect();
-    check_total(rules, "repeated faults", FAULTS, times);
-    ring(rules);
-    for (path, dist) in distributions(spec, &rules.steps) {
+    check_total(rules, "repeated faults", MAX_REPEATED_FAULTS, times);
+    check_ring_size(rules);
+    for (path, dist) in distributions(spec, &rules.step_paths) {
         if let DistAt::Size(dist) = dist
-            && let Some(bytes) = named(dist).filter(|bytes| *bytes > VALUE_BYTES_MAX)
+            && let Some(bytes) = max_size_parameter(dist).filter(|bytes| *bytes > VALUE_BYTES_MAX)
         {
             rules.fail(path, format!("{bytes} bytes (allowed at most 2 GiB, {VALUE_BYTES_MAX}, a message)"));
         }
@@ -68,13 +68,13 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 pub(in crate::scenario) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let group_sessions: u64 = spec.clients.iter().map(|group| u64::from(group.count)).sum();
     let sessions = group_sessions + spec.script.iter().filter(|step| step.client.is_some()).count() as u64;
-    if sessions > SESSIONS.into() {
-        cx.error_in(tree, "clients", format!("{sessions} sessions (allowed at most {SESSIONS})"));
+    if sessions > MAX_SESSIONS.into() {
+        cx.error_in(tree, "clients", format!("{sessions} sessions (allowed at most {MAX_SESSIONS})"));
     }
 }
 
 /// Reports an error at the largest part if the parts add up to more than `limit`.
-fn check_total(rules: &mut Rules<'_>, noun: &str, limit: u64, parts: Vec<(String, u32)>) {
+fn check_total(rules: &mut RuleChecker<'_>, noun: &str, limit: u64, parts: Vec<(String, u32)>) {
     let total: u64 = parts.iter().map(|(_, count)| u64::from(*count)).sum();
     if let Some((path, _)) = parts.into_iter().max_by_key(|(_, count)| *count)
         && total > limit
@@ -83,23 +83,23 @@ fn check_total(rules: &mut Rules<'_>, noun: &str, limit: u64, parts: Vec<(String
     }
 }
 
-fn ring(rules: &mut Rules<'_>) {
+fn check_ring_size(rules: &mut RuleChecker<'_>) {
     let nodes = rules.name_table.nodes.len() as u64;
     let ring = &rules.spec.cluster.ring;
     let form = ring.form();
     let (tokens, partitions) = ring.counts();
-    if let Some(tokens) = tokens.map(|tokens| u64::from(tokens) * nodes).filter(|tokens| *tokens > PARTITIONS) {
-        let message = format!("{tokens} tokens of {nodes} nodes (allowed at most {PARTITIONS})");
+    if let Some(tokens) = tokens.map(|tokens| u64::from(tokens) * nodes).filter(|tokens| *tokens > MAX_PARTITIONS) {
+        let message = format!("{tokens} tokens of {nodes} nodes (allowed at most {MAX_PARTITIONS})");
         rules.fail(format!("cluster.ring.{form}.per_node"), message);
     }
-    if let Some(partitions) = partitions.filter(|partitions| u64::from(*partitions) > PARTITIONS) {
-        let message = format!("{partitions} partitions (allowed at most {PARTITIONS})");
+    if let Some(partitions) = partitions.filter(|partitions| u64::from(*partitions) > MAX_PARTITIONS) {
+        let message = format!("{partitions} partitions (allowed at most {MAX_PARTITIONS})");
         rules.fail(format!("cluster.ring.{form}.partitions"), message);
     }
 }
 
 /// Returns the largest size among a distribution's parameters. Tail samples may be larger, and are truncated later.
-fn named(dist: &DistSpec<Size>) -> Option<u64> {
+fn max_size_parameter(dist: &DistSpec<Size>) -> Option<u64> {
     let sizes: &[Size] = match dist {
         DistSpec::Constant(size) => &[*size],
         DistSpec::Uniform(uniform) => &[uniform.max],

@@ -12,17 +12,17 @@ mod references;
 mod sample;
 mod timeline;
 
-pub(crate) use limits::SESSIONS;
-pub(super) use limits::{KEYS, check_sessions};
+pub(crate) use limits::MAX_SESSIONS;
+pub(super) use limits::{MAX_KEYS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
-pub(super) use references::lasts;
-pub(super) use sample::unsampled_keys;
+pub(super) use references::defines_window;
+pub(super) use sample::key_sampling_error;
 
 use std::collections::BTreeMap;
 
 use super::errors::{Errors, suggestion};
 use super::json::{Node, Value};
-use super::name_table::{NameTable, step_numbers};
+use super::name_table::{NameTable, step_indices};
 use super::names::{Select, Selector};
 use super::spares::ANY_SPARE;
 use super::spec::Spec;
@@ -39,7 +39,8 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     }
     let name_table = NameTable::of(spec);
     let steps = step_paths(tree, spec.script.len());
-    let mut rules = Rules { spec, tree, name_table: &name_table, cx, steps, step_numbers: step_numbers(spec) };
+    let mut rules =
+        RuleChecker { spec, tree, name_table: &name_table, cx, step_paths: steps, step_indices: step_indices(spec) };
     cluster::check(&mut rules);
     references::check(&mut rules);
     operations::check(&mut rules);
@@ -61,16 +62,16 @@ fn step_paths(tree: &Node, count: usize) -> Vec<String> {
 }
 
 /// The scenario being validated, and the collector for its errors and notices.
-struct Rules<'a> {
+struct RuleChecker<'a> {
     spec: &'a Spec,
     tree: &'a Node,
     name_table: &'a NameTable,
     cx: &'a mut Errors,
-    steps: Vec<String>,
-    step_numbers: BTreeMap<&'a str, usize>,
+    step_paths: Vec<String>,
+    step_indices: BTreeMap<&'a str, usize>,
 }
 
-impl Rules<'_> {
+impl RuleChecker<'_> {
     /// Reports an error at a path.
     fn fail(&mut self, path: impl Into<String>, message: impl Into<String>) {
         self.cx.error_in(self.tree, &path.into(), message);
@@ -82,24 +83,24 @@ impl Rules<'_> {
     }
 
     /// Records a notice that a field is set but has no effect.
-    fn idle_field(&mut self, path: &str, message: impl AsRef<str>) {
+    fn warn_unused_field(&mut self, path: &str, message: impl AsRef<str>) {
         let notice = Notice::new(NoticeKind::IdleField, format!("{path}: {}", message.as_ref()));
         self.cx.add_notice(notice.with_subject(NoticeSubject::Field(path.into())));
     }
 
-    fn partial_quorum(&mut self, path: &str, message: String) {
+    fn warn_partial_quorum(&mut self, path: &str, message: String) {
         self.cx.notice_of_kind(NoticeKind::PartialQuorum, &format!("{path}: {message}"));
     }
 
     /// Reports an error if a count is 0.
-    fn positive(&mut self, path: impl Into<String>, count: impl Into<u64>) {
+    fn require_positive(&mut self, path: impl Into<String>, count: impl Into<u64>) {
         if count.into() == 0 {
             self.fail(path, "must be ≥ 1 (got 0)");
         }
     }
 
     /// Reports an error if a duration is 0, since a run with such a period would never end.
-    fn nonzero(&mut self, path: impl Into<String>, span: Span) {
+    fn require_nonzero(&mut self, path: impl Into<String>, span: Span) {
         if span == Span::ZERO {
             self.fail(path, "must be longer than 0s");
         }
@@ -107,23 +108,23 @@ impl Rules<'_> {
 
     /// Returns the name of a step for use in messages.
     fn step_name(&self, index: usize) -> &str {
-        self.steps[index].trim_start_matches("script.")
+        self.step_paths[index].trim_start_matches("script.")
     }
 
     /// Looks up a node by name, and reports an error if it is unknown.
-    fn node(&mut self, path: &str, name: &str) -> Option<usize> {
+    fn resolve_node(&mut self, path: &str, name: &str) -> Option<usize> {
         let node = self.name_table.node(name);
         if node.is_none() {
             let is_new_member = path.ends_with(".join.node") || path.ends_with(".replace.with");
             if is_new_member && name == ANY_SPARE {
-                self.fail(path, format!("no spare is left; {}", spare_advice(self.name_table)));
+                self.fail(path, format!("no spare is left; {}", spare_hint(self.name_table)));
                 return None;
             }
             let hint = if is_new_member && super::errors::nearest(name, [ANY_SPARE]).is_some() {
                 suggestion(name, [ANY_SPARE])
             } else if is_new_member {
-                format!("; {}", spare_advice(self.name_table))
-            } else if let Some(unused_name) = self.free_name_for_role(name) {
+                format!("; {}", spare_hint(self.name_table))
+            } else if let Some(unused_name) = self.suggest_node_for_role(name) {
                 format!("; it only names a role, so write `{unused_name}` in its place, in `roles` and in the script")
             } else {
                 suggestion(name, self.name_table.node_names())
@@ -135,7 +136,7 @@ impl Rules<'_> {
 
     /// If `name` is a role that matches no node, suggests a node that has no role. Each such role gets a different
     /// node.
-    fn free_name_for_role(&self, name: &str) -> Option<&str> {
+    fn suggest_node_for_role(&self, name: &str) -> Option<&str> {
         let places = &self.spec.roles.as_ref()?.places;
         let mut orphans = places.0.iter().filter(|(role, _)| self.name_table.node(role).is_none());
         let index = orphans.position(|(role, _)| role == name)?;
@@ -143,16 +144,16 @@ impl Rules<'_> {
     }
 
     /// Reports an error if no node has this name.
-    fn known(&mut self, path: &str, name: &str) {
-        let _ = self.node(path, name);
+    fn require_node(&mut self, path: &str, name: &str) {
+        let _ = self.resolve_node(path, name);
     }
 
     /// Reports unknown names in a selector, and a selector that selects nothing.
-    fn selector(&mut self, path: &str, selector: &Selector, allow_clients: bool) {
+    fn check_selector(&mut self, path: &str, selector: &Selector, allow_clients: bool) {
         let errors_before = self.cx.problems().len();
         for (index, term) in selector.0.iter().enumerate() {
             let path = if selector.0.len() > 1 { format!("{path}.{index}") } else { path.to_string() };
-            self.select(&path, term, allow_clients);
+            self.check_selector_term(&path, term, allow_clients);
         }
         let nodes = self.name_table.nodes_of(selector);
         let has_clients = !self.name_table.clients_of(selector).is_empty();
@@ -161,13 +162,13 @@ impl Rules<'_> {
         }
     }
 
-    fn select(&mut self, path: &str, term: &Select, allow_clients: bool) {
+    fn check_selector_term(&mut self, path: &str, term: &Select, allow_clients: bool) {
         let name_table = self.name_table;
         match term {
             Select::All | Select::Replicas(_) => {}
             Select::Node(name) => match missing_prefix(name_table, name, allow_clients) {
                 Some(prefix) => self.fail(path, format!("unknown node \"{name}\"; did you mean `{prefix}:{name}`?")),
-                None => self.known(path, name),
+                None => self.require_node(path, name),
             },
             Select::Rack(name) if !name_table.racks.iter().any(|(rack, _)| *rack == name.0) => {
                 let hint = suggestion(name, name_table.racks.iter().map(|(rack, _)| rack.as_str()));
@@ -184,14 +185,14 @@ impl Rules<'_> {
             }
             Select::Client(name) => {
                 let known = || name_table.groups.iter().chain(&name_table.scripted).map(String::as_str);
-                if !name_table.groups.contains(&name.0) && name_table.scripted_number(name).is_none() {
+                if !name_table.groups.contains(&name.0) && name_table.scripted_client_index(name).is_none() {
                     let hint = suggestion(name, known().collect::<Vec<_>>());
                     self.fail(path, format!("unknown client \"{name}\"{hint}"));
                 }
             }
             Select::Clients => {}
             Select::Some(count, inner) => {
-                self.select(path, inner, false);
+                self.check_selector_term(path, inner, false);
                 let available = name_table.nodes_of(&Selector(vec![(**inner).clone()])).map(|nodes| nodes.len());
                 if available.is_some_and(|available| available < *count as usize) {
                     self.fail(path, format!("{term} selects more nodes than there are ({})", available.unwrap_or(0)));
@@ -207,14 +208,14 @@ fn missing_prefix(names: &NameTable, name: &str, allow_clients: bool) -> Option<
         return None;
     }
     let is_client = names.groups.iter().chain(&names.scripted).any(|client| client == name);
-    match names.place_prefix(name) {
+    match names.selector_prefix(name) {
         None if allow_clients && is_client => Some("client"),
         prefix => prefix,
     }
 }
 
 /// Formats a hint that lists the spare nodes and explains how to add another.
-fn spare_advice(names: &NameTable) -> String {
+fn spare_hint(names: &NameTable) -> String {
     let spares: Vec<_> = names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()).collect();
     let how_to_add = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
     let spare_list = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };

@@ -1,40 +1,44 @@
 //! Validates clients and their operations (quorums, weights, keys and total count), and the parameters of chaos.
 
-use super::Rules;
-use super::cluster::{finite, quorum};
+use super::RuleChecker;
+use super::cluster::{check_finite_weights, check_quorum};
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::{Fanout, ReadOrder};
-use crate::scenario::levels::{QuorumOverride, Replicas};
+use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::spec::*;
 
 /// The maximum number of operations, beyond which a session could not number them.
 pub(in crate::scenario) const MAX_OPERATIONS: f64 = 4_294_967_296.0;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     for group in &spec.clients {
-        client(rules, group);
-        workload(rules, group);
-        shared_coordinator(rules, group);
+        check_client_group(rules, group);
+        check_workload(rules, group);
+        warn_shared_coordinator(rules, group);
     }
     for index in 0..spec.script.len() {
-        step_quorum(rules, index);
-        load(rules, index);
+        check_step_quorum(rules, index);
+        check_load_step(rules, index);
     }
     if let Some(chaos) = &spec.chaos {
-        self::chaos(rules, chaos);
+        self::check_chaos(rules, chaos);
     }
-    estimate(rules);
+    check_operation_count(rules);
 }
 
-fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
+fn check_client_group(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let path = format!("clients.{}", group.name);
-    rules.positive(format!("{path}.count"), group.count);
-    rules.positive(format!("{path}.operations"), group.operations.0.unwrap_or(u64::MAX));
-    own_quorum(rules, &path, QuorumOverride::of_group(group));
+    rules.require_positive(format!("{path}.count"), group.count);
+    rules.require_positive(format!("{path}.operations"), group.operations.0.unwrap_or(u64::MAX));
+    check_quorum_override(rules, &path, QuorumOverride::from_group(group));
     let Mix { get, update, remove, put, delete, write_then_read } = group.mix;
-    finite(rules, &format!("{path}.mix"), [get, update, remove, put, delete, write_then_read].into_iter());
+    check_finite_weights(
+        rules,
+        &format!("{path}.mix"),
+        [get, update, remove, put, delete, write_then_read].into_iter(),
+    );
     if !matches!(group.arrival, Arrival::Trace(_)) && get + update + remove + put + delete + write_then_read <= 0.0 {
         rules.fail(format!("{path}.mix"), "all weights are 0");
     }
@@ -60,8 +64,8 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
         }
         for (index, phase) in open.phases.iter().enumerate() {
             let path = format!("{path}.arrival.open.phases.{index}");
-            rules.nonzero(format!("{path}.for"), phase.for_);
-            rules.nonzero(format!("{path}.every"), phase.every.unwrap_or(Span::MAX));
+            rules.require_nonzero(format!("{path}.for"), phase.for_);
+            rules.require_nonzero(format!("{path}.every"), phase.every.unwrap_or(Span::MAX));
         }
     }
     if let Some(stop) = group.stop
@@ -72,19 +76,19 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
 }
 
 /// The maximum number of keys in a multi-get.
-const FAN_OUT_MAX: u32 = 10_000;
+const MAX_FAN_OUT: u32 = 10_000;
 
 /// Checks the fields that modify a group's `mix`, `keys` and `arrival`.
-fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
+fn check_workload(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let path = |field: &str| format!("clients.{}.{field}", group.name);
-    if let Some(keys) = group.fan_out.filter(|keys| !(1..=FAN_OUT_MAX).contains(keys)) {
-        rules.fail(path("fan_out"), format!("out of range (got {keys}, allowed 1 to {FAN_OUT_MAX})"));
+    if let Some(keys) = group.fan_out.filter(|keys| !(1..=MAX_FAN_OUT).contains(keys)) {
+        rules.fail(path("fan_out"), format!("out of range (got {keys}, allowed 1 to {MAX_FAN_OUT})"));
     }
     if group.fan_out.is_some() && group.mix.get == 0.0 {
-        rules.idle_field(&path("fan_out"), "has no effect without `get` in the mix");
+        rules.warn_unused_field(&path("fan_out"), "has no effect without `get` in the mix");
     }
     if group.scrambled && !matches!(group.keys, KeyChoice::Zipf(_)) {
-        rules.idle_field(&path("scrambled"), "has no effect unless `keys` is `zipf`");
+        rules.warn_unused_field(&path("scrambled"), "has no effect unless `keys` is `zipf`");
     }
     if group.trace_rate.is_some_and(|rate| rate.events <= 0.0) {
         rules.fail(path("trace_rate"), "must be greater than 0 (got 0)".to_string());
@@ -95,14 +99,14 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
         ("trace_overlaps", group.trace_overlaps.is_some()),
     ] {
         if is_set && !matches!(group.arrival, Arrival::Trace(_)) {
-            rules.idle_field(&path(field), "has no effect unless `arrival` is a trace");
+            rules.warn_unused_field(&path(field), "has no effect unless `arrival` is a trace");
         }
     }
 }
 
 /// Warns about a shared coordinator: one that sees the reads of all sessions chooses replicas far better than
 /// independent clients could.
-fn shared_coordinator(rules: &mut Rules<'_>, group: &ClientGroup) {
+fn warn_shared_coordinator(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let reads = &rules.spec.cluster.reads;
     let is_adaptive = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
     if is_adaptive && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
@@ -116,18 +120,18 @@ fn shared_coordinator(rules: &mut Rules<'_>, group: &ClientGroup) {
 }
 
 /// Checks the quorum of a group or an operation. Values that it does not set are the cluster's.
-fn own_quorum(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
+fn check_quorum_override(rules: &mut RuleChecker<'_>, path: &str, overrides: QuorumOverride) {
     if overrides.n.is_none() && overrides.r == (None, None) && overrides.w == (None, None) {
         return;
     }
-    let list_len = longest_list(rules, path, overrides.n);
+    let list_len = preference_list_len(rules, path, overrides.n);
     let base = &rules.spec.cluster.replication;
-    let responses = Replicas::of(rules.spec, rules.name_table).answers(overrides);
+    let responses = ReplicationFactors::new(rules.spec, rules.name_table).required_responses(overrides);
     // Consistency levels are validated separately.
     let [r, w] = [(overrides.r, responses[0]), (overrides.w, responses[1])]
         .map(|((count, _), responses)| count.unwrap_or(responses.count.clamp(1, list_len.max(1))));
     let errors_before = rules.cx.problems().len();
-    quorum(rules, path, list_len, r, w);
+    check_quorum(rules, path, list_len, r, w);
     let overlaps = |n: u32, r: u32, w: u32| u64::from(r) + u64::from(w) > u64::from(n);
     let are_counts = responses.iter().all(|responses| responses.level.is_none());
     if rules.cx.problems().len() == errors_before
@@ -135,12 +139,12 @@ fn own_quorum(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
         && !overlaps(list_len, r, w)
         && overlaps(base.n, base.r, base.w)
     {
-        rules.partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {list_len}): reads may be stale"));
+        rules.warn_partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {list_len}): reads may be stale"));
     }
 }
 
 /// Returns the length of the preference list for operations with this `n`. Reports an error if there are too few nodes.
-fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
+fn preference_list_len(rules: &mut RuleChecker<'_>, path: &str, n: Option<u32>) -> u32 {
     let cluster_n = rules.spec.cluster.replication.n;
     let holders = rules.name_table.holders();
     let list_len = n.unwrap_or(cluster_n);
@@ -150,16 +154,16 @@ fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
     list_len
 }
 
-fn step_quorum(rules: &mut Rules<'_>, index: usize) {
+fn check_step_quorum(rules: &mut RuleChecker<'_>, index: usize) {
     let step = &rules.spec.script[index];
     let action = &step.action;
-    let path = format!("{}.{}", rules.steps[index], action.name());
+    let path = format!("{}.{}", rules.step_paths[index], action.name());
     let Some(Operation { n, r, w, .. }) = action.operation() else { return };
-    let list_len = longest_list(rules, &path, *n);
-    rules.positive(format!("{path}.n"), n.unwrap_or(1));
+    let list_len = preference_list_len(rules, &path, *n);
+    rules.require_positive(format!("{path}.n"), n.unwrap_or(1));
     for (field, value) in [("r", r), ("w", w)] {
         let Some(value) = *value else { continue };
-        rules.positive(format!("{path}.{field}"), value);
+        rules.require_positive(format!("{path}.{field}"), value);
         if value > list_len {
             rules.fail(format!("{path}.{field}"), format!("{value} exceeds n {list_len}"));
         }
@@ -167,37 +171,44 @@ fn step_quorum(rules: &mut Rules<'_>, index: usize) {
 }
 
 /// The largest load factor. With a larger one, a run would not finish in practice.
-const LOAD_FACTOR_MAX: f64 = 1e3;
+const MAX_LOAD_FACTOR: f64 = 1e3;
 
-fn load(rules: &mut Rules<'_>, index: usize) {
+fn check_load_step(rules: &mut RuleChecker<'_>, index: usize) {
     let spec = rules.spec;
     let Action::Load(LoadChange { factor, hot }) = spec.script[index].action else { return };
-    let path = format!("{}.load", rules.steps[index]);
+    let path = format!("{}.load", rules.step_paths[index]);
     let is_open = |group: &&ClientGroup| matches!(group.arrival, Arrival::Open(_));
-    if !(0.0..=LOAD_FACTOR_MAX).contains(&factor) {
-        rules.fail(format!("{path}.factor"), format!("out of range (got {factor}, allowed 0 to {LOAD_FACTOR_MAX})"));
+    if !(0.0..=MAX_LOAD_FACTOR).contains(&factor) {
+        rules.fail(format!("{path}.factor"), format!("out of range (got {factor}, allowed 0 to {MAX_LOAD_FACTOR})"));
     } else if factor == 1.0 && hot.0 == 0.0 {
         rules.fail(path, "changes nothing – give `factor` or `hot`");
     } else if factor != 1.0 && !spec.clients.iter().any(|group| is_open(&group)) {
         rules.fail(format!("{path}.factor"), "only open clients have a rate – start a further group with `start`");
     } else if let Some(group) = spec.clients.iter().find(|group| factor != 1.0 && !is_open(group)) {
-        rules.idle_field(&format!("{path}.factor"), format!("has no effect on {}, which is not open", group.name));
+        rules.warn_unused_field(
+            &format!("{path}.factor"),
+            format!("has no effect on {}, which is not open", group.name),
+        );
     } else if let Some(group) = spec.clients.iter().find(|group| hot.0 > 0.0 && group.keys == KeyChoice::New) {
-        rules.idle_field(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
+        rules.warn_unused_field(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
     }
 }
 
-fn chaos(rules: &mut Rules<'_>, chaos: &Chaos) {
+fn check_chaos(rules: &mut RuleChecker<'_>, chaos: &Chaos) {
     if let Some(crash) = chaos.crash.as_on() {
         let weights = [crash.disk.kept, crash.disk.tail_lost, crash.disk.lost];
-        finite(rules, "chaos.crash.disk", weights.into_iter());
+        check_finite_weights(rules, "chaos.crash.disk", weights.into_iter());
         if weights.iter().all(|weight| *weight <= 0.0) {
             rules.fail("chaos.crash.disk", "all weights are 0");
         }
     }
     if let Some(cut) = chaos.cut.as_on() {
         let ShapeWeights { halves, isolate, one_way, bridge, majorities_ring } = cut.shapes;
-        finite(rules, "chaos.cut.shapes", [halves, isolate, one_way, bridge, majorities_ring].into_iter());
+        check_finite_weights(
+            rules,
+            "chaos.cut.shapes",
+            [halves, isolate, one_way, bridge, majorities_ring].into_iter(),
+        );
         if halves + isolate + one_way + bridge + majorities_ring <= 0.0 {
             rules.fail("chaos.cut.shapes", "all weights are 0");
         }
@@ -212,7 +223,7 @@ fn chaos(rules: &mut Rules<'_>, chaos: &Chaos) {
 }
 
 /// Checks that the expected number of operations (`duration` × rate, including phases) does not exceed 2^32.
-fn estimate(rules: &mut Rules<'_>) {
+fn check_operation_count(rules: &mut RuleChecker<'_>) {
     let Some(duration) = rules.spec.duration else { return };
     let mut total = 0.0;
     let mut largest: Option<(f64, String)> = None;

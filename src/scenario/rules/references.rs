@@ -2,38 +2,38 @@
 
 use std::collections::BTreeMap;
 
-use super::Rules;
+use super::RuleChecker;
 use crate::scenario::errors::suggestion;
 use crate::scenario::spec::*;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
-    keys(rules);
-    clients(rules);
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
+    check_keys(rules);
+    check_clients(rules);
     for index in 0..rules.spec.script.len() {
-        step(rules, index);
+        check_step(rules, index);
     }
-    unique_steps(rules);
-    chaos(rules);
-    windows(rules);
-    expectations(rules);
+    check_step_names(rules);
+    check_chaos(rules);
+    check_windows(rules);
+    check_expectations(rules);
 }
 
-fn keys(rules: &mut Rules<'_>) {
+fn check_keys(rules: &mut RuleChecker<'_>) {
     for (key, spec) in rules.spec.keys.iter() {
         if let Some(first) = &spec.first {
-            rules.node(&format!("keys.{key}.first"), first);
+            rules.resolve_node(&format!("keys.{key}.first"), first);
         }
     }
 }
 
-fn clients(rules: &mut Rules<'_>) {
+fn check_clients(rules: &mut RuleChecker<'_>) {
     let groups = &rules.spec.clients;
     for (index, group) in groups.iter().enumerate() {
         let path = format!("clients.{}", group.name);
         if groups[..index].iter().any(|earlier| earlier.name == group.name) {
             rules.fail(format!("clients.{index}.name"), format!("two groups have the name \"{}\"", group.name));
         }
-        if rules.name_table.scripted_number(&group.name).is_some() {
+        if rules.name_table.scripted_client_index(&group.name).is_some() {
             rules.fail(format!("{path}.name"), format!("\"{}\" is also a scripted client", group.name));
         }
         let location = match &group.location {
@@ -55,10 +55,10 @@ fn clients(rules: &mut Rules<'_>) {
             }
         }
         if let Some(location) = location {
-            rules.select(&format!("{path}.location"), &location, false);
+            rules.check_selector_term(&format!("{path}.location"), &location, false);
         }
         if let Routing::LoadBalancer(LoadBalancer { among: Among::Of(selector), .. }) = &group.routing {
-            rules.selector(&format!("{path}.routing.load_balancer.among"), selector, false);
+            rules.check_selector(&format!("{path}.routing.load_balancer.among"), selector, false);
         }
         if let KeyChoice::Only(keys) = &group.keys
             && keys.is_empty()
@@ -69,19 +69,19 @@ fn clients(rules: &mut Rules<'_>) {
 }
 
 /// Checks the nodes, selectors and other steps that a step refers to.
-fn step(rules: &mut Rules<'_>, index: usize) {
+fn check_step(rules: &mut RuleChecker<'_>, index: usize) {
     let spec = rules.spec;
     let step = &spec.script[index];
-    let path = rules.steps[index].clone();
+    let path = rules.step_paths[index].clone();
     let action = &step.action;
     let action_path = format!("{path}.{}", action.name());
     match action {
         Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => {
-            operation(rules, &action_path, index)
+            check_operation(rules, &action_path, index)
         }
         Action::Inspect(inspect) => {
             if let Some(node) = &inspect.node {
-                rules.known(&format!("{action_path}.node"), node);
+                rules.require_node(&format!("{action_path}.node"), node);
             }
         }
         Action::Crash(Crash { nodes, .. })
@@ -90,94 +90,94 @@ fn step(rules: &mut Rules<'_>, index: usize) {
         | Action::Pause(NodesOnly { nodes })
         | Action::Slow(Slow { nodes, .. })
         | Action::DiskError(DiskError { nodes, .. })
-        | Action::Cleanup(NodesOnly { nodes }) => rules.selector(&format!("{action_path}.nodes"), nodes, false),
-        Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{action_path}.nodes"), nodes, true),
+        | Action::Cleanup(NodesOnly { nodes }) => rules.check_selector(&format!("{action_path}.nodes"), nodes, false),
+        Action::Skew(Skew { nodes, .. }) => rules.check_selector(&format!("{action_path}.nodes"), nodes, true),
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
             if let Some(between) = between {
-                groups(rules, &action_path, between, matches!(action, Action::Cut(_)));
+                check_fault_groups(rules, &action_path, between, matches!(action, Action::Cut(_)));
             }
             if let Some(end) = from {
-                rules.selector(&format!("{action_path}.from"), end, true);
+                rules.check_selector(&format!("{action_path}.from"), end, true);
             }
             if let Some(end) = to {
-                rules.selector(&format!("{action_path}.to"), end, true);
+                rules.check_selector(&format!("{action_path}.to"), end, true);
             }
         }
         Action::Join(admin) | Action::Leave(admin) => {
-            rules.node(&format!("{action_path}.node"), &admin.node);
+            rules.resolve_node(&format!("{action_path}.node"), &admin.node);
             if let Some(via) = &admin.via {
-                rules.known(&format!("{action_path}.via"), via);
+                rules.require_node(&format!("{action_path}.via"), via);
             }
         }
         Action::Replace(replace) => {
-            rules.node(&format!("{action_path}.node"), &replace.node);
-            rules.node(&format!("{action_path}.with"), &replace.with);
+            rules.resolve_node(&format!("{action_path}.node"), &replace.node);
+            rules.resolve_node(&format!("{action_path}.with"), &replace.with);
             if let Some(via) = &replace.via {
-                rules.known(&format!("{action_path}.via"), via);
+                rules.require_node(&format!("{action_path}.via"), via);
             }
         }
         Action::Repair(RepairRanges { nodes, with }) => {
-            rules.selector(&format!("{action_path}.nodes"), nodes, false);
+            rules.check_selector(&format!("{action_path}.nodes"), nodes, false);
             if let Some(with) = with {
-                rules.selector(&format!("{action_path}.with"), with, false);
+                rules.check_selector(&format!("{action_path}.with"), with, false);
             }
         }
         Action::Replicate(_) | Action::Load(_) => {}
         Action::Run(run) => {
-            rules.node(&format!("{action_path}.node"), &run.node);
+            rules.resolve_node(&format!("{action_path}.node"), &run.node);
             if let Some(with) = &run.with {
-                rules.known(&format!("{action_path}.with"), with);
+                rules.require_node(&format!("{action_path}.with"), with);
             }
         }
     }
     if let Some(after) = &step.after {
-        earlier_step(rules, &format!("{path}.after"), after, index);
+        resolve_earlier_step(rules, &format!("{path}.after"), after, index);
     }
     if let Some(expect) = &step.expect {
-        expected_nodes(rules, &format!("{path}.expect"), expect);
+        check_expected_nodes(rules, &format!("{path}.expect"), expect);
     }
 }
 
-fn operation(rules: &mut Rules<'_>, action_path: &str, index: usize) {
+fn check_operation(rules: &mut RuleChecker<'_>, action_path: &str, index: usize) {
     let Some(Operation { key, via, reaches, legs, context, .. }) = rules.spec.script[index].action.operation() else {
         return;
     };
     if let Some(via) = via {
-        rules.known(&format!("{action_path}.via"), via);
+        rules.require_node(&format!("{action_path}.via"), via);
     }
     for (index, node) in reaches.iter().flatten().enumerate() {
-        rules.node(&format!("{action_path}.reaches.{index}"), node);
+        rules.resolve_node(&format!("{action_path}.reaches.{index}"), node);
     }
     let picks = rules.spec.script[index].picks.iter();
     for (field, nodes) in picks.flat_map(|picks| [("asks", &picks.asks), ("forwards_to", &picks.forwards_to)]) {
         let step = action_path.rsplit_once('.').map_or(action_path, |(step, _)| step);
         for (position, node) in nodes.iter().enumerate() {
-            rules.node(&format!("{step}.picks.{field}.{position}"), node);
+            rules.resolve_node(&format!("{step}.picks.{field}.{position}"), node);
         }
     }
     for (leg, fate) in legs.iter().flat_map(Map::iter) {
         if let LegFates::ByNode(nodes) = fate {
             for node in nodes.names() {
-                rules.known(&format!("{action_path}.legs.{leg}.{node}"), node);
+                rules.require_node(&format!("{action_path}.legs.{leg}.{node}"), node);
             }
         }
     }
     let Some(PutContext::Step(name)) = context else { return };
     let path = format!("{action_path}.context");
-    if let Some(source) = earlier_step(rules, &path, name, index)
+    if let Some(source) = resolve_earlier_step(rules, &path, name, index)
         && !rules.spec.script[source].action.is_operation()
     {
         rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
-    } else if let Some(other) = rules.spec.foreign_key_in_context(&rules.spec.script[index]) {
+    } else if let Some(other) = rules.spec.foreign_context_key(&rules.spec.script[index]) {
         let risk = "so it may replace writes that nobody has seen";
         rules.notice(&path, format!("this write of {key:?} carries the context of the key {other:?}, {risk}"));
     }
 }
 
 /// Resolves a reference from step `index` to the step `name`, which must come earlier in the script.
-fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, index: usize) -> Option<usize> {
+fn resolve_earlier_step(rules: &mut RuleChecker<'_>, path: &str, name: &str, index: usize) -> Option<usize> {
     let script = &rules.spec.script;
-    let message = match rules.step_numbers.get(name) {
+    let message = match rules.step_indices.get(name) {
         Some(&found) if found < index => return Some(found),
         // Computing a suggestion compares all names, which is wasted work once errors are only being counted.
         _ if rules.cx.is_full() => String::new(),
@@ -193,13 +193,13 @@ fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, index: usize) -> 
 }
 
 /// Checks the groups of a cut or link fault: all names are known, and no node is in two groups.
-fn groups(rules: &mut Rules<'_>, action_path: &str, between: &[Selector], is_cut: bool) {
+fn check_fault_groups(rules: &mut RuleChecker<'_>, action_path: &str, between: &[Selector], is_cut: bool) {
     let name_table = rules.name_table;
     let mut first_paths: BTreeMap<String, String> = BTreeMap::new();
     let mut is_deterministic = true;
     for (index, group) in between.iter().enumerate() {
         let path = format!("{action_path}.between.{index}");
-        rules.selector(&path, group, true);
+        rules.check_selector(&path, group, true);
         let nodes = name_table.nodes_of(group);
         is_deterministic &= nodes.is_some();
         let nodes = nodes.unwrap_or_default().into_iter().map(|node| format!("node {:?}", name_table.nodes[node].name));
@@ -221,64 +221,67 @@ fn groups(rules: &mut Rules<'_>, action_path: &str, between: &[Selector], is_cut
     }
 }
 
-fn expected_nodes(rules: &mut Rules<'_>, path: &str, expect: &StepExpect) {
+fn check_expected_nodes(rules: &mut RuleChecker<'_>, path: &str, expect: &StepExpect) {
     let lists = [("list", &expect.list), ("members", &expect.members), ("suspects", &expect.suspects)];
     for (field, list) in lists {
         for (index, node) in list.iter().flatten().enumerate() {
-            rules.node(&format!("{path}.{field}.{index}"), node);
+            rules.resolve_node(&format!("{path}.{field}.{index}"), node);
         }
     }
     if let Some(node) = &expect.coordinator {
-        rules.known(&format!("{path}.coordinator"), node);
+        rules.require_node(&format!("{path}.coordinator"), node);
     }
     let context = expect.context.iter().flat_map(Map::names).map(|node| ("context", node));
     let holders = expect.holders.iter().flat_map(Map::names).map(|node| ("holders", node));
     let hints = expect.hints.iter().flat_map(Map::names).map(|node| ("hints", node));
     for (field, node) in context.chain(holders).chain(hints) {
-        rules.node(&format!("{path}.{field}.{node}"), node);
+        rules.resolve_node(&format!("{path}.{field}.{node}"), node);
     }
     for (stand_in, owners) in expect.hints.iter().flat_map(Map::iter) {
         for (index, owner) in owners.iter().enumerate() {
-            rules.node(&format!("{path}.hints.{stand_in}.{index}"), owner);
+            rules.resolve_node(&format!("{path}.hints.{stand_in}.{index}"), owner);
         }
     }
     for (index, version) in expect.versions.iter().flatten().enumerate() {
         let clock = version.clock.iter().flat_map(Map::names);
         for node in clock {
-            rules.known(&format!("{path}.versions.{index}.clock.{node}"), node);
+            rules.require_node(&format!("{path}.versions.{index}.clock.{node}"), node);
         }
         if let Some((node, _)) = version.dot.as_deref().and_then(|dot| dot.split_once(':')) {
-            rules.node(&format!("{path}.versions.{index}.dot"), node);
+            rules.resolve_node(&format!("{path}.versions.{index}.dot"), node);
         }
     }
 }
 
-fn unique_steps(rules: &mut Rules<'_>) {
+fn check_step_names(rules: &mut RuleChecker<'_>) {
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
     for (index, step) in rules.spec.script.iter().enumerate() {
         let Some(name) = step.name.as_deref() else { continue };
         if let Some(first) = seen.insert(name, index) {
-            rules.fail(rules.steps[index].clone(), format!("steps {first} and {index} have the name {name:?}"));
+            rules.fail(rules.step_paths[index].clone(), format!("steps {first} and {index} have the name {name:?}"));
         }
         if RESERVED_WINDOWS.contains(&name) && step.action.may_last() {
-            rules.fail(format!("{}.name", rules.steps[index]), format!("{name:?} is the name of a built-in window"));
+            rules.fail(
+                format!("{}.name", rules.step_paths[index]),
+                format!("{name:?} is the name of a built-in window"),
+            );
         }
     }
 }
 
 const RESERVED_WINDOWS: [&str; 5] = ["all", "before", "during", "after", "settle"];
 
-fn chaos(rules: &mut Rules<'_>) {
+fn check_chaos(rules: &mut RuleChecker<'_>) {
     let Some(chaos) = &rules.spec.chaos else { return };
-    if let Some(notice) = crate::scenario::spec::Chaos::unnamed_classes(rules.tree) {
+    if let Some(notice) = crate::scenario::spec::Chaos::implicit_classes_notice(rules.tree) {
         rules.notice("chaos", notice);
     }
     for (class, among, _) in chaos.classes() {
-        rules.selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));
+        rules.check_selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));
     }
 }
 
-fn windows(rules: &mut Rules<'_>) {
+fn check_windows(rules: &mut RuleChecker<'_>) {
     for (name, window) in rules.spec.windows.iter() {
         let path = format!("windows.{name}");
         if let Err(message) = crate::scenario::names::parse_name(name) {
@@ -287,7 +290,8 @@ fn windows(rules: &mut Rules<'_>) {
         if RESERVED_WINDOWS.contains(&name) {
             rules.fail(path.clone(), "this is the name of a built-in window");
         }
-        let has_same_window = |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && lasts(step);
+        let has_same_window =
+            |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && defines_window(step);
         if rules.spec.script.iter().any(|step| has_same_window(&step)) {
             rules.fail(path.clone(), "a step with this name already defines a window");
         }
@@ -298,7 +302,7 @@ fn windows(rules: &mut Rules<'_>) {
 }
 
 /// Returns whether a step, if named, defines a window: a fault other than a wipe, a membership change, or a repair.
-pub(in crate::scenario) fn lasts(step: &Step) -> bool {
+pub(in crate::scenario) fn defines_window(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
         action => action.may_last(),
@@ -306,7 +310,7 @@ pub(in crate::scenario) fn lasts(step: &Step) -> bool {
 }
 
 /// Checks the windows, clients, nodes and steps that expectations name.
-fn expectations(rules: &mut Rules<'_>) {
+fn check_expectations(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let numbered = crate::scenario::expectations::numbered(rules.tree, &spec.expect);
     for (index, expectation) in numbered {
@@ -323,29 +327,29 @@ fn expectations(rules: &mut Rules<'_>) {
         ];
         for (path, window, client, node) in sides {
             if let Some(window) = window {
-                known_window(rules, &format!("{path}.window"), window);
+                check_window_exists(rules, &format!("{path}.window"), window);
             }
             if let Some(client) = client {
-                rules.select(&format!("{path}.client"), &Select::Client(client.clone()), true);
+                rules.check_selector_term(&format!("{path}.client"), &Select::Client(client.clone()), true);
             }
             if let Some(node) = node {
-                rules.selector(&format!("{path}.node"), node, false);
+                rules.check_selector(&format!("{path}.node"), node, false);
             }
         }
         if let Some(region) = &expectation.region {
-            rules.select(&format!("{path}.region"), &Select::Region(region.clone()), false);
+            rules.check_selector_term(&format!("{path}.region"), &Select::Region(region.clone()), false);
         }
         if let Some(name) = expectation.step.as_ref()
             && !spec.has_cases()
         {
-            known_fault(rules, &format!("{path}.step"), name);
+            check_fault_exists(rules, &format!("{path}.step"), name);
         }
     }
 }
 
-fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
+fn check_window_exists(rules: &mut RuleChecker<'_>, path: &str, name: &str) {
     let spec = rules.spec;
-    let steps = spec.script.iter().filter(|step| lasts(step)).filter_map(|step| step.name.as_deref());
+    let steps = spec.script.iter().filter(|step| defines_window(step)).filter_map(|step| step.name.as_deref());
     let built_in = RESERVED_WINDOWS.into_iter().chain(["recovery"]);
     let known: Vec<&str> = built_in.chain(steps).chain(spec.windows.names()).collect();
     // Cases have different scripts, so `cases::check` verifies that one of them has the window.
@@ -361,7 +365,7 @@ fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
     rules.fail(path, message);
 }
 
-fn known_fault(rules: &mut Rules<'_>, path: &str, name: &str) {
+fn check_fault_exists(rules: &mut RuleChecker<'_>, path: &str, name: &str) {
     let faults = rules.spec.script.iter().filter(|step| step.action.disturbs());
     let known: Vec<&str> = faults.filter_map(|step| step.name.as_deref()).collect();
     if !known.contains(&name) {

@@ -1,9 +1,9 @@
 //! Validates `sample`, and warns if `cluster.data` is set without it.
 
-use super::Rules;
+use super::RuleChecker;
 use crate::scenario::spec::*;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let changes_membership =
         |step: &Step| matches!(step.action, Action::Join(_) | Action::Leave(_) | Action::Replace(_));
@@ -14,12 +14,12 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         }
         return;
     };
-    rules.positive("sample", sample);
+    rules.require_positive("sample", sample);
     if sample <= 1 {
         return;
     }
     for group in &spec.clients {
-        if let Some((field, reason)) = sampling_obstacle(group) {
+        if let Some((field, reason)) = group_sampling_error(group) {
             rules.fail(format!("clients.{}.{field}", group.name), format!("cannot be sampled: {reason}"));
         }
     }
@@ -31,16 +31,16 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 }
 
 /// Returns the field that prevents a group from being sampled, and the reason.
-fn sampling_obstacle(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
+fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
     match &group.arrival {
         Arrival::Closed(_) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
         Arrival::Trace(_) => Some(("arrival", "a trace has no rate to divide")),
-        Arrival::Open(_) => unsampled_keys(&group.keys).map(|reason| ("keys", reason)),
+        Arrival::Open(_) => key_sampling_error(&group.keys).map(|reason| ("keys", reason)),
     }
 }
 
 /// Returns the reason why `keys` cannot be sampled, if any.
-pub(in crate::scenario) fn unsampled_keys(keys: &KeyChoice) -> Option<&'static str> {
+pub(in crate::scenario) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
         KeyChoice::Latest(_) => Some("the newest keys have no fixed ranks – use `zipf`"),
         KeyChoice::Only(_) => Some("named keys cannot stand for others"),

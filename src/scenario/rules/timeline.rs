@@ -2,21 +2,21 @@
 
 mod voided;
 
-use super::Rules;
+use super::RuleChecker;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::AdminCommandPolicy;
 use crate::scenario::spec::*;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
-    durations(rules);
-    steps(rules);
-    node_states(rules);
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
+    check_durations(rules);
+    check_step_times(rules);
+    check_node_states(rules);
     voided::check(rules);
 }
 
-fn durations(rules: &mut Rules<'_>) {
+fn check_durations(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Some(duration) = spec.duration else {
         if !spec.clients.is_empty() || spec.chaos.is_some() {
@@ -66,7 +66,7 @@ fn durations(rules: &mut Rules<'_>) {
 
 /// The maximum time by which repeated steps may extend a run that has no `duration` and must simulate gossip or
 /// repairs.
-const REPEATED_MAX: Span = Span::from_secs(365 * 86_400);
+const MAX_REPEAT_SPAN: Span = Span::from_secs(365 * 86_400);
 
 fn has_background_work(spec: &Spec) -> bool {
     let has_repairs = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
@@ -74,12 +74,12 @@ fn has_background_work(spec: &Spec) -> bool {
 }
 
 /// Checks that all steps lie within the run.
-fn steps(rules: &mut Rules<'_>) {
+fn check_step_times(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     for (index, step) in spec.script.iter().enumerate() {
-        let path = rules.steps[index].clone();
+        let path = rules.step_paths[index].clone();
         if let Action::Replace(replace) = &step.action
-            && let Some([old, new]) = rules.name_table.in_different_racks(&replace.node, &replace.with)
+            && let Some([old, new]) = rules.name_table.nodes_if_racks_differ(&replace.node, &replace.with)
         {
             let message = format!(
                 "{} is in rack {} and {} in {}, so more data may move than {} held; give it that rack in `cluster.nodes`",
@@ -87,17 +87,17 @@ fn steps(rules: &mut Rules<'_>) {
             );
             rules.notice(&format!("{path}.replace.with"), message);
         }
-        rules.nonzero(format!("{path}.for"), step.for_.unwrap_or(Span::MAX));
+        rules.require_nonzero(format!("{path}.for"), step.for_.unwrap_or(Span::MAX));
         if let Some(repeat) = &step.repeat {
-            rules.positive(format!("{path}.repeat.times"), repeat.times);
-            rules.nonzero(format!("{path}.repeat.every"), repeat.every);
+            rules.require_positive(format!("{path}.repeat.times"), repeat.times);
+            rules.require_nonzero(format!("{path}.repeat.every"), repeat.every);
             if repeat.times > 1 && step.for_.is_some_and(|length| length > repeat.every) {
                 rules.fail(format!("{path}.repeat.every"), "the fault begins again before it has ended");
             }
             let length = repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1)));
-            if spec.duration.is_none() && has_background_work(spec) && length > REPEATED_MAX.0 {
+            if spec.duration.is_none() && has_background_work(spec) && length > MAX_REPEAT_SPAN.0 {
                 let reason = format!(
-                    "without `duration` the run lasts until the last repetition, and that is more than {REPEATED_MAX} after the \
+                    "without `duration` the run lasts until the last repetition, and that is more than {MAX_REPEAT_SPAN} after the \
                      first; shorten it, or set `duration` if you mean it"
                 );
                 rules.fail(format!("{path}.repeat.every"), reason);
@@ -138,7 +138,7 @@ struct NodeState {
 /// Tracks the nodes through the script, to find a restart of a running node, a crash of a crashed node, a join of a
 /// member, or a leave that leaves too few members. Steps that wait for other steps, and random selectors, make the
 /// nodes that they touch uncertain.
-fn node_states(rules: &mut Rules<'_>) {
+fn check_node_states(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
     let mut node_states: Vec<NodeState> = name_table
@@ -150,7 +150,7 @@ fn node_states(rules: &mut Rules<'_>) {
     for (index, step) in spec.script.iter().enumerate() {
         match step.at {
             Some(start) if step.repeat.is_none() && step.in_turn.is_none() => order.push((start, index)),
-            _ => touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true),
+            _ => affected_nodes(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true),
         }
     }
     sort::by_key(&mut order, |(start, _)| *start);
@@ -163,7 +163,7 @@ fn node_states(rules: &mut Rules<'_>) {
             }
         }
         let step = &spec.script[index];
-        let path = rules.steps[index].clone();
+        let path = rules.step_paths[index].clone();
         match &step.action {
             Action::Crash(Crash { nodes, .. }) | Action::Restart(NodesOnly { nodes })
                 if name_table.nodes_of(nodes).is_none() =>
@@ -173,7 +173,7 @@ fn node_states(rules: &mut Rules<'_>) {
                 }
             }
             Action::DiskError(_) => {
-                touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
+                affected_nodes(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
             }
             Action::Crash(Crash { nodes, .. }) => {
                 let until = step.for_.map(|length| Span(start.0.saturating_add(length.0)));
@@ -197,19 +197,47 @@ fn node_states(rules: &mut Rules<'_>) {
                 }
             }
             Action::Join(admin) => {
-                membership(rules, &format!("{path}.join.node"), &admin.node, true, index, &mut node_states);
+                apply_membership_change(
+                    rules,
+                    &format!("{path}.join.node"),
+                    &admin.node,
+                    true,
+                    index,
+                    &mut node_states,
+                );
                 if let Some(node) = name_table.node(&admin.node) {
                     node_states[node].uncertain |= joins_may_fail;
                 }
             }
             Action::Leave(admin) => {
-                membership(rules, &format!("{path}.leave.node"), &admin.node, false, index, &mut node_states);
+                apply_membership_change(
+                    rules,
+                    &format!("{path}.leave.node"),
+                    &admin.node,
+                    false,
+                    index,
+                    &mut node_states,
+                );
                 leaves.push(index);
-                enough_left(rules, &format!("{path}.leave"), &leaves, &node_states);
+                check_remaining_members(rules, &format!("{path}.leave"), &leaves, &node_states);
             }
             Action::Replace(replace) => {
-                membership(rules, &format!("{path}.replace.node"), &replace.node, false, index, &mut node_states);
-                membership(rules, &format!("{path}.replace.with"), &replace.with, true, index, &mut node_states);
+                apply_membership_change(
+                    rules,
+                    &format!("{path}.replace.node"),
+                    &replace.node,
+                    false,
+                    index,
+                    &mut node_states,
+                );
+                apply_membership_change(
+                    rules,
+                    &format!("{path}.replace.with"),
+                    &replace.with,
+                    true,
+                    index,
+                    &mut node_states,
+                );
             }
             Action::Get(_)
             | Action::Put(_)
@@ -233,12 +261,12 @@ fn node_states(rules: &mut Rules<'_>) {
 
 /// Returns whether a crash may make a join fail, in which case a script may legitimately repeat the join.
 fn joins_may_fail(spec: &Spec) -> bool {
-    let crashes = spec.script.iter().any(|step| spec.cluster.storage.ends_processes_in(&step.action));
+    let crashes = spec.script.iter().any(|step| spec.cluster.storage.may_crash_on(&step.action));
     spec.cluster.transfer.source_crash_fails_join && (crashes || spec.chaos.is_some() || spec.failures.is_some())
 }
 
 /// Returns the nodes whose state a step may change.
-fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
+fn affected_nodes(rules: &RuleChecker<'_>, step: &Step) -> Vec<usize> {
     let name_table = rules.name_table;
     let all_nodes = || (0..name_table.nodes.len()).collect::<Vec<_>>();
     match &step.action {
@@ -273,8 +301,8 @@ fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
 }
 
 /// Records that step `index` adds or removes a member, and reports an error if the node is already in that state.
-fn membership(
-    rules: &mut Rules<'_>,
+fn apply_membership_change(
+    rules: &mut RuleChecker<'_>,
     path: &str,
     name: &str,
     member: bool,
@@ -295,11 +323,11 @@ fn membership(
     state.changed_by = Some(index);
 }
 
-fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], node_states: &[NodeState]) {
+fn check_remaining_members(rules: &mut RuleChecker<'_>, path: &str, leaves: &[usize], node_states: &[NodeState]) {
     let remaining =
         || node_states.iter().zip(&rules.name_table.nodes).filter(|(state, node)| state.member && node.capacity > 0.0);
     if let Some(per_region) = &rules.spec.cluster.replication.per_region {
-        if remaining().all(|(_, node)| per_region.of(std::slice::from_ref(&node.region)) == [0]) {
+        if remaining().all(|(_, node)| per_region.counts_for(std::slice::from_ref(&node.region)) == [0]) {
             rules.fail(path, "this would leave no member in a region that has copies");
         }
         return;

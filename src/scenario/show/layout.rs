@@ -22,10 +22,10 @@ pub struct Layout {
 }
 
 /// The range of widths at which a drawing with 12-pixel text is legible and can be rendered.
-const WIDTHS: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
+const WIDTH_RANGE: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
 
 /// The default text size of a figure with an explicit width, in pixels (7 pt).
-const PRINTED_TEXT: f64 = 7.0 * 96.0 / 72.0;
+const PRINT_FONT_SIZE: f64 = 7.0 * 96.0 / 72.0;
 
 impl Layout {
     /// Returns this layout with its unset fields taken from `other`.
@@ -51,21 +51,21 @@ impl Layout {
     /// Returns the page geometry of a drawing whose default width is `width`.
     pub(crate) fn sheet(&self, width: f64) -> Result<Sheet, InputError> {
         let Layout { height, no_title, keep_text, .. } = *self;
-        let text = self.font_size.unwrap_or(if self.width.is_some() { PRINTED_TEXT } else { Sheet::default().text });
+        let text = self.font_size.unwrap_or(if self.width.is_some() { PRINT_FONT_SIZE } else { Sheet::default().text });
         let sheet =
             Sheet { width: self.width.unwrap_or(width), height, text, has_title: !no_title, has_text: keep_text };
         let to_mm = |width: &f64| width * sheet.scale() * 25.4 / 96.0;
-        if !(text > 0.0 && WIDTHS.contains(&(sheet.width / sheet.scale()))) {
-            let min = to_mm(WIDTHS.start()).ceil();
-            let max = to_mm(WIDTHS.end()).floor();
+        if !(text > 0.0 && WIDTH_RANGE.contains(&(sheet.width / sheet.scale()))) {
+            let min = to_mm(WIDTH_RANGE.start()).ceil();
+            let max = to_mm(WIDTH_RANGE.end()).floor();
             return Err(
                 InputError::new(format!("with this size of text it must be from {min}mm to {max}mm")).field("--width")
             );
         }
-        if height.is_some_and(|height| height / sheet.scale() > *WIDTHS.end()) {
+        if height.is_some_and(|height| height / sheet.scale() > *WIDTH_RANGE.end()) {
             return Err(InputError::new(format!(
                 "with this size of text it must be at most {}mm",
-                to_mm(WIDTHS.end()).floor()
+                to_mm(WIDTH_RANGE.end()).floor()
             ))
             .field("--height"));
         }
@@ -74,7 +74,7 @@ impl Layout {
 }
 
 /// Parses a length such as `84mm` into pixels.
-pub(crate) fn length(text: &str) -> Result<f64, InputError> {
+pub(crate) fn parse_length(text: &str) -> Result<f64, InputError> {
     const UNITS: [(&str, f64); 5] =
         [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
     let text = text.trim().to_ascii_lowercase();
@@ -83,7 +83,7 @@ pub(crate) fn length(text: &str) -> Result<f64, InputError> {
     match length {
         Some(length @ 1.0..=10_000.0) => Ok(length),
         Some(10_000.0..) => {
-            let widest = (WIDTHS.end() * PRINTED_TEXT / Sheet::default().text * 25.4 / 96.0).floor();
+            let widest = (WIDTH_RANGE.end() * PRINT_FONT_SIZE / Sheet::default().text * 25.4 / 96.0).floor();
             Err(InputError::new(format!("too large: at most {widest}mm, or with larger text 10000px")))
         }
         Some(_) => Err(InputError::new("too small: at least 1px")),

@@ -13,28 +13,28 @@ use super::quantity::same_label;
 use super::source::Source;
 use super::spec::Spec;
 use super::spec::show::{Show, ShowFigure};
-use super::sweep::{axis_called, axis_paths, points_of, written_name};
+use super::sweep::{axis_paths, find_axis, original_axis_name, points_of};
 use super::text;
 use super::{Loaded, Setting};
 use crate::check::expectation::Query;
 use crate::measure::humanize::with_commas;
-use custom::{Abscissa, CustomFigure, OptionError, check_series};
-use name::{ShownName, successes};
+use custom::{CustomFigure, OptionError, XAxis, check_series};
+use name::{ShowEntry, collect_successes};
 use options::{
-    AxisChange, FORMATS, FigureOptions, Kind, StyleChange, TABLE_FORMATS, UNWINDOWED_FIGURES, WINDOWED_FIGURES,
-    no_window_error, percentile,
+    AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, UNWINDOWED_FIGURES,
+    WINDOWED_FIGURES, no_window_error, parse_percentile,
 };
-use parts::Parts;
+use parts::NameCatalog;
 
 /// The maximum number of values in all time series of a run (buckets × series).
-const SERIES_VALUES_MAX: u64 = 100_000;
+const MAX_SERIES_VALUES: u64 = 100_000;
 
 /// The maximum size of a reference curve file, in bytes. Its text is embedded in the results summary.
-const REFERENCE_MAX: usize = 1 << 20;
+const MAX_REFERENCE_BYTES: usize = 1 << 20;
 
 /// The resolved columns, figures and time series, and the data that runs must record for them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Shown {
+pub(crate) struct ShowConfig {
     /// The requested columns: first those from the scenario, then those from options.
     pub columns: Vec<Query>,
     /// The columns grouped by the name that requested them: one column for a metric, and several for a topic.
@@ -46,9 +46,9 @@ pub(crate) struct Shown {
     pub styles: Vec<String>,
     pub series: Vec<Query>,
     /// The metrics that runs must store in addition to the default ones.
-    pub numbers: Vec<Query>,
+    pub extra_metrics: Vec<Query>,
     /// The default metrics whose histograms runs must also store, each identified by the P99 of its distribution.
-    pub pooled: Vec<Query>,
+    pub extra_histograms: Vec<Query>,
     /// Whether runs record the latency breakdown, for a table or a figure.
     pub records_tail: bool,
     /// The windows whose breakdown is printed.
@@ -56,37 +56,41 @@ pub(crate) struct Shown {
 }
 
 /// The path of an invalid field, and its error.
-pub(super) type FieldProblem = (String, InputError);
+pub(super) type ShowFieldError = (String, InputError);
 
-fn add<T: PartialEq>(list: &mut Vec<T>, item: T) {
+fn push_unique<T: PartialEq>(list: &mut Vec<T>, item: T) {
     if !list.contains(&item) {
         list.push(item);
     }
 }
 
 /// Resolves an entry of `series`. A topic yields only the metrics that can be recorded over time.
-fn series_named(text: &str, catalog: &Parts) -> Result<Vec<Query>, InputError> {
+fn resolve_series(text: &str, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
     let queries =
-        ShownName::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, catalog)?;
-    successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
+        ShowEntry::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, catalog)?;
+    collect_successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
 }
 
-fn parts_of(settings: &[Setting]) -> Parts {
-    let mut catalog = Parts::default();
+fn build_catalog(settings: &[Setting]) -> NameCatalog {
+    let mut catalog = NameCatalog::default();
     for setting in settings {
-        catalog.add(&setting.spec);
+        catalog.add_spec(&setting.spec);
     }
     catalog
 }
 
-impl Shown {
+impl ShowConfig {
     /// Returns whether the scenario declares its own table or figures.
     pub fn is_declared(&self) -> bool {
         self.replaces_columns || !self.figures.is_empty()
     }
     /// Resolves the valid entries of `series` and `show`, and returns the errors of the others.
-    pub(super) fn from_spec(base: &Spec, settings: &[Setting], source: &dyn Source) -> (Shown, Vec<FieldProblem>) {
-        let mut config = Shown::default();
+    pub(super) fn from_spec(
+        base: &Spec,
+        settings: &[Setting],
+        source: &dyn Source,
+    ) -> (ShowConfig, Vec<ShowFieldError>) {
+        let mut config = ShowConfig::default();
         let mut errors = Vec::new();
         if settings.iter().any(|setting| (&setting.spec.series, &setting.spec.show) != (&base.series, &base.show)) {
             errors.push(("sweep.axes".into(), InputError::new("an axis cannot vary `series` or `show`")));
@@ -94,14 +98,14 @@ impl Shown {
         if base.series.is_empty() && base.show.is_none() {
             return (config, errors);
         }
-        let catalog = parts_of(settings);
+        let catalog = build_catalog(settings);
         for (index, text) in base.series.iter().enumerate() {
             let result =
-                series_named(text, &catalog).and_then(|queries| config.add_series(queries, &catalog, settings));
+                resolve_series(text, &catalog).and_then(|queries| config.add_series(queries, &catalog, settings));
             errors.extend(result.err().map(|error| (format!("series.{index}"), error)));
         }
         for (index, text) in base.show.iter().flat_map(|show| &show.metrics).enumerate() {
-            let result = ShownName::parse(text).and_then(|name| config.add_columns(&name, &catalog));
+            let result = ShowEntry::parse(text).and_then(|name| config.add_columns(&name, &catalog));
             errors.extend(result.err().map(|error| (format!("show.metrics.{index}"), error)));
         }
         config.replaces_columns = !config.columns.is_empty();
@@ -110,20 +114,20 @@ impl Shown {
         for (index, (show, figure)) in
             show.into_iter().flat_map(|show| show.figures.iter().map(move |figure| (show, figure))).enumerate()
         {
-            let is_table = FigureOptions::from_spec(figure, index).kind().is_ok_and(|kind| kind == Kind::Table);
-            let figure = &show.completed(figure, is_table);
+            let is_table = FigureOptions::from_spec(figure, index).kind().is_ok_and(|kind| kind == FigureKind::Table);
+            let figure = &show.apply_defaults(figure, is_table);
             let files = figure.reference.iter().flat_map(|list| list.as_slice());
             let result =
-                files.map(|file| reference(&file.file, source)).collect::<Result<_, _>>().and_then(|references| {
+                files.map(|file| load_reference(&file.file, source)).collect::<Result<_, _>>().and_then(|references| {
                     let mut options = FigureOptions { references, ..FigureOptions::from_spec(figure, index) };
-                    options.name_axes(&axis_paths(base));
+                    options.resolve_axis_paths(&axis_paths(base));
                     config.add_figure(options, base, &catalog, settings)
                 });
             errors.extend(result.err().map(|(field, error)| (format!("show.figures.{index}.{field}"), error)));
         }
         errors.extend(defaults_error.map(|(field, error)| (format!("show.{field}"), error)));
         for rule in base.show.iter().flat_map(|show| &show.style).flat_map(|list| list.as_slice()) {
-            match StyleChange::parse(rule) {
+            match StyleOverride::parse(rule) {
                 Ok(_) => config.styles.push(rule.clone()),
                 Err(error) => errors.push(("show.style".into(), error)),
             }
@@ -131,38 +135,46 @@ impl Shown {
         (config, errors)
     }
 
-    pub fn add_columns(&mut self, name: &ShownName, catalog: &Parts) -> Result<(), InputError> {
-        if let ShownName::Tail { window } = name {
+    pub fn add_columns(&mut self, name: &ShowEntry, catalog: &NameCatalog) -> Result<(), InputError> {
+        if let ShowEntry::Tail { window } = name {
             catalog.check_window(window)?;
             self.records_tail = true;
-            add(&mut self.tail_windows, window.clone());
+            push_unique(&mut self.tail_windows, window.clone());
             return Ok(());
         }
         let queries = name.queries(catalog)?;
         for query in &queries {
-            self.store(query, catalog);
-            add(&mut self.columns, query.clone());
+            self.ensure_stored(query, catalog);
+            push_unique(&mut self.columns, query.clone());
         }
         self.columns_by_name.push(queries);
         Ok(())
     }
 
-    pub fn store(&mut self, query: &Query, catalog: &Parts) {
-        if !catalog.stores(query) {
-            add(&mut self.numbers, catalog.stored_name(query));
+    pub fn ensure_stored(&mut self, query: &Query, catalog: &NameCatalog) {
+        if !catalog.stores_by_default(query) {
+            push_unique(&mut self.extra_metrics, catalog.stored_query(query));
         } else if let Some(distribution) = query.metric.pooled_from()
             && query.metric.quantile().is_some_and(|q| q < 1.0)
-            && !catalog.stores_samples(query)
+            && !catalog.stores_samples_by_default(query)
         {
-            add(&mut self.pooled, Query { metric: distribution.p99(), ..catalog.stored_name(query) });
+            push_unique(
+                &mut self.extra_histograms,
+                Query { metric: distribution.p99(), ..catalog.stored_query(query) },
+            );
         }
     }
 
-    fn add_series(&mut self, new_queries: Vec<Query>, catalog: &Parts, settings: &[Setting]) -> Result<(), InputError> {
+    fn add_series(
+        &mut self,
+        new_queries: Vec<Query>,
+        catalog: &NameCatalog,
+        settings: &[Setting],
+    ) -> Result<(), InputError> {
         new_queries.iter().try_for_each(check_series)?;
         let mut queries = self.series.clone();
         for query in new_queries {
-            add(&mut queries, query);
+            push_unique(&mut queries, query);
         }
         // For these series, a run keeps the load or level of every node until it ends.
         let is_per_node = |query: &Query| {
@@ -172,7 +184,7 @@ impl Shown {
         for Setting { spec, .. } in settings {
             let duration = spec.duration.ok_or_else(|| InputError::new("a series needs `duration`"))?;
             let buckets = duration.0.saturating_add(spec.settle.0).div_ceil(spec.measure.bucket.0);
-            if buckets.saturating_mul(series) > SERIES_VALUES_MAX {
+            if buckets.saturating_mul(series) > MAX_SERIES_VALUES {
                 let detail = if series > queries.len() as u64 {
                     ", with one for each node in a series of balance or of a level"
                 } else {
@@ -180,7 +192,7 @@ impl Shown {
                 };
                 let error = InputError::new(format!("{} buckets × {series} series{detail}", with_commas(buckets)));
                 return Err(error
-                    .allowed(format!("at most {} values", with_commas(SERIES_VALUES_MAX)))
+                    .allowed(format!("at most {} values", with_commas(MAX_SERIES_VALUES)))
                     .hint("raise `measure.bucket`"));
             }
         }
@@ -192,7 +204,7 @@ impl Shown {
         &mut self,
         options: FigureOptions,
         base: &Spec,
-        catalog: &Parts,
+        catalog: &NameCatalog,
         settings: &[Setting],
     ) -> Result<(), OptionError> {
         check_options(&options)?;
@@ -213,8 +225,8 @@ impl Shown {
             let axes: Vec<_> = base.sweep.axes.iter().map(|axis| (&*axis.name, points_of(axis).len())).collect();
             let figure = CustomFigure::from_options(&options, &axes, catalog)?;
             match figure.x {
-                Abscissa::Time => self.add_series(figure.queries(), catalog, settings).map_err(|error| ("y", error))?,
-                _ => figure.queries().iter().for_each(|query| self.store(query, catalog)),
+                XAxis::Time => self.add_series(figure.queries(), catalog, settings).map_err(|error| ("y", error))?,
+                _ => figure.queries().iter().for_each(|query| self.ensure_stored(query, catalog)),
             }
         }
         self.figures.push(options);
@@ -222,10 +234,10 @@ impl Shown {
     }
 
     /// Returns the names of everything that runs record only on request.
-    pub fn recorded(&self) -> Vec<String> {
+    pub fn recorded_names(&self) -> Vec<String> {
         let series = self.series.iter().map(|query| format!("{query} over time"));
         let mut names: Vec<String> =
-            series.chain(self.numbers.iter().map(Query::to_string)).chain(self.histograms()).collect();
+            series.chain(self.extra_metrics.iter().map(Query::to_string)).chain(self.histogram_names()).collect();
         if self.records_tail {
             names.push(tail::TAIL.into());
         }
@@ -233,22 +245,22 @@ impl Shown {
     }
 
     /// Returns the names of the histograms that runs record only on request.
-    pub fn histograms(&self) -> Vec<String> {
-        self.pooled.iter().map(|query| format!("the histogram of {query}").replacen(".p99", "", 1)).collect()
+    pub fn histogram_names(&self) -> Vec<String> {
+        self.extra_histograms.iter().map(|query| format!("the histogram of {query}").replacen(".p99", "", 1)).collect()
     }
 }
 
 impl Loaded {
-    pub(crate) fn parts(&self) -> Parts {
-        parts_of(&self.settings)
+    pub(crate) fn name_catalog(&self) -> NameCatalog {
+        build_catalog(&self.settings)
     }
 }
 
 /// Loads a reference curve file, and returns its name and text. It is not a data file of the runs, so editing it does
 /// not invalidate them.
-fn reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
+fn load_reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
     let read = || {
-        let text = text::decode(source.file(file).map_err(InputError::new)?, REFERENCE_MAX)?.text;
+        let text = text::decode(source.file(file).map_err(InputError::new)?, MAX_REFERENCE_BYTES)?.text;
         curves::read(file, &text).map(|_| (file.into(), text::crlf_to_lf(&text).to_string()))
     };
     read().map_err(|error: InputError| ("reference", error.in_file(file)))
@@ -257,7 +269,7 @@ fn reference(file: &str, source: &dyn Source) -> Result<(String, String), Option
 /// Checks the figure defaults in `show`.
 fn check_defaults(show: &Show) -> Result<(), OptionError> {
     let blank: ShowFigure = super::decode::defaults();
-    let with_defaults = show.completed(&blank, false);
+    let with_defaults = show.apply_defaults(&blank, false);
     if show.figures.is_empty() && with_defaults != blank {
         let error = InputError::new("has no figure for this size or format");
         return Err(("figures", error.hint("list a built-in one as `{\"figure\": \"trade-off\"}`")));
@@ -269,7 +281,7 @@ fn check_defaults(show: &Show) -> Result<(), OptionError> {
 fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
     let built_in = || WINDOWED_FIGURES.into_iter().chain(UNWINDOWED_FIGURES);
     let invalid = |field, reason: &str| Err((field, InputError::new(reason)));
-    let is_table = options.kind()? == Kind::Table;
+    let is_table = options.kind()? == FigureKind::Table;
     match options.figure.as_deref() {
         Some(name) if built_in().all(|known| known != name) => {
             Err(("figure", InputError::unknown("figure", name, built_in())))
@@ -305,10 +317,10 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
     {
         return Err(("format", InputError::unknown("format", format, formats)));
     }
-    options.percentile.as_deref().map(percentile).transpose().map_err(|error| ("percentile", error))?;
+    options.percentile.as_deref().map(parse_percentile).transpose().map_err(|error| ("percentile", error))?;
     for (field, text) in [("x_axis", &options.x_axis), ("y_axis", &options.y_axis)] {
-        let change = text.as_deref().map(AxisChange::parse).transpose().map_err(|error| (field, error))?;
-        if change.is_some_and(|change| change.is_log == Some(true) && change.least == Some(0.0)) {
+        let change = text.as_deref().map(AxisOverride::parse).transpose().map_err(|error| (field, error))?;
+        if change.is_some_and(|change| change.is_log == Some(true) && change.min == Some(0.0)) {
             return invalid(field, "a logarithmic axis cannot reach 0");
         }
     }
@@ -317,8 +329,8 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
 
 fn check_point(base: &Spec, axis: &str, value: &str) -> Result<(), InputError> {
     let names = || base.sweep.axes.iter().map(|axis| &*axis.name);
-    let found = base.sweep.axes.iter().find(|known| Some(&*known.name) == axis_called(axis, names()));
-    let found = found.ok_or_else(|| InputError::unknown("axis", axis, names().map(written_name)))?;
+    let found = base.sweep.axes.iter().find(|known| Some(&*known.name) == find_axis(axis, names()));
+    let found = found.ok_or_else(|| InputError::unknown("axis", axis, names().map(original_axis_name)))?;
     let labels: Vec<_> = points_of(found).iter().map(|point| point.label()).collect();
     if labels.iter().any(|label| same_label(label, value)) {
         Ok(())

@@ -1,7 +1,7 @@
 //! Parses the figure options shared by `plot` and `show`.
 
 use super::custom::OptionError;
-use super::layout::{Layout, length};
+use super::layout::{Layout, parse_length};
 use crate::encoding::record;
 use crate::plot::{STYLE_NAMES, Style};
 use crate::scenario::containers::OneOrMany;
@@ -9,7 +9,7 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::numbers::parse_number;
 use crate::scenario::spec::Where;
 use crate::scenario::spec::show::ShowFigure;
-use crate::scenario::sweep::axis_at;
+use crate::scenario::sweep::find_axis_by_dotted_path;
 
 /// The built-in figures that can be restricted to a `window`.
 pub(crate) const WINDOWED_FIGURES: [&str; 8] =
@@ -72,7 +72,7 @@ record! {
 impl FigureOptions {
     /// Converts a built-in latency figure with `by` or `window` to the equivalent custom figure. Returns `None`
     /// otherwise.
-    pub(crate) fn of_latencies(&self, figure: &str) -> Option<FigureOptions> {
+    pub(crate) fn to_custom_latency_figure(&self, figure: &str) -> Option<FigureOptions> {
         let y: &[&str] = match figure {
             "latency" => &["get.latency_ok", "put.latency_ok"],
             "latency-get" => &["get.latency_ok"],
@@ -89,28 +89,29 @@ impl FigureOptions {
     }
 
     /// Replaces each axis path in the options with the axis name. `axes` holds `(name, path)` pairs.
-    pub(crate) fn name_axes(&mut self, axes: &[(String, String)]) {
+    pub(crate) fn resolve_axis_paths(&mut self, axes: &[(String, String)]) {
         let filter_axes = self.only.iter_mut().chain(&mut self.baseline).map(|(axis, _)| axis);
         for path in self.x.iter_mut().chain(&mut self.by).chain(filter_axes) {
-            if let Some(name) = axis_at(path, axes) {
+            if let Some(name) = find_axis_by_dotted_path(path, axes) {
                 *path = name.into();
             }
         }
     }
 
-    pub(crate) fn kind(&self) -> Result<Kind, OptionError> {
-        let Some(name) = &self.kind else { return Ok(Kind::Marks) };
+    pub(crate) fn kind(&self) -> Result<FigureKind, OptionError> {
+        let Some(name) = &self.kind else { return Ok(FigureKind::Markers) };
         match name.to_lowercase().replace([' ', '-', '_'], "").as_str() {
-            "bars" | "bar" => Ok(Kind::Bars),
-            "heatmap" => Ok(Kind::Heatmap),
-            "table" => Ok(Kind::Table),
+            "bars" | "bar" => Ok(FigureKind::Bars),
+            "heatmap" => Ok(FigureKind::Heatmap),
+            "table" => Ok(FigureKind::Table),
             _ => Err(("kind", InputError::unknown("kind", name, ["bars", "heatmap", "table"]))),
         }
     }
 
     pub(crate) fn layout(&self) -> Result<Layout, OptionError> {
-        let parse =
-            |field, text: &Option<String>| text.as_deref().map(length).transpose().map_err(|error| (field, error));
+        let parse = |field, text: &Option<String>| {
+            text.as_deref().map(parse_length).transpose().map_err(|error| (field, error))
+        };
         let layout = Layout {
             width: parse("width", &self.width)?,
             height: parse("height", &self.height)?,
@@ -129,19 +130,19 @@ impl FigureOptions {
         let mut options = FigureOptions {
             name: String::new(),
             figure: figure.figure.clone(),
-            y: list(&figure.y),
+            y: to_string_list(&figure.y),
             x: figure.x.clone(),
             by: figure.by.clone(),
             window: figure.window.as_ref().map(ToString::to_string).filter(|window| window != "all"),
-            only: pairs(&figure.where_),
+            only: to_axis_pairs(&figure.where_),
             percentile: figure.percentile.as_ref().map(|percentile| percentile.label()),
-            rename: list(&figure.rename),
+            rename: to_string_list(&figure.rename),
             x_axis: figure.x_axis.clone(),
             y_axis: figure.y_axis.clone(),
             medians: figure.medians == Some(true),
             tail: figure.tail == Some(true),
             kind: figure.kind.clone(),
-            baseline: pairs(&figure.baseline),
+            baseline: to_axis_pairs(&figure.baseline),
             references: Vec::new(),
             width: figure.width.clone(),
             height: figure.height.clone(),
@@ -157,7 +158,7 @@ impl FigureOptions {
             _ => format!("figure-{}", index + 1),
         };
         let custom = match &options.figure {
-            Some(figure) if options.y.is_empty() => options.of_latencies(figure),
+            Some(figure) if options.y.is_empty() => options.to_custom_latency_figure(figure),
             _ => None,
         };
         custom.unwrap_or(options)
@@ -166,8 +167,8 @@ impl FigureOptions {
 
 /// How the values of a custom figure are displayed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Kind {
-    Marks,
+pub(crate) enum FigureKind {
+    Markers,
     Bars,
     Heatmap,
     Table,
@@ -180,15 +181,15 @@ pub(crate) const TABLE_FORMATS: [&str; 2] = ["markdown", "latex"];
 
 /// A style override for the series with a given label.
 #[derive(Clone, Debug)]
-pub(crate) struct StyleChange {
+pub(crate) struct StyleOverride {
     pub label: String,
     /// The indices of the colour, marker and dash pattern, each if specified.
     parts: [Option<usize>; 3],
 }
 
-impl StyleChange {
+impl StyleOverride {
     /// Parses a rule such as `LABEL=green,square,dashed`.
-    pub fn parse(text: &str) -> Result<StyleChange, InputError> {
+    pub fn parse(text: &str) -> Result<StyleOverride, InputError> {
         let syntax_error =
             || InputError::new("needs the form LABEL=STYLE, like hedged=green,square,dashed").got(format!("{text:?}"));
         let (label, words) =
@@ -208,7 +209,7 @@ impl StyleChange {
                 );
             }
         }
-        (parts != [None; 3]).then(|| StyleChange { label: label.trim().into(), parts }).ok_or_else(syntax_error)
+        (parts != [None; 3]).then(|| StyleOverride { label: label.trim().into(), parts }).ok_or_else(syntax_error)
     }
 
     /// Applies the override to the style with the given index, updating the index in place.
@@ -220,7 +221,7 @@ impl StyleChange {
 }
 
 /// Parses a percentile such as `99.9`, `P99.9` or `p999` into its spelling in metric names.
-pub(crate) fn percentile(text: &str) -> Result<&'static str, InputError> {
+pub(crate) fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
     let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
     match number.replace(',', ".").parse::<f64>() {
         Ok(99.9 | 999.0) => Ok("p999"),
@@ -234,40 +235,36 @@ pub(crate) fn percentile(text: &str) -> Result<&'static str, InputError> {
 
 /// An override of the scale or limits of a figure's axis.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AxisChange {
+pub(crate) struct AxisOverride {
     pub is_log: Option<bool>,
-    pub least: Option<f64>,
-    pub most: Option<f64>,
+    pub min: Option<f64>,
+    pub max: Option<f64>,
 }
 
-impl AxisChange {
-    pub fn parse(text: &str) -> Result<AxisChange, InputError> {
+impl AxisOverride {
+    pub fn parse(text: &str) -> Result<AxisOverride, InputError> {
         let lower = text.trim().to_lowercase();
         let with_scale = ["log", "linear"].into_iter().find_map(|word| {
             Some((Some(word == "log"), lower.strip_prefix(word).or(lower.strip_suffix(word))?.trim_matches([',', ' '])))
         });
         let (is_log, limits) = with_scale.unwrap_or((None, &lower));
         if is_log.is_some() && limits.is_empty() {
-            return Ok(AxisChange { is_log, ..AxisChange::default() });
+            return Ok(AxisOverride { is_log, ..AxisOverride::default() });
         }
-        let (min, max) = limits.split_once("..").ok_or_else(|| invalid_axis_change(text))?;
+        let (min, max) = limits.split_once("..").ok_or_else(|| axis_syntax_error(text))?;
         let limit = |limit: &str| {
-            if limit.is_empty() {
-                Ok(None)
-            } else {
-                parse_number(limit).map(Some).map_err(|_| invalid_axis_change(text))
-            }
+            if limit.is_empty() { Ok(None) } else { parse_number(limit).map(Some).map_err(|_| axis_syntax_error(text)) }
         };
         match (limit(min.trim())?, limit(max.trim())?) {
             (min, Some(max)) if min.unwrap_or(0.0) >= max => {
                 Err(InputError::new("the limits must rise").got(format!("{text:?}")))
             }
-            (min, max) => Ok(AxisChange { is_log, least: min, most: max }),
+            (min, max) => Ok(AxisOverride { is_log, min, max }),
         }
     }
 }
 
-fn invalid_axis_change(text: &str) -> InputError {
+fn axis_syntax_error(text: &str) -> InputError {
     InputError::new("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100%")
         .got(format!("{text:?}"))
 }
@@ -278,12 +275,12 @@ pub(crate) fn no_window_error(figure: &str) -> InputError {
         .allowed(WINDOWED_FIGURES.join(", ") + ", and the figures of latency")
 }
 
-fn list(texts: &Option<OneOrMany<String>>) -> Vec<String> {
+fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {
     texts.as_ref().map_or(Vec::new(), |items| items.as_slice().to_vec())
 }
 
 /// Flattens a `where` filter into `(axis, value)` pairs.
-fn pairs(conditions: &Option<Where>) -> Vec<(String, String)> {
+fn to_axis_pairs(conditions: &Option<Where>) -> Vec<(String, String)> {
     let entries = conditions.iter().flat_map(|filter| filter.iter());
     entries.flat_map(|(axis, values)| values.as_slice().iter().map(move |value| (axis.into(), value.label()))).collect()
 }

@@ -1,7 +1,7 @@
 //! Parses requests for the latency breakdown: `tail` and `tail in WINDOW`.
 
 use super::custom::OptionError;
-use super::options::{FigureOptions, Kind};
+use super::options::{FigureKind, FigureOptions};
 use crate::check::expectation::Narrow;
 use crate::scenario::input_error::InputError;
 
@@ -21,7 +21,7 @@ pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
 }
 
 /// Formats the name of the breakdown for `window`. This is the inverse of [`parse_window`].
-pub(crate) fn name_in(window: &str) -> String {
+pub(crate) fn format_name(window: &str) -> String {
     if window == "all" { TAIL.into() } else { format!("{TAIL} in {window}") }
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, O
     let unsupported = [
         ("x", options.x.is_some()),
         ("by", options.by.is_some()),
-        ("kind", !matches!(options.kind()?, Kind::Marks | Kind::Bars)),
+        ("kind", !matches!(options.kind()?, FigureKind::Markers | FigureKind::Bars)),
         ("baseline", !options.baseline.is_empty()),
         ("medians", options.medians),
         ("tail", options.tail),
@@ -51,6 +51,6 @@ pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, O
     match &options.window {
         None => Ok(Some(window)),
         Some(other) if window == "all" || window == *other => Ok(Some(other.clone())),
-        Some(_) => Err(("window", InputError::new(format!("contradicts `{}`", name_in(&window))))),
+        Some(_) => Err(("window", InputError::new(format!("contradicts `{}`", format_name(&window))))),
     }
 }

@@ -24,12 +24,12 @@ impl AdmissionLimits {
 
     /// Returns the maximum time from a request's arrival to its reply, given the `timeout` that starts at its
     /// admission.
-    pub(crate) fn longest_stay(&self, timeout: Option<Span>) -> Option<Span> {
+    pub(crate) fn max_latency(&self, timeout: Option<Span>) -> Option<Span> {
         let may_wait = self.limit.0.is_some() && self.queue.0 != Some(0);
         if may_wait { self.timeout.0 } else { timeout.or(self.timeout.0) }
     }
 
-    pub(crate) fn config(&self) -> RequestAdmission {
+    pub(crate) fn to_config(&self) -> RequestAdmission {
         let mut config = RequestAdmission::default();
         config.limit = self.limit.0;
         config.queue = self.queue.0;

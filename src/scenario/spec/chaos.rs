@@ -43,31 +43,33 @@ object! {
 
 impl Chaos {
     /// The fault classes that are enabled by default. All others are in `OPT_IN_CLASSES`.
-    pub(crate) const USUAL: [&str; 5] = ["crash", "pause", "slow", "cut", "link"];
-    pub(crate) const ON_REQUEST: [&str; 4] = ["skew", "wipe", "join", "leave"];
+    pub(crate) const DEFAULT_CLASSES: [&str; 5] = ["crash", "pause", "slow", "cut", "link"];
+    pub(crate) const OPT_IN_CLASSES: [&str; 4] = ["skew", "wipe", "join", "leave"];
 
     /// Returns the names of the enabled fault classes.
-    pub(crate) fn classes_on(&self) -> Vec<&'static str> {
+    pub(crate) fn enabled_class_names(&self) -> Vec<&'static str> {
         let json = crate::scenario::decode::Decode::encode(self);
-        let is_on =
-            |name: &&str| if json[*name].is_null() { Chaos::USUAL.contains(name) } else { json[*name] != "off" };
-        Chaos::USUAL.into_iter().chain(Chaos::ON_REQUEST).filter(is_on).collect()
+        let is_on = |name: &&str| {
+            if json[*name].is_null() { Chaos::DEFAULT_CLASSES.contains(name) } else { json[*name] != "off" }
+        };
+        Chaos::DEFAULT_CLASSES.into_iter().chain(Chaos::OPT_IN_CLASSES).filter(is_on).collect()
     }
 
     /// Returns a notice listing the default classes that a file does not mention, if it explicitly enables another
     /// default class. Its author probably expects the unmentioned classes to be off.
-    pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
+    pub(crate) fn implicit_classes_notice(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
-        Chaos::USUAL.iter().find(|class| is_switched_on_in_file(chaos, class))?;
-        let implicit: Vec<_> = Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()).collect();
-        let explicit = [&Chaos::USUAL[..], &Chaos::ON_REQUEST]
+        Chaos::DEFAULT_CLASSES.iter().find(|class| is_enabled_in_file(chaos, class))?;
+        let implicit: Vec<_> = Chaos::DEFAULT_CLASSES.into_iter().filter(|class| chaos.get(class).is_none()).collect();
+        let explicit = [&Chaos::DEFAULT_CLASSES[..], &Chaos::OPT_IN_CLASSES]
             .concat()
             .into_iter()
-            .filter(|class| is_switched_on_in_file(chaos, class));
+            .filter(|class| is_enabled_in_file(chaos, class));
         let explicit = explicit.map(|class| format!("{class:?}")).collect::<Vec<_>>().join(", ");
         // A user who configures the fields of a class may mistake them for a model of real failures.
-        let has_fields =
-            Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));
+        let has_fields = Chaos::DEFAULT_CLASSES
+            .iter()
+            .any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));
         let (field, rates_hint) = if has_fields {
             ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`")
         } else {
@@ -107,7 +109,7 @@ impl Chaos {
     }
 }
 
-fn is_switched_on_in_file(chaos: &Node, class: &str) -> bool {
+fn is_enabled_in_file(chaos: &Node, class: &str) -> bool {
     chaos.get(class).is_some_and(|node| {
         (node.as_text() == Some("on") || matches!(node.value, Value::Map(_)))
             && matches!(node.origin, Origin::File { .. })

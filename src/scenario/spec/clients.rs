@@ -15,12 +15,12 @@ use super::super::names::{Name, Select, Selector, parse_select};
 use super::super::numbers::Fraction;
 use super::super::scalars::{Rate, SignedSpan, Size};
 use super::distribution::DistSpec;
-use super::driver::{FailuresKnown, Reach, RetryRule, WrittenRetries};
+use super::driver::{FailuresKnown, Reach, RetriesRepr, RetryRule};
 use super::level_choice::LevelChoice;
-use super::levels::{Level, WrittenAnswers};
+use super::levels::{Level, QuorumSizeRepr};
 use super::policy::NamedPolicy;
 use super::script::UpdateMerge;
-use super::trace_contents::{TraceContents, WrittenArrival};
+use super::trace_contents::{ArrivalRepr, TraceContents};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Quorum};
 use crate::version::MergeRule;
@@ -44,7 +44,7 @@ object! {
         /// A session stops after this many operations.
         operations: OrUnlimited<u64> = "unlimited",
         /// When operations begin.
-        arrival: Arrival as WrittenArrival and trace_contents: Option<Arc<TraceContents>>,
+        arrival: Arrival as ArrivalRepr and trace_contents: Option<Arc<TraceContents>>,
         /// Whether the rows of a trace are spread evenly within their second. Default: only if all timestamps are whole
         /// seconds and most rows share a timestamp with another row.
         spread_trace: Option<bool>,
@@ -68,7 +68,7 @@ object! {
         /// In `write_then_read`, the time from the write's response to the read.
         read_after: DistSpec<Span> = "0s",
         /// The type of values, and how siblings are merged.
-        data: Data as WrittenData and merge_policy: Option<NamedPolicy> = "blob",
+        data: Data as DataRepr and merge_policy: Option<NamedPolicy> = "blob",
         /// The size of a value.
         value_size: DistSpec<Size> = "1kB",
         /// The context that a `put` carries: that of the last response, that of the last read, or none.
@@ -78,9 +78,9 @@ object! {
         /// How many nodes of the preference list this group's operations use. Default: the cluster's value.
         n: Option<u32>,
         /// Responses that a read waits for. Default: the cluster's value.
-        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
+        r: Option<u32> as QuorumSizeRepr<Option<u32>> and read_level: Option<Level>,
         /// Acknowledgements that a write waits for. Default: the cluster's value.
-        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
+        w: Option<u32> as QuorumSizeRepr<Option<u32>> and write_level: Option<Level>,
         /// Consistency levels from which a policy chooses for each request, instead of `r` and `w`.
         levels: Option<LevelChoice>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's value.
@@ -89,7 +89,7 @@ object! {
         timeout: OrNever = "2s",
         /// The number of retries after a failure; a retried write is a new write. An object also sets which failures
         /// are retried, where and when.
-        retries: u32 as WrittenRetries and retry_rule: RetryRule = 0,
+        retries: u32 as RetriesRepr and retry_rule: RetryRule = 0,
         /// When an unanswered get is also sent to a second node: never, always, after a fixed time, or after a
         /// percentile of the group's get latency, such as `"95p"`.
         hedge: Hedge = "never",
@@ -325,11 +325,11 @@ object! {
 }
 
 /// A data type's keyword, description, constructor and sibling merge rules by keyword. The first rule is the default.
-type DataForm = (&'static str, &'static str, fn(MergeRule) -> Data, &'static [(&'static str, MergeRule)]);
+type DataVariant = (&'static str, &'static str, fn(MergeRule) -> Data, &'static [(&'static str, MergeRule)]);
 
 const SET: &str = "set";
 
-const DATA: [DataForm; 3] = [
+const DATA_VARIANTS: [DataVariant; 3] = [
     ("blob", "Opaque bytes.", Data::Blob, &[("newest", MergeRule::BlobNewest), ("first", MergeRule::BlobFirst)]),
     (
         SET,
@@ -342,8 +342,8 @@ const DATA: [DataForm; 3] = [
 
 impl Decode for Data {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let (form, fields) = open_choice(node, &DATA.map(|(form, ..)| form), cx)?;
-        let (_, _, constructor, rules) = DATA.into_iter().find(|(keyword, ..)| *keyword == form)?;
+        let (form, fields) = open_choice(node, &DATA_VARIANTS.map(|(form, ..)| form), cx)?;
+        let (_, _, constructor, rules) = DATA_VARIANTS.into_iter().find(|(keyword, ..)| *keyword == form)?;
         cx.within(form, |cx| {
             Fields::open(&fields, &["merge"], cx)?;
             let merge = fields.get("merge").filter(|merge| merge.value != super::Value::Null);
@@ -353,8 +353,8 @@ impl Decode for Data {
     }
     fn encode(&self) -> Json {
         let rule_index =
-            |(_, _, constructor, rules): &DataForm| rules.iter().position(|(_, rule)| constructor(*rule) == *self);
-        let found = DATA.iter().find_map(|kind| Some((kind.0, kind.3, rule_index(kind)?)));
+            |(_, _, constructor, rules): &DataVariant| rules.iter().position(|(_, rule)| constructor(*rule) == *self);
+        let found = DATA_VARIANTS.iter().find_map(|kind| Some((kind.0, kind.3, rule_index(kind)?)));
         match found.expect("every kind is in the table") {
             (form, _, 0) => json!(form),
             (form, rules, rule) => json!({ form: { "merge": rules[rule].0 } }),
@@ -363,7 +363,7 @@ impl Decode for Data {
     fn schema(defs: &mut Definitions) -> Json {
         let policy = NamedPolicy::schema(defs);
         defs.define("Data", &|_| {
-            let kinds = DATA.map(|(form, doc, _, rules)| {
+            let kinds = DATA_VARIANTS.map(|(form, doc, _, rules)| {
                 let words: Vec<&str> = rules.iter().map(|(word, _)| *word).collect();
                 let rules = json!({ "enum": words });
                 let rules = if form == SET { json!({ "oneOf": [rules, policy] }) } else { rules };
@@ -373,27 +373,27 @@ impl Decode for Data {
                 form_schema(form, fields, &[doc])
             });
             let doc = "The type of values, and how a client merges siblings.";
-            choice_schema(&[doc], kinds.into(), DATA.map(|(form, ..)| form).into())
+            choice_schema(&[doc], kinds.into(), DATA_VARIANTS.map(|(form, ..)| form).into())
         })
     }
 }
 
 /// The file representation of `data`: the data type, and the custom merge policy for sets, if any.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenData(pub Data, pub Option<NamedPolicy>);
+pub struct DataRepr(pub Data, pub Option<NamedPolicy>);
 
-impl Decode for WrittenData {
+impl Decode for DataRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let set = node.get(SET).and_then(|set| Some((set, set.get("merge")?)));
-        let Some((set, merge)) = set.filter(|(_, merge)| NamedPolicy::parts(merge).is_some()) else {
-            return Data::decode(node, cx).map(|data| WrittenData(data, None));
+        let Some((set, merge)) = set.filter(|(_, merge)| NamedPolicy::split_reference(merge).is_some()) else {
+            return Data::decode(node, cx).map(|data| DataRepr(data, None));
         };
-        open_choice(node, &DATA.map(|(form, ..)| form), cx)?;
+        open_choice(node, &DATA_VARIANTS.map(|(form, ..)| form), cx)?;
         let policy = cx.within(SET, |cx| {
             Fields::open(set, &["merge"], cx)?;
             cx.within("merge", |cx| NamedPolicy::decode(merge, cx))
         })?;
-        Some(WrittenData(Data::Set(MergeRule::SetUnion), Some(policy)))
+        Some(DataRepr(Data::Set(MergeRule::SetUnion), Some(policy)))
     }
     fn encode(&self) -> Json {
         self.1.as_ref().map_or_else(|| self.0.encode(), |policy| json!({ SET: { "merge": policy.encode() } }))

@@ -6,10 +6,10 @@ use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::names::Name;
 use super::super::scalars::{Position, Size, Token};
-use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
+use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy};
-use super::reads::{ReadConfig, WrittenReads};
+use super::reads::{ReadConfig, ReadsRepr};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Counting, PendingReplicaPolicy, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
@@ -37,7 +37,7 @@ object! {
         /// N, R, W and the kind of quorum.
         replication: Replication = {},
         /// Which replicas a read contacts, and what it requests from them.
-        reads: ReadConfig as WrittenReads and order_policy: Option<NamedPolicy> = {},
+        reads: ReadConfig as ReadsRepr and order_policy: Option<NamedPolicy> = {},
         /// How versions of a key are ordered. In version 2 the default is `"dotted"`.
         versioning: Versioning = "vector_clock",
         /// Which node coordinates, and its timeouts.
@@ -244,11 +244,11 @@ object! {
     /// The number of replicas, and how many responses reads and writes wait for.
     pub struct Replication {
         /// The number of replicas of a key (the replication factor): a total, or `{"per_region": 3}`.
-        n: u32 as WrittenCopies and per_region: Option<PerRegion> = 3,
+        n: u32 as ReplicationFactorRepr and per_region: Option<PerRegion> = 3,
         /// Responses that a read waits for: a count, or a level such as `"local_quorum"`.
-        r: u32 as WrittenAnswers<u32> and read_level: Option<Level> = 2,
+        r: u32 as QuorumSizeRepr<u32> and read_level: Option<Level> = 2,
         /// Acknowledgements that a write waits for: a count, or a level.
-        w: u32 as WrittenAnswers<u32> and write_level: Option<Level> = 2,
+        w: u32 as QuorumSizeRepr<u32> and write_level: Option<Level> = 2,
         /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
         /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"`, stand-ins store

@@ -167,17 +167,17 @@ object! {
         /// The shape parameter; a smaller one gives a heavier tail.
         shape: f64,
     }
-    check check_shape;
+    check check_scale_shape;
 }
 
-fn check_shape<T: Quantity>(value: &ScaleShape<T>, node: &Node, cx: &mut Errors) {
-    positive_shape(value.shape, node, cx);
+fn check_scale_shape<T: Quantity>(value: &ScaleShape<T>, node: &Node, cx: &mut Errors) {
+    check_positive_shape(value.shape, node, cx);
     if value.scale.amount() == 0 {
         cx.error(&node.origin, "`scale` must be greater than 0");
     }
 }
 
-fn positive_shape(shape: f64, node: &Node, cx: &mut Errors) {
+fn check_positive_shape(shape: f64, node: &Node, cx: &mut Errors) {
     if shape <= 0.0 {
         let origin = node.get("shape").map_or(&node.origin, |shape| &shape.origin);
         cx.within("shape", |cx| cx.error(origin, "must be greater than 0 (got 0)"));
@@ -204,7 +204,7 @@ impl<T: Quantity> Gamma<T> {
 }
 
 fn check_gamma<T: Quantity>(value: &Gamma<T>, node: &Node, cx: &mut Errors) {
-    positive_shape(value.shape, node, cx);
+    check_positive_shape(value.shape, node, cx);
 }
 
 object! {

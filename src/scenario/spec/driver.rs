@@ -52,7 +52,7 @@ object! {
 }
 
 impl Retries {
-    fn rule(self) -> RetryRule {
+    fn into_rule(self) -> RetryRule {
         let budget = |&RetryBudget { ratio, burst }| RetryBudgetConfig {
             deposit: (ratio * RetryBudgetConfig::UNITS_PER_TOKEN as f64).round() as u64,
             burst,
@@ -81,19 +81,19 @@ fn check_retries(retries: &Retries, node: &Node, cx: &mut Errors) {
 
 /// The file representation of `retries`: a count, or an object that also sets the retry rule.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenRetries(pub u32, pub RetryRule);
+pub struct RetriesRepr(pub u32, pub RetryRule);
 
-impl Decode for WrittenRetries {
+impl Decode for RetriesRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => Retries::decode(node, cx).map(|retries| WrittenRetries(retries.times, retries.rule())),
-            _ => u32::decode(node, cx).map(|times| WrittenRetries(times, RetryRule::default())),
+            Value::Map(_) => Retries::decode(node, cx).map(|retries| RetriesRepr(retries.times, retries.into_rule())),
+            _ => u32::decode(node, cx).map(|times| RetriesRepr(times, RetryRule::default())),
         }
     }
     fn encode(&self) -> Json {
         match self.clone() {
-            WrittenRetries(times, rule) if rule == RetryRule::default() => times.encode(),
-            WrittenRetries(times, rule) => Retries::from_rule(times, rule).encode(),
+            RetriesRepr(times, rule) if rule == RetryRule::default() => times.encode(),
+            RetriesRepr(times, rule) => Retries::from_rule(times, rule).encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
@@ -139,7 +139,7 @@ words! {
 
 impl DriverKind {
     /// Returns the default request timeout of a real driver, or `None` for the ideal one.
-    pub(crate) fn timeout(self) -> Option<Span> {
+    pub(crate) fn default_timeout(self) -> Option<Span> {
         match self {
             DriverKind::Ideal => None,
             DriverKind::Java4 => Some(Span::from_secs(2)),
@@ -150,7 +150,7 @@ impl DriverKind {
 
     /// Returns the limits at which the driver marks a node as down, using its default settings: it sends a heartbeat
     /// after 30 s of silence, and the heartbeat has its own timeout.
-    pub(crate) fn patience(self, timeout: Option<Span>) -> UnresponsiveLimits {
+    pub(crate) fn unresponsive_limits(self, timeout: Option<Span>) -> UnresponsiveLimits {
         let after = |seconds, extra| UnresponsiveLimits {
             max_silence: Span::from_secs(seconds) + extra,
             ..UnresponsiveLimits::default()

@@ -190,24 +190,24 @@ object! {
     }
 }
 
-const OVER: [(&str, Over); 4] =
+const OVER_KEYWORDS: [(&str, Over); 4] =
     [("each", Over::Each), ("mean", Over::Mean), ("median", Over::Median), ("some", Over::Some)];
 
 impl Decode for Over {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
             Value::Map(_) => OverShare::decode(node, cx).map(|over| Over::Share(over.share.0)),
-            _ => decode_word(node, &OVER, cx),
+            _ => decode_word(node, &OVER_KEYWORDS, cx),
         }
     }
     fn encode(&self) -> Json {
-        match (self, OVER.iter().find(|(_, over)| over == self)) {
+        match (self, OVER_KEYWORDS.iter().find(|(_, over)| over == self)) {
             (Over::Share(share), _) => OverShare { share: Fraction(*share) }.encode(),
             (_, word) => json!(word.expect("every other form has a word").0),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        json!({ "oneOf": [{ "enum": OVER.map(|(word, _)| word) }, OverShare::schema(defs)] })
+        json!({ "oneOf": [{ "enum": OVER_KEYWORDS.map(|(word, _)| word) }, OverShare::schema(defs)] })
     }
 }
 

@@ -122,18 +122,18 @@ pub struct FailureEntry<'a> {
     pub mtbf: Option<Span>,
     pub afr: Option<Fraction>,
     pub loses_disks: bool,
-    pub wait: &'a DistSpec<Span>,
+    pub downtime: &'a DistSpec<Span>,
 }
 
 impl FailureEntry<'_> {
     /// Returns the path of the field that holds the time until the failed nodes recover or are replaced.
-    pub fn wait_path(&self) -> String {
+    pub fn downtime_path(&self) -> String {
         format!("failures.{}.{}", self.name, if self.loses_disks { "replaced_after" } else { "back_after" })
     }
 }
 
 /// Pairs each item of `field` with its name: `field` for a single item, or `field.INDEX` in a list.
-fn named<'a, T>(field: &str, items: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
+fn named_items<'a, T>(field: &str, items: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
     match items {
         None => Vec::new(),
         Some(OneOrMany::One(single)) => vec![(field.into(), single)],
@@ -160,7 +160,7 @@ impl Failures {
                     mtbf,
                     afr,
                     loses_disks,
-                    wait,
+                    downtime: wait,
                 }));
             };
         if let Some(config) = &self.disk {
@@ -172,7 +172,7 @@ impl Failures {
         for (field, failure_domain, configs) in
             [("rack", FailureDomain::Rack, &self.rack), ("region", FailureDomain::Region, &self.region)]
         {
-            for (name, config) in named(field, configs.as_ref()) {
+            for (name, config) in named_items(field, configs.as_ref()) {
                 add(
                     &name,
                     failure_domain,
@@ -182,7 +182,7 @@ impl Failures {
                 );
             }
         }
-        for (name, config) in named("burst", self.burst.as_ref()) {
+        for (name, config) in named_items("burst", self.burst.as_ref()) {
             let waits = [config.back_after.as_ref(), config.replaced_after.as_ref()];
             add(&name, FailureDomain::Burst(config.share.0), config.mtbf, config.afr, waits);
         }
@@ -195,12 +195,12 @@ impl Failures {
     }
 
     /// Returns whether failed nodes are replaced by new ones.
-    pub fn replaces(&self) -> bool {
+    pub fn replaces_nodes(&self) -> bool {
         self.disk.as_ref().map_or_else(|| self.loses_disks(), |disk| disk.repair == Repair::Replace)
     }
 
     /// Returns one placeholder action, without any nodes, for each kind of action that the failures may cause.
-    pub fn actions(&self) -> impl Iterator<Item = Action> {
+    pub fn placeholder_actions(&self) -> impl Iterator<Item = Action> {
         let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
         let mut actions = Vec::new();
         if self.loses_disks() {
@@ -209,7 +209,7 @@ impl Failures {
         if self.entries().iter().any(|entry| !entry.loses_disks) {
             actions.push(crash(DiskFate::Kept));
         }
-        if self.replaces() {
+        if self.replaces_nodes() {
             actions.push(Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None }));
         }
         actions.into_iter()

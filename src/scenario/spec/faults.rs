@@ -118,10 +118,10 @@ object! {
 }
 
 fn check_cut(cut: &Cut, node: &Node, cx: &mut Errors) {
-    check_ends(cut.between.as_deref(), cut.from.is_some() == cut.to.is_some(), node, cx);
+    check_endpoints(cut.between.as_deref(), cut.from.is_some() == cut.to.is_some(), node, cx);
 }
 
-fn check_ends(between: Option<&[Selector]>, ends_are_paired: bool, node: &Node, cx: &mut Errors) {
+fn check_endpoints(between: Option<&[Selector]>, ends_are_paired: bool, node: &Node, cx: &mut Errors) {
     if !ends_are_paired {
         cx.error(&node.origin, "`from` and `to` must be given together");
     }
@@ -154,7 +154,7 @@ object! {
 }
 
 fn check_link_fault(link: &LinkFault, node: &Node, cx: &mut Errors) {
-    check_ends(link.between.as_deref(), link.from.is_some() == link.to.is_some(), node, cx);
+    check_endpoints(link.between.as_deref(), link.from.is_some() == link.to.is_some(), node, cx);
     if link.loss.is_none() && link.duplicate.is_none() && link.slower.is_none() && link.extra.is_none() {
         cx.error(&node.origin, "this fault does nothing (allowed any of loss, duplicate, slower, extra)");
     }

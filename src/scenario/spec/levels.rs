@@ -21,7 +21,7 @@ pub enum PerRegion {
 
 impl PerRegion {
     /// Returns the replica count for each of `regions`.
-    pub fn of(&self, regions: &[String]) -> Vec<u32> {
+    pub fn counts_for(&self, regions: &[String]) -> Vec<u32> {
         let count_in = |region: &String| match self {
             PerRegion::Each(count) => *count,
             PerRegion::Named(counts) => counts.get(region).copied().unwrap_or(0),
@@ -58,21 +58,21 @@ object! {
 
 /// The file representation of N: a total, or per-region counts. Their sum is computed once the regions are known.
 #[derive(Clone, Debug)]
-pub struct WrittenCopies(pub u32, pub Option<PerRegion>);
+pub struct ReplicationFactorRepr(pub u32, pub Option<PerRegion>);
 
-impl PartialEq for WrittenCopies {
+impl PartialEq for ReplicationFactorRepr {
     fn eq(&self, other: &Self) -> bool {
         self.1 == other.1 && (self.1.is_some() || self.0 == other.0)
     }
 }
 
-impl Decode for WrittenCopies {
+impl Decode for ReplicationFactorRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Map(_) => {
-                RegionalCopies::decode(node, cx).map(|regional| WrittenCopies(0, Some(regional.per_region)))
+                RegionalCopies::decode(node, cx).map(|regional| ReplicationFactorRepr(0, Some(regional.per_region)))
             }
-            _ => u32::decode(node, cx).map(|n| WrittenCopies(n, None)),
+            _ => u32::decode(node, cx).map(|n| ReplicationFactorRepr(n, None)),
         }
     }
     fn encode(&self) -> Json {
@@ -83,13 +83,13 @@ impl Decode for WrittenCopies {
     }
 }
 
-const COUNTS: [(&str, Count); 2] = [("quorum", Count::Quorum), ("all", Count::All)];
+const COUNT_KEYWORDS: [(&str, Count); 2] = [("quorum", Count::Quorum), ("all", Count::All)];
 
 impl Decode for Count {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Number(_) => u8::decode(node, cx).map(Count::Number),
-            _ => decode_word_or(node, &COUNTS, "a count", cx),
+            _ => decode_word_or(node, &COUNT_KEYWORDS, "a count", cx),
         }
     }
     fn encode(&self) -> Json {
@@ -100,7 +100,7 @@ impl Decode for Count {
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        json!({ "oneOf": [u8::schema(defs), words_schema(&COUNTS.map(|(word, _)| word))] })
+        json!({ "oneOf": [u8::schema(defs), words_schema(&COUNT_KEYWORDS.map(|(word, _)| word))] })
     }
 }
 
@@ -116,7 +116,7 @@ object! {
 }
 
 /// Cassandra's named consistency levels.
-pub(super) const NAMED: [(&str, Need); 9] = [
+pub(super) const NAMED_LEVELS: [(&str, Need); 9] = [
     ("one", Need { count: Count::Number(1), of: Scope::Any }),
     ("two", Need { count: Count::Number(2), of: Scope::Any }),
     ("three", Need { count: Count::Number(3), of: Scope::Any }),
@@ -130,46 +130,46 @@ pub(super) const NAMED: [(&str, Need); 9] = [
 
 /// The file representation of a [`Need`]: a count, a level name or an object.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct WrittenNeed(Need);
+struct NeedRepr(Need);
 
-impl Decode for WrittenNeed {
+impl Decode for NeedRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let find_named =
-            |text: &str| NAMED.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, need)| *need);
+            |text: &str| NAMED_LEVELS.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, need)| *need);
         let need = match &node.value {
             Value::Number(_) => Need { count: Count::Number(u8::decode(node, cx)?), of: Scope::Any },
-            Value::Text(text) => find_named(text).or_else(|| decode_word_or(node, &NAMED, "a count", cx))?,
+            Value::Text(text) => find_named(text).or_else(|| decode_word_or(node, &NAMED_LEVELS, "a count", cx))?,
             Value::Map(_) => Need::decode(node, cx)?,
             _ => return wrong(node, cx, "not a level", "a count, a name like \"quorum\", or {\"count\", \"of\"}"),
         };
-        Some(WrittenNeed(need))
+        Some(NeedRepr(need))
     }
     fn encode(&self) -> Json {
-        NAMED.iter().find(|(_, need)| *need == self.0).map_or_else(|| self.0.encode(), |(word, _)| json!(word))
+        NAMED_LEVELS.iter().find(|(_, need)| *need == self.0).map_or_else(|| self.0.encode(), |(word, _)| json!(word))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        json!({ "oneOf": [u8::schema(defs), words_schema(&NAMED.map(|(word, _)| word)), Need::schema(defs)] })
+        json!({ "oneOf": [u8::schema(defs), words_schema(&NAMED_LEVELS.map(|(word, _)| word)), Need::schema(defs)] })
     }
 }
 
 impl Decode for Level {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let needs = match node.value {
-            Value::List(_) => Vec::<WrittenNeed>::decode(node, cx)?,
-            _ => vec![WrittenNeed::decode(node, cx)?],
+            Value::List(_) => Vec::<NeedRepr>::decode(node, cx)?,
+            _ => vec![NeedRepr::decode(node, cx)?],
         };
         let level = Level::new(&needs.iter().map(|need| need.0).collect::<Vec<_>>());
         level.or_else(|| wrong(node, cx, "not a level", &format!("a list of 1 to {} needs", Level::MAX_REQUIREMENTS)))
     }
     fn encode(&self) -> Json {
-        match self.requirements().map(WrittenNeed).collect::<Vec<_>>() {
+        match self.requirements().map(NeedRepr).collect::<Vec<_>>() {
             needs if needs.len() == 1 => needs[0].encode(),
             list => list.encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
         defs.define("Level", &|defs| {
-            let mut cases = WrittenNeed::schema(defs);
+            let mut cases = NeedRepr::schema(defs);
             let list = json!({ "type": "array", "items": cases, "minItems": 1, "maxItems": Level::MAX_REQUIREMENTS });
             cases["oneOf"].as_array_mut().expect("a need has several spellings").push(list);
             cases["description"] =
@@ -182,27 +182,27 @@ impl Decode for Level {
 /// The file representation of R or W: a count or a level. A level's count is computed once the replica counts are
 /// known.
 #[derive(Clone, Copy, Debug)]
-pub struct WrittenAnswers<T>(pub T, pub Option<Level>);
+pub struct QuorumSizeRepr<T>(pub T, pub Option<Level>);
 
-impl<T: PartialEq> PartialEq for WrittenAnswers<T> {
+impl<T: PartialEq> PartialEq for QuorumSizeRepr<T> {
     fn eq(&self, other: &Self) -> bool {
         self.1 == other.1 && (self.1.is_some() || self.0 == other.0)
     }
 }
 
-impl<T: Decode + Default> Decode for WrittenAnswers<T> {
+impl<T: Decode + Default> Decode for QuorumSizeRepr<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
             Value::Text(text) if text.starts_with(|first: char| first.is_ascii_digit()) => {}
             Value::Text(_) | Value::Map(_) | Value::List(_) => {
-                return Level::decode(node, cx).map(|level| WrittenAnswers(T::default(), Some(level)));
+                return Level::decode(node, cx).map(|level| QuorumSizeRepr(T::default(), Some(level)));
             }
             _ => {}
         }
-        T::decode(node, cx).map(|count| WrittenAnswers(count, None))
+        T::decode(node, cx).map(|count| QuorumSizeRepr(count, None))
     }
     fn absent() -> Option<Self> {
-        T::absent().map(|count| WrittenAnswers(count, None))
+        T::absent().map(|count| QuorumSizeRepr(count, None))
     }
     fn encode(&self) -> Json {
         self.1.map_or_else(|| self.0.encode(), |level| level.encode())

@@ -30,7 +30,7 @@ object! {
         /// respond to a poll.
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` sets separate timeouts for reads and writes.
-        timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
+        timeout: OrNever as TimeoutsRepr and put_timeout: Option<OrNever> = "1s",
         /// Time until the next node of the preference list is tried. In version 2 the default grows with the delays.
         peer_timeout: OrNever = "100ms",
         /// Whether a write that conflicts with the stored versions is kept or refused.
@@ -63,13 +63,13 @@ object! {
 
 impl Coordination {
     /// Returns the write timeout, which defaults to the read timeout, `timeout`.
-    pub(crate) fn timeout_of_puts(&self) -> Option<Span> {
+    pub(crate) fn write_timeout(&self) -> Option<Span> {
         self.put_timeout.unwrap_or(self.timeout).0
     }
 
     /// Returns the longer of the read and write timeouts, or `None` if either is `"never"`.
-    pub(crate) fn longest_timeout(&self) -> Option<Span> {
-        Some(self.timeout.0?.max(self.timeout_of_puts()?))
+    pub(crate) fn max_timeout(&self) -> Option<Span> {
+        Some(self.timeout.0?.max(self.write_timeout()?))
     }
 }
 
@@ -85,15 +85,13 @@ object! {
 
 /// The file representation of `coordination.timeout`: the request timeout, and the separate write timeout, if any.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct WrittenTimeouts(pub OrNever, pub Option<OrNever>);
+pub struct TimeoutsRepr(pub OrNever, pub Option<OrNever>);
 
-impl Decode for WrittenTimeouts {
+impl Decode for TimeoutsRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => {
-                Timeouts::decode(node, cx).map(|timeouts| WrittenTimeouts(timeouts.get, Some(timeouts.put)))
-            }
-            _ => OrNever::decode(node, cx).map(|timeout| WrittenTimeouts(timeout, None)),
+            Value::Map(_) => Timeouts::decode(node, cx).map(|timeouts| TimeoutsRepr(timeouts.get, Some(timeouts.put))),
+            _ => OrNever::decode(node, cx).map(|timeout| TimeoutsRepr(timeout, None)),
         }
     }
     fn encode(&self) -> serde_json::Value {
@@ -115,13 +113,13 @@ object! {
 
 /// The file representation of `hints.throttle`: the rate, and whether it is shared by all nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct HintThrottle(pub Option<f64>, pub bool);
+pub struct HintThrottleRepr(pub Option<f64>, pub bool);
 
-impl Decode for HintThrottle {
+impl Decode for HintThrottleRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => SharedThrottle::decode(node, cx).map(|throttle| HintThrottle(throttle.shared, true)),
-            _ => Throttle::decode(node, cx).map(|throttle| HintThrottle(throttle.0, false)),
+            Value::Map(_) => SharedThrottle::decode(node, cx).map(|throttle| HintThrottleRepr(throttle.shared, true)),
+            _ => Throttle::decode(node, cx).map(|throttle| HintThrottleRepr(throttle.0, false)),
         }
     }
     fn encode(&self) -> serde_json::Value {
@@ -180,24 +178,24 @@ object! {
     }
 }
 
-const DELIVERIES: [(&str, Deliver); 3] =
+const DELIVER_KEYWORDS: [(&str, Deliver); 3] =
     [("scan", Deliver::Scan), ("recovery", Deliver::Recovery), ("second_scan", Deliver::SecondScan)];
 
 impl Decode for Deliver {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Map(_) => Idle::decode(node, cx).map(Deliver::Idle),
-            _ => decode_word_or(node, &DELIVERIES, "{\"idle\": …}", cx),
+            _ => decode_word_or(node, &DELIVER_KEYWORDS, "{\"idle\": …}", cx),
         }
     }
     fn encode(&self) -> serde_json::Value {
         match *self {
             Deliver::Idle(idle) => idle.encode(),
-            word => DELIVERIES.iter().find(|(_, delivery)| *delivery == word).map(|(word, _)| *word).into(),
+            word => DELIVER_KEYWORDS.iter().find(|(_, delivery)| *delivery == word).map(|(word, _)| *word).into(),
         }
     }
     fn schema(defs: &mut Definitions) -> serde_json::Value {
-        serde_json::json!({ "oneOf": [words_schema(&DELIVERIES.map(|(word, _)| word)), Idle::schema(defs)] })
+        serde_json::json!({ "oneOf": [words_schema(&DELIVER_KEYWORDS.map(|(word, _)| word)), Idle::schema(defs)] })
     }
 }
 
@@ -225,7 +223,7 @@ object! {
         /// The maximum number of hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
         /// How fast a node sends hints; with `{"shared": …}` how fast an owner receives them from all nodes.
-        throttle: Option<f64> as HintThrottle and throttle_is_shared: bool = "unlimited",
+        throttle: Option<f64> as HintThrottleRepr and throttle_is_shared: bool = "unlimited",
         /// Whether a restarted node serves reads immediately or waits for its hints.
         recovered_node: RecoveredNode = "serves",
         /// The maximum time that a restarted node waits for its hints.
@@ -348,7 +346,7 @@ choice! {
 
 impl Pluggable for Detector {
     /// `every` is a placeholder: the policy supplies its period when a run is built.
-    const WITH_POLICY: Detector = Detector::Policy { every: Span::ZERO };
+    const POLICY_PLACEHOLDER: Detector = Detector::Policy { every: Span::ZERO };
 }
 
 object! {
@@ -556,14 +554,14 @@ words! {
 
 impl Storage {
     /// Returns whether `action` may terminate its nodes' processes: a crash, or a disk error with `stops_on_error`.
-    pub(crate) fn ends_processes_in(&self, action: &super::Action) -> bool {
+    pub(crate) fn may_crash_on(&self, action: &super::Action) -> bool {
         matches!(action, super::Action::Crash(_))
             || self.stops_on_error && matches!(action, super::Action::DiskError(_))
     }
 
     /// Returns the number of workers for reads and for writes, which are one pool without stages. `None` means
     /// unlimited.
-    pub(crate) fn workers_by_side(&self) -> [Option<u32>; 2] {
+    pub(crate) fn read_write_workers(&self) -> [Option<u32>; 2] {
         [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |workers| workers.0)]
     }
 }

@@ -39,7 +39,7 @@ pub(crate) use level_choice::*;
 pub(crate) use levels::*;
 pub use mechanisms::*;
 pub use network::*;
-pub(crate) use origins::{ValueOrigin, forget_origins};
+pub(crate) use origins::{ValueOrigin, invalidate_origins};
 pub use outcome::*;
 pub(crate) use policy::*;
 pub(crate) use reads::*;
@@ -55,7 +55,7 @@ pub use super::names::{Name, Select, Selector};
 pub use super::numbers::{Fraction, Seed, Seeds};
 pub use super::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
 pub use super::stores::Store;
-use super::stores::WrittenStore;
+use super::stores::StoreField;
 use crate::kernel::time::Span;
 
 object! {
@@ -64,7 +64,7 @@ object! {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
         /// The format version, which determines the defaults of `versioning`, `peer_timeout` and `untested`.
-        version: Version as WrittenVersion and derives_peer_timeout: bool,
+        version: Version as VersionRepr and derives_peer_timeout: bool,
         /// A base file to inherit from. Objects are merged, and lists are replaced.
         extends: Option<String>,
         /// Written by `--test`: marks a regression test, which inherits only the system under test from its base.
@@ -83,14 +83,14 @@ object! {
         warmup: Span = "0s",
         /// Clients run from 0 until this time, when chaos also heals all its faults. Required with `clients` or
         /// `chaos`. Use an object to keep clients running until the cluster has recovered.
-        duration: Option<Span> as WrittenDuration and after_recovery: Option<Span>,
+        duration: Option<Span> as DurationRepr and after_recovery: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
         /// Simulates the real size of `cluster.data` by sampling: each simulated key and operation represents this many
         /// real ones. Default: only the keys and operations that the file specifies exist.
         sample: Option<u32>,
         /// Applies the defaults of a real store to `cluster` and `clients`. Explicit fields override them.
-        store: Option<Store> as WrittenStore and expanded_store: Option<Store>,
+        store: Option<Store> as StoreField and expanded_store: Option<Store>,
         /// The nodes and protocol.
         cluster: Cluster,
         /// Network delays and losses.
@@ -127,7 +127,7 @@ object! {
         origins: Map<ValueOrigin> = {},
     }
     check origins::check_origins, of origins;
-    finish super::levels::with_counts;
+    finish super::levels::derive_quorum_counts;
 }
 
 /// How a regression test depends on its base.
@@ -175,7 +175,7 @@ impl Spec {
     }
 
     /// Returns whether client metrics are recorded per region, which slows down a run.
-    pub(crate) fn measures_regions(&self) -> bool {
+    pub(crate) fn records_region_metrics(&self) -> bool {
         self.has_cases() || self.expect.iter().any(|expectation| expectation.region.is_some())
     }
 }
@@ -203,11 +203,11 @@ impl Decode for Version {
 /// The file representation of `version`, and whether the peer timeout is derived from the delays. A file cannot set
 /// that flag.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct WrittenVersion(Version, bool);
+struct VersionRepr(Version, bool);
 
-impl Decode for WrittenVersion {
+impl Decode for VersionRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        Version::decode(node, cx).map(|version| WrittenVersion(version, false))
+        Version::decode(node, cx).map(|version| VersionRepr(version, false))
     }
     fn encode(&self) -> serde_json::Value {
         self.0.encode()

@@ -21,14 +21,14 @@ words! {
 }
 
 /// The delays that have a default. The others default to nothing or to `network.within_region`.
-const DEFAULTED_DELAYS: [&str; 3] = ["network.within_region", "cluster.storage.read", "cluster.storage.write"];
+const DELAYS_WITH_DEFAULTS: [&str; 3] = ["network.within_region", "cluster.storage.read", "cluster.storage.write"];
 
 const OTHER_DELAYS: [&str; 5] =
     ["network.within_rack", "network.between_regions", "network.round_trips", "network.client", "network.links"];
 
 impl Spec {
     /// Returns the origin declared for `path` or for its nearest ancestor.
-    pub(crate) fn origin_of(&self, path: &str) -> Option<ValueOrigin> {
+    pub(crate) fn value_origin(&self, path: &str) -> Option<ValueOrigin> {
         let ancestors = self.origins.iter().filter(|(ancestor, _)| is_within(path, ancestor));
         ancestors.max_by_key(|(ancestor, _)| ancestor.len()).map(|(_, origin)| *origin)
     }
@@ -36,7 +36,10 @@ impl Spec {
     /// Returns the paths of the assumed delays, on which all latencies of a setting depend.
     pub(crate) fn assumed_delays(&self) -> Vec<&str> {
         let is_delay = |path: &str| {
-            DEFAULTED_DELAYS.iter().chain(&OTHER_DELAYS).any(|delay| is_within(path, delay) || is_within(delay, path))
+            DELAYS_WITH_DEFAULTS
+                .iter()
+                .chain(&OTHER_DELAYS)
+                .any(|delay| is_within(path, delay) || is_within(delay, path))
         };
         let assumed = self.origins.iter().filter(|(_, origin)| **origin == ValueOrigin::Assumed);
         assumed.map(|(path, _)| path).filter(|path| is_delay(path)).collect()
@@ -44,13 +47,13 @@ impl Spec {
 
     /// Marks the delays that `tree` leaves at their defaults as assumed, if it describes a real cluster, that is, if it
     /// has a store or origins. In any other scenario, the defaults are part of a hypothetical experiment.
-    pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
+    pub(crate) fn mark_default_delays_assumed(&mut self, tree: &Node) {
         let is_set = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
         if self.expanded_store.is_none() && !is_set("origins") {
             return;
         }
-        for path in DEFAULTED_DELAYS {
-            if !is_set(path) && self.origin_of(path).is_none() {
+        for path in DELAYS_WITH_DEFAULTS {
+            if !is_set(path) && self.value_origin(path).is_none() {
                 self.origins.0.push((path.into(), ValueOrigin::Assumed));
             }
         }
@@ -62,7 +65,7 @@ fn is_within(path: &str, ancestor: &str) -> bool {
 }
 
 /// Removes the origins that an override of `path` invalidates, so that the new value counts as given.
-pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
+pub(crate) fn invalidate_origins(tree: &mut Node, path: &str) {
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else {
         return;
     };
@@ -70,13 +73,13 @@ pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
     if path.ends_with(".sigma") {
         return;
     }
-    let changed = path_lookup::canonical(tree, path);
+    let changed = path_lookup::canonical_path(tree, path);
     let mut kept = entries.clone();
     kept.retain(|entry| {
-        let canonical = path_lookup::canonical(tree, &entry.name);
+        let canonical = path_lookup::canonical_path(tree, &entry.name);
         // Overriding one delay says nothing about the other delays in `network` or `cluster.storage`.
         let has_several_delays =
-            DEFAULTED_DELAYS.iter().any(|delay| *delay != canonical && is_within(delay, &canonical));
+            DELAYS_WITH_DEFAULTS.iter().any(|delay| *delay != canonical && is_within(delay, &canonical));
         !(is_within(&canonical, &changed) || is_within(&changed, &canonical) && !has_several_delays)
     });
     if let Value::Map(fields) = &mut tree.value
@@ -108,7 +111,7 @@ impl Map<ValueOrigin> {
     }
 
     /// Returns the path and value of an override that sets these origins.
-    pub(crate) fn as_override(&self) -> (String, String) {
+    pub(crate) fn to_override(&self) -> (String, String) {
         ("origins".into(), self.encode().to_string())
     }
 }
@@ -120,7 +123,7 @@ mod tests {
     use crate::scenario::source::Memory;
 
     /// Loads a scenario and returns the assumed delays of each setting.
-    fn assumed(fields: &str, overrides: &[(&str, &str)]) -> Result<Vec<String>, Errors> {
+    fn load_assumed_delays(fields: &str, overrides: &[(&str, &str)]) -> Result<Vec<String>, Errors> {
         let text =
             format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3, "storage": {{ "write": "0s" }} }}{fields} }}"#);
         let overrides: Vec<_> = overrides.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
@@ -128,12 +131,12 @@ mod tests {
         Ok(loaded.settings.iter().map(|setting| setting.spec.assumed_delays().join(" ")).collect())
     }
 
-    const GUESSED: &str = r#", "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.4 } } },
+    const ASSUMED_DELAY_FIELDS: &str = r#", "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.4 } } },
         "origins": { "network.within_region": "assumed", "cluster.storage.read": "given", "cluster.nodes": "assumed" }"#;
 
     #[test]
-    fn a_value_set_by_an_override_or_an_axis_is_no_longer_assumed() {
-        let with = |path, value| assumed(GUESSED, &[(path, value)]).unwrap();
+    fn override_or_axis_clears_assumed_origin() {
+        let with = |path, value| load_assumed_delays(ASSUMED_DELAY_FIELDS, &[(path, value)]).unwrap();
         assert_eq!(with("network.loss", "0.1"), ["network.within_region"]);
         assert_eq!(with("network.within_region.*.sigma", "0.1"), ["network.within_region"]);
         assert_eq!(with("Network.within_region.*.median", "2ms"), [""]);
@@ -147,13 +150,17 @@ mod tests {
 
     #[test]
     fn default_delays_are_assumed_only_for_a_real_cluster() {
-        assert_eq!(assumed("", &[]).unwrap(), [""]);
-        assert_eq!(assumed(r#", "store": "riak-3""#, &[]).unwrap(), ["network.within_region cluster.storage.read"]);
+        assert_eq!(load_assumed_delays("", &[]).unwrap(), [""]);
+        assert_eq!(
+            load_assumed_delays(r#", "store": "riak-3""#, &[]).unwrap(),
+            ["network.within_region cluster.storage.read"]
+        );
     }
 
     #[test]
-    fn a_misspelled_path_is_an_error() {
-        let error = assumed(r#", "origins": { "network.within_regoin": "assumed" }"#, &[]).unwrap_err().to_string();
+    fn misspelled_path_is_rejected() {
+        let error =
+            load_assumed_delays(r#", "origins": { "network.within_regoin": "assumed" }"#, &[]).unwrap_err().to_string();
         assert!(error.contains("did you mean `network.within_region`?"), "{error}");
     }
 }

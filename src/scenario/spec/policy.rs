@@ -25,12 +25,12 @@ pub struct NamedPolicy {
 
 impl NamedPolicy {
     /// Returns the policy's variant name in a scenario, which is also its segment in a path.
-    pub fn form(&self) -> String {
+    pub fn variant_name(&self) -> String {
         format!("{PREFIX}{}", self.name)
     }
 
     /// Returns the name and parameters if `node` is a policy reference.
-    pub(super) fn parts(node: &Node) -> Option<(&str, Option<&Node>)> {
+    pub(super) fn split_reference(node: &Node) -> Option<(&str, Option<&Node>)> {
         let (form, parameters) = match &node.value {
             Value::Text(form) => (form, None),
             Value::Map(entries) if entries.len() == 1 => (&entries[0].name, Some(&entries[0].node)),
@@ -43,7 +43,7 @@ impl NamedPolicy {
 
 impl Decode for NamedPolicy {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let Some((name, parameters)) = NamedPolicy::parts(node) else {
+        let Some((name, parameters)) = NamedPolicy::split_reference(node) else {
             return wrong(node, cx, "not a policy", r#""policy:NAME" or {"policy:NAME": {parameters}}"#);
         };
         let name = parse_name(name).map_err(|message| cx.error(&node.origin, message)).ok()?;
@@ -52,7 +52,7 @@ impl Decode for NamedPolicy {
         Some(NamedPolicy { name, parameters })
     }
     fn encode(&self) -> Json {
-        form(&self.form(), self.parameters.encode())
+        form(&self.variant_name(), self.parameters.encode())
     }
     fn schema(defs: &mut Definitions) -> Json {
         let pattern = format!("^{PREFIX}[A-Za-z][A-Za-z0-9_-]{{0,63}}$");
@@ -90,7 +90,7 @@ impl Spec {
 /// A built-in option that can be replaced by a user-defined policy.
 pub trait Pluggable: Decode + Sized {
     /// The placeholder value used when a policy replaces the option.
-    const WITH_POLICY: Self;
+    const POLICY_PLACEHOLDER: Self;
 }
 
 /// The file representation of a [`Pluggable`] option: a built-in variant or a policy.
@@ -99,8 +99,8 @@ pub struct OrPolicy<T>(pub T, pub Option<NamedPolicy>);
 
 impl<T: Pluggable> Decode for OrPolicy<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        match NamedPolicy::parts(node) {
-            Some(_) => NamedPolicy::decode(node, cx).map(|policy| OrPolicy(T::WITH_POLICY, Some(policy))),
+        match NamedPolicy::split_reference(node) {
+            Some(_) => NamedPolicy::decode(node, cx).map(|policy| OrPolicy(T::POLICY_PLACEHOLDER, Some(policy))),
             None => T::decode(node, cx).map(|value| OrPolicy(value, None)),
         }
     }
@@ -109,7 +109,7 @@ impl<T: Pluggable> Decode for OrPolicy<T> {
     }
     fn encode(&self) -> Json {
         match &self.1 {
-            Some(policy) if self.0 == T::WITH_POLICY => policy.encode(),
+            Some(policy) if self.0 == T::POLICY_PLACEHOLDER => policy.encode(),
             _ => self.0.encode(),
         }
     }

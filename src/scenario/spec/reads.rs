@@ -42,15 +42,15 @@ mod written {
 
 /// The file representation of `cluster.reads`, including the custom ordering policy, if any.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenReads(pub ReadConfig, pub Option<NamedPolicy>);
+pub struct ReadsRepr(pub ReadConfig, pub Option<NamedPolicy>);
 
-impl Decode for WrittenReads {
+impl Decode for ReadsRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let written::Reads { ask, order, policy, hedge, digests, not_found, on_error } = Decode::decode(node, cx)?;
-        Some(WrittenReads(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy))
+        Some(ReadsRepr(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy))
     }
     fn encode(&self) -> Json {
-        let WrittenReads(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
+        let ReadsRepr(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
         written::Reads { ask, order, policy, hedge, digests, not_found, on_error }.encode()
     }
     fn schema(defs: &mut Definitions) -> Json {
@@ -59,16 +59,16 @@ impl Decode for WrittenReads {
 }
 
 impl Pluggable for ReadOrder {
-    const WITH_POLICY: ReadOrder = ReadOrder::Policy;
+    const POLICY_PLACEHOLDER: ReadOrder = ReadOrder::Policy;
 }
 
-const FANOUTS: [(&str, Fanout); 2] = [("all", Fanout::All), ("needed", Fanout::Needed)];
+const FANOUT_KEYWORDS: [(&str, Fanout); 2] = [("all", Fanout::All), ("needed", Fanout::Needed)];
 
 impl Decode for Fanout {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Number(_) => u8::decode(node, cx).map(Fanout::AtLeast),
-            _ => decode_word(node, &FANOUTS, cx),
+            _ => decode_word(node, &FANOUT_KEYWORDS, cx),
         }
     }
     fn encode(&self) -> Json {
@@ -79,7 +79,7 @@ impl Decode for Fanout {
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        json!({ "oneOf": [words_schema(&FANOUTS.map(|(word, _)| word)), u8::schema(defs)] })
+        json!({ "oneOf": [words_schema(&FANOUT_KEYWORDS.map(|(word, _)| word)), u8::schema(defs)] })
     }
 }
 
@@ -138,23 +138,23 @@ object! {
     }
 }
 
-const HEDGES: [(&str, Hedge); 2] = [("never", Hedge::Never), ("always", Hedge::Always)];
+const HEDGE_KEYWORDS: [(&str, Hedge); 2] = [("never", Hedge::Never), ("always", Hedge::Always)];
 
 /// Parses a percentile in the notation of Cassandra's tables, such as `99p` or `99.9p`, into a fraction.
-fn percentile_of(text: &str) -> Option<f64> {
+fn parse_percentile(text: &str) -> Option<f64> {
     let percent = text.strip_suffix(['p', 'P'])?;
     format!("{percent}e-2").parse().ok().filter(|fraction| (0.0..=1.0).contains(fraction))
 }
 
 impl Decode for Hedge {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        if let Some(percentile) = node.as_text().and_then(percentile_of) {
+        if let Some(percentile) = node.as_text().and_then(parse_percentile) {
             return Some(Hedge::Percentile(HedgePercentile { percentile, ..defaults() }));
         }
         match &node.value {
             Value::Map(_) => HedgePercentile::decode(node, cx).map(Hedge::Percentile),
             Value::Text(text) if text.starts_with(|first: char| first.is_alphabetic()) => {
-                decode_word(node, &HEDGES, cx)
+                decode_word(node, &HEDGE_KEYWORDS, cx)
             }
             _ => Span::decode(node, cx).map(Hedge::After),
         }
@@ -169,7 +169,7 @@ impl Decode for Hedge {
     }
     fn schema(defs: &mut Definitions) -> Json {
         let short = defs.text("Percentile", "^[0-9]+(\\.[0-9]+)?[pP]$", "A percentile, such as 99p.");
-        let words = words_schema(&HEDGES.map(|(word, _)| word));
+        let words = words_schema(&HEDGE_KEYWORDS.map(|(word, _)| word));
         json!({ "oneOf": [words, Span::schema(defs), short, HedgePercentile::schema(defs)] })
     }
 }

@@ -10,10 +10,10 @@ use super::super::names::{Name, Selector, parse_name};
 use super::cluster::ItemValue;
 use super::distribution::DistSpec;
 use super::faults::*;
-use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
+use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
-use super::timing::{InTurn, WrittenAfter};
+use super::timing::{AfterRepr, InTurn};
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Quorum;
@@ -28,7 +28,7 @@ object! {
         at: Option<Span>,
         /// Runs this step when the named step's operation completes or times out, or when its fault ends. Use an object
         /// to wait until the cluster has recovered from it.
-        after: Option<Name> as WrittenAfter and awaits_recovery: bool,
+        after: Option<Name> as AfterRepr and awaits_recovery: bool,
         /// A delay added to `after`.
         plus: Option<DistSpec<Span>>,
         /// How long a fault lasts; not allowed for `wipe`. Default: until the end of the run or, for a crash, until
@@ -341,18 +341,19 @@ object! {
     /// A new replication factor.
     pub struct Replicate {
         /// The new number of replicas of a key, in the format of `cluster.replication.n`.
-        n: u32 as WrittenCopies and per_region: Option<PerRegion>,
+        n: u32 as ReplicationFactorRepr and per_region: Option<PerRegion>,
     }
 }
 
 impl Replicate {
     /// Returns N and the replica count for each of `regions`. The list is empty without per-region replication.
-    pub(crate) fn copies(&self, regions: &[String]) -> (u32, Vec<u32>) {
+    pub(crate) fn replica_counts(&self, regions: &[String]) -> (u32, Vec<u32>) {
         match &self.per_region {
             None => (self.n, Vec::new()),
-            Some(per_region) => {
-                (per_region.of(regions).into_iter().fold(0, u32::saturating_add), per_region.of(regions))
-            }
+            Some(per_region) => (
+                per_region.counts_for(regions).into_iter().fold(0, u32::saturating_add),
+                per_region.counts_for(regions),
+            ),
         }
     }
 }
@@ -365,7 +366,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Responses that the read waits for. Default: the cluster's value.
-        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
+        r: Option<u32> as QuorumSizeRepr<Option<u32>> and read_level: Option<Level>,
         /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's value.
@@ -390,7 +391,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Acknowledgements that the write waits for. Default: the cluster's value.
-        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
+        w: Option<u32> as QuorumSizeRepr<Option<u32>> and write_level: Option<Level>,
         /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's value.
@@ -416,7 +417,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Acknowledgements that the write waits for. Default: the cluster's value.
-        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
+        w: Option<u32> as QuorumSizeRepr<Option<u32>> and write_level: Option<Level>,
         /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's value.
@@ -458,9 +459,9 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Responses that the read waits for. Default: the cluster's value.
-        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
+        r: Option<u32> as QuorumSizeRepr<Option<u32>> and read_level: Option<Level>,
         /// Acknowledgements that the write waits for. Default: the cluster's value.
-        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
+        w: Option<u32> as QuorumSizeRepr<Option<u32>> and write_level: Option<Level>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
         /// How many nodes of the preference list the operation uses. Default: the cluster's value.
@@ -491,7 +492,7 @@ words! {
 }
 
 impl Pluggable for Option<UpdateMerge> {
-    const WITH_POLICY: Self = None;
+    const POLICY_PLACEHOLDER: Self = None;
 }
 
 /// The causal context that a scripted write sends.

@@ -85,7 +85,7 @@ object! {
 impl Show {
     /// Returns `figure` with its unset fields filled in from the section's defaults. Tables inherit neither `format`
     /// nor `height`, because they have their own formats and their rows determine their height.
-    pub(crate) fn completed(&self, figure: &ShowFigure, is_table: bool) -> ShowFigure {
+    pub(crate) fn apply_defaults(&self, figure: &ShowFigure, is_table: bool) -> ShowFigure {
         let explicit = figure.clone();
         let unless_table = |default: &Option<String>| if !is_table { default.clone() } else { None };
         ShowFigure {

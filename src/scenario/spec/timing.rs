@@ -19,17 +19,17 @@ object! {
 
 /// The file representation of `after`: a step name, and whether to wait for recovery from that step.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenAfter(pub Option<Name>, pub bool);
+pub struct AfterRepr(pub Option<Name>, pub bool);
 
-impl Decode for WrittenAfter {
+impl Decode for AfterRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => AfterRecovery::decode(node, cx).map(|after| WrittenAfter(Some(after.recovered), true)),
-            _ => Name::decode(node, cx).map(|name| WrittenAfter(Some(name), false)),
+            Value::Map(_) => AfterRecovery::decode(node, cx).map(|after| AfterRepr(Some(after.recovered), true)),
+            _ => Name::decode(node, cx).map(|name| AfterRepr(Some(name), false)),
         }
     }
     fn absent() -> Option<Self> {
-        Some(WrittenAfter(None, false))
+        Some(AfterRepr(None, false))
     }
     fn encode(&self) -> Json {
         match self.0.clone() {
@@ -54,23 +54,23 @@ object! {
 
 /// The file representation of `duration`: the latest end of the load, and how long the load continues after recovery.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenDuration(pub Option<Span>, pub Option<Span>);
+pub struct DurationRepr(pub Option<Span>, pub Option<Span>);
 
-impl Decode for WrittenDuration {
+impl Decode for DurationRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Map(_) => UntilRecovered::decode(node, cx)
-                .map(|until| WrittenDuration(Some(until.at_most), Some(until.after_recovery))),
-            _ => Span::decode(node, cx).map(|duration| WrittenDuration(Some(duration), None)),
+                .map(|until| DurationRepr(Some(until.at_most), Some(until.after_recovery))),
+            _ => Span::decode(node, cx).map(|duration| DurationRepr(Some(duration), None)),
         }
     }
     fn absent() -> Option<Self> {
-        Some(WrittenDuration(None, None))
+        Some(DurationRepr(None, None))
     }
     fn encode(&self) -> Json {
         match *self {
-            WrittenDuration(Some(at_most), Some(after_recovery)) => UntilRecovered { after_recovery, at_most }.encode(),
-            WrittenDuration(duration, _) => duration.encode(),
+            DurationRepr(Some(at_most), Some(after_recovery)) => UntilRecovered { after_recovery, at_most }.encode(),
+            DurationRepr(duration, _) => duration.encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {

@@ -16,18 +16,18 @@ pub struct TraceContents {
     pub(crate) rows: usize,
     /// The number of rows for each kind of operation.
     pub(crate) operations: Mix,
-    pub(crate) names_clients: bool,
+    pub(crate) has_client_ids: bool,
     /// The keys in the trace, or `None` if there are too many to compare with the keys of other clients.
     pub(crate) keys: Option<Vec<String>>,
 }
 
 /// The file representation of `arrival`, which never includes the trace summary.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct WrittenArrival(pub Arrival, pub Option<Arc<TraceContents>>);
+pub(super) struct ArrivalRepr(pub Arrival, pub Option<Arc<TraceContents>>);
 
-impl Decode for WrittenArrival {
+impl Decode for ArrivalRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        Arrival::decode(node, cx).map(|arrival| WrittenArrival(arrival, None))
+        Arrival::decode(node, cx).map(|arrival| ArrivalRepr(arrival, None))
     }
     fn encode(&self) -> Json {
         self.0.encode()

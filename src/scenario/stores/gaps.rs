@@ -15,13 +15,13 @@ use crate::protocol::disk::DiskFate;
 use crate::protocol::level::Scope as LevelScope;
 use crate::scenario::decode::Decode;
 use crate::scenario::effects::Timeline;
-use crate::scenario::levels::Demands;
+use crate::scenario::levels::QuorumRequirements;
 use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
 use crate::scenario::spec::{Action, PutContext, Ring, Spec, TokenChoice, Versioning};
 use crate::workload::config::ContextRule;
 
 /// How to detect that a gap affects a scenario or a run.
-enum Sign {
+enum Trigger {
     /// The gap is not detected, because it affects every run or cannot be expressed in a scenario.
     None,
     Scenario(fn(&Spec) -> bool),
@@ -31,28 +31,28 @@ enum Sign {
 struct Gap {
     stores: &'static [Store],
     /// What the store does, and what the model does instead.
-    what: &'static str,
-    sign: Sign,
+    description: &'static str,
+    trigger: Trigger,
 }
 
 const CASSANDRA: &[Store] = &[Cassandra41, Cassandra50];
 const SCYLLADB: &[Store] = &[ScyllaDb6];
-const BOTH: &[Store] = &[Cassandra41, Cassandra50, ScyllaDb6];
+const CASSANDRA_AND_SCYLLADB: &[Store] = &[Cassandra41, Cassandra50, ScyllaDb6];
 const RIAK: &[Store] = &[Riak3];
 
-const fn gap(stores: &'static [Store], sign: Sign, what: &'static str) -> Gap {
-    Gap { stores, what, sign }
+const fn gap(stores: &'static [Store], sign: Trigger, what: &'static str) -> Gap {
+    Gap { stores, description: what, trigger: sign }
 }
 
 const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
-        Sign::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
+        Trigger::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
         "a killed node loses the hints of its last 10 s; here they survive",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|_, run| {
+        Trigger::Run(|_, run| {
             run.stats(&Scope::default()).hints_created > 0
                 && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
         }),
@@ -60,129 +60,136 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
-        Sign::Scenario(restarts_without_disk),
+        Trigger::Scenario(restarts_without_disk),
         "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
     ),
     gap(
         CASSANDRA,
-        Sign::Scenario(seed_joins),
+        Trigger::Scenario(seed_joins),
         "a seed joins without data; here it streams, unless `transfer.joins` is `empty`",
     ),
     gap(
         CASSANDRA,
-        Sign::Scenario(allocates_in_two_racks),
+        Trigger::Scenario(allocates_in_two_racks),
         "tokens for three copies cannot be allocated in two racks, so a new node does not start; here it joins",
     ),
     gap(
-        BOTH,
-        Sign::Run(membership_change_survives_crash),
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(membership_change_survives_crash),
         "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|_, run| !run.end().failed_joins.is_empty()),
+        Trigger::Run(|_, run| !run.end().failed_joins.is_empty()),
         "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
     ),
     gap(
-        BOTH,
-        Sign::Scenario(|spec| tombstones_expire(spec) && repairs(spec)),
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Scenario(|spec| tombstones_expire(spec) && has_repairs(spec)),
         "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
          immediately, which is the worst case",
     ),
     gap(
-        BOTH,
-        Sign::Scenario(repairs),
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Scenario(has_repairs),
         "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
     ),
     gap(
         &Store::ALL,
-        Sign::None,
+        Trigger::None,
         "a write that too many replicas have failed has an error of its own; here it ends as early, but counts as a `timeout`",
     ),
     gap(
-        BOTH,
-        Sign::Run(reads_time_out_at_coordinators),
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|config, run| {
+        Trigger::Run(|config, run| {
             config.groups.iter().any(|group| group.driver.resends_gets)
-                && number(run, Metric::Failures(MetricOp::Ops, FailureReason::NoCoordinator)) > 0.0
+                && metric_value(run, Metric::Failures(MetricOp::Ops, FailureReason::NoCoordinator)) > 0.0
         }),
         "the Python driver sends a request that a node refuses to the next one, as Java's do if it is idempotent; here only `retries` does",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(relays_through_queues),
+        Trigger::Run(relays_through_queues),
         "a node relays a write to its data centre only once the write has passed its own queue; here immediately",
     ),
     gap(
         CASSANDRA,
-        Sign::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
+        Trigger::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
         "a replica reads a deadline on its own clock, so it drops all requests of a node that is a timeout behind; here \
          deadlines ignore `skew`",
     ),
     gap(
         SCYLLADB,
-        Sign::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
+        Trigger::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
         "the time that a request has left counts from when a replica receives it; here also while the replica is paused or cut off",
     ),
     gap(
         SCYLLADB,
-        Sign::Run(|_, run| timeouts(run, MetricOp::Put) > 0.0),
+        Trigger::Run(|_, run| timeout_count(run, MetricOp::Put) > 0.0),
         "a write that times out leaves no hints for silent replicas; here it does",
     ),
     gap(
         RIAK,
-        Sign::Run(|_, run| number(run, Metric::AdmissionRefused) > 0.0 || number(run, Metric::QueueLengthMax) > 1e4),
+        Trigger::Run(|_, run| {
+            metric_value(run, Metric::AdmissionRefused) > 0.0 || metric_value(run, Metric::QueueLengthMax) > 1e4
+        }),
         "gets and puts have 50,000 places each, and a vnode refuses requests beyond 10,000; here they share the places, and \
          vnodes have no limit",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|_, run| timeouts(run, MetricOp::Put) > 0.0 && number(run, Metric::StorageUtilization) >= 0.95),
+        Trigger::Run(|_, run| {
+            timeout_count(run, MetricOp::Put) > 0.0 && metric_value(run, Metric::StorageUtilization) >= 0.95
+        }),
         "a coordinator's own expired write goes to the end of its queue, and hints arrive a page at a time; here neither, and \
          fewer writes fail under overload: 36 against 48 % at 110 % load",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|config, run| {
+        Trigger::Run(|config, run| {
             matches!(config.node.reads.hedge, Hedge::Percentile(_))
-                && number(run, Metric::Count(MetricOp::Get)) > 0.0
-                && number(run, Metric::StorageUtilization) >= 0.75
+                && metric_value(run, Metric::Count(MetricOp::Get)) > 0.0
+                && metric_value(run, Metric::StorageUtilization) >= 0.75
         }),
         "with storage 80 % busy, speculative retries make queues unstable: latencies differ widely between seeds, \
          and the P99 was about half the real one",
     ),
     gap(
-        BOTH,
-        Sign::Run(fills_connections),
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(saturates_connections),
         "a Java driver has at most 1,024 requests in flight to a node, and version 3 queues 256 more for up to 5 s; here only \
          `java-3` has that limit, for a silent replica and without the queue",
     ),
     gap(
         SCYLLADB,
-        Sign::Scenario(|spec| {
-            Demands::from_spec(spec, &NameTable::of(spec)).reads.iter().any(|read| read.has(LevelScope::EachRegion))
+        Trigger::Scenario(|spec| {
+            QuorumRequirements::from_spec(spec, &NameTable::of(spec))
+                .reads
+                .iter()
+                .any(|read| read.has_scope(LevelScope::EachRegion))
         }),
         "reads at `each_quorum` are refused; here they are served",
     ),
     gap(
         RIAK,
-        Sign::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
+        Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
         "without dots, a put that overlaps another brings back the siblings that the other replaced; here they stay replaced, so \
          a contended key has up to five times too few",
     ),
     gap(
         RIAK,
-        Sign::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
+        Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
         "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer value; \
          here the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: false`, use `newest_sibling`",
     ),
     gap(
         RIAK,
-        Sign::Run(|_, run| {
+        Trigger::Run(|_, run| {
             let stats = run.stats(&Scope::default());
             stats.puts_closed > 0 && stats.forwarded > 0
         }),
@@ -190,47 +197,47 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         RIAK,
-        Sign::Run(late_replicas_fill_slots),
+        Trigger::Run(late_replicas_fill_slots),
         "a get holds its place until all replicas have answered, so a slow one makes nodes refuse requests; here the place is \
          free after the reply",
     ),
     gap(
         RIAK,
-        Sign::Run(|config, _| any_disk_error(config)),
+        Trigger::Run(|config, _| has_disk_error(config)),
         "the error of a vnode counts against its request; here a fallback is asked in its place",
     ),
     gap(
         RIAK,
-        Sign::Scenario(deletes_blindly),
+        Trigger::Scenario(has_blind_deletes),
         "a delete without a context reads one first; here it replaces only what its client has seen",
     ),
     gap(
         RIAK,
-        Sign::Run(|config, run| {
+        Trigger::Run(|config, run| {
             config
                 .node
                 .coordination
                 .max_siblings
-                .is_some_and(|max| number(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
+                .is_some_and(|max| metric_value(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
         }),
         "every vnode counts siblings when it stores a put; here only the coordinator does, before its queue, so a backlog makes too many",
     ),
     gap(
         RIAK,
-        Sign::Run(|config, run| {
+        Trigger::Run(|config, run| {
             config.node.cpu == Span::ZERO
-                && number(run, Metric::Rate(MetricOp::Ops)) > 1e3 * config.node_names.len() as f64
+                && metric_value(run, Metric::Rate(MetricOp::Ops)) > 1e3 * config.node_names.len() as f64
         }),
         "requests cost CPU, but no figure is known; here they cost none unless you set `cluster.cpu`",
     ),
     gap(
         RIAK,
-        Sign::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
+        Trigger::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
         "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
     ),
     gap(
         RIAK,
-        Sign::Run(|config, run| {
+        Trigger::Run(|config, run| {
             membership_change_survives_crash(config, run)
                 && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
         }),
@@ -238,77 +245,85 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         &Store::ALL,
-        Sign::Run(|config, _| config.retransmits_lost_packets()),
+        Trigger::Run(|config, _| config.retransmits_lost_packets()),
         "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
          at 1 % loss, a real P99 was twice as high",
     ),
     gap(
         &Store::ALL,
-        Sign::Run(cuts_off_clients),
+        Trigger::Run(cuts_off_clients),
         "TCP retransmits what a cut stops between clients and nodes; here it is lost",
     ),
-    gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
-    gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
-    gap(BOTH, Sign::None, "incremental repair and its segments, clock drift"),
     gap(
-        BOTH,
-        Sign::None,
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
+        "compaction, garbage collection and disk time by size; `slow` and `pause` come near",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
+        "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level",
+    ),
+    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "incremental repair and its segments, clock drift"),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
         "speculation in the second round of a read and in its repair; hint replay that blocks requests",
     ),
-    gap(BOTH, Sign::None, "limits on the bytes of requests and on the hints in progress"),
-    gap(CASSANDRA, Sign::None, "the limit of two hint targets"),
+    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on the bytes of requests and on the hints in progress"),
+    gap(CASSANDRA, Trigger::None, "the limit of two hint targets"),
     gap(
         CASSANDRA,
-        Sign::None,
+        Trigger::None,
         "the Java driver 4 renews a connection on which more than 256 requests have timed out; here only that to a silent node",
     ),
     gap(
         CASSANDRA,
-        Sign::None,
+        Trigger::None,
         "gossip has a connection of its own; here it shares one with requests, and waits behind their lost packets",
     ),
     gap(
         CASSANDRA,
-        Sign::None,
+        Trigger::None,
         "a join that skips the ranges of a node that is down (`consistent.rangemovement=false`)",
     ),
     gap(
         SCYLLADB,
-        Sign::Scenario(|_| true),
+        Trigger::Scenario(|_| true),
         "new keyspaces use tablets by default; here copies are placed and moved by tokens, as with tablets off",
     ),
     gap(
         SCYLLADB,
-        Sign::Scenario(tombstones_expire),
+        Trigger::Scenario(tombstones_expire),
         "with tablets, a tombstone is kept until a repair by default; here it expires, as in `tombstone_gc` mode `timeout`, \
          so deleted values can return",
     ),
     gap(
         SCYLLADB,
-        Sign::None,
+        Trigger::None,
         "a ping waits for up to 22 s, so a silent node is marked down after 22 to 24 s; here after 20 to 22 s, like a killed one",
     ),
-    gap(SCYLLADB, Sign::None, "shards and heat-weighted load balancing"),
+    gap(SCYLLADB, Trigger::None, "shards and heat-weighted load balancing"),
     gap(
         RIAK,
-        Sign::None,
+        Trigger::None,
         "with the leveled backend, a read that has answered \"not found\" after two empty vnodes does not repair them from a \
          later response; here it does, as with Bitcask",
     ),
     gap(
         RIAK,
-        Sign::None,
+        Trigger::None,
         "`w` apart from `dw`, an actor for each partition, `node_confirms`, limits on the size of objects",
     ),
-    gap(RIAK, Sign::None, "fewer nodes than `n_val`; CRDTs beyond the sets and counters that clients merge"),
+    gap(RIAK, Trigger::None, "fewer nodes than `n_val`; CRDTs beyond the sets and counters that clients merge"),
 ];
 
-fn number(run: &Measured, metric: Metric) -> f64 {
+fn metric_value(run: &Measured, metric: Metric) -> f64 {
     run.value(&metric, &Scope::default()).number().unwrap_or(0.0)
 }
 
 /// Returns the number of operations that timed out, excluding those that failed because their connection closed.
-fn timeouts(run: &Measured, op: MetricOp) -> f64 {
+fn timeout_count(run: &Measured, op: MetricOp) -> f64 {
     let stats = run.stats(&Scope::default());
     let closed = match op {
         MetricOp::Get => stats.gets_closed,
@@ -316,7 +331,7 @@ fn timeouts(run: &Measured, op: MetricOp) -> f64 {
         _ => stats.gets_closed + stats.puts_closed,
     };
     let sample = run.value(&Metric::RunSample, &Scope::default()).number().unwrap_or(1.0);
-    number(run, Metric::Failures(op, FailureReason::Timeout)) - closed as f64 * sample
+    metric_value(run, Metric::Failures(op, FailureReason::Timeout)) - closed as f64 * sample
 }
 
 /// Returns whether clients may have seen reads time out at the coordinator. A driver that gives up first never does.
@@ -325,27 +340,27 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
         let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
         coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|timeout| timeout > coordinator))
     });
-    outwaits_coordinator && timeouts(run, MetricOp::Get) > 0.0
+    outwaits_coordinator && timeout_count(run, MetricOp::Get) > 0.0
 }
 
 fn relays_through_queues(config: &RunConfig, run: &Measured) -> bool {
     let stats = run.stats(&Scope::default());
-    config.network.regions > 1 && stats.puts_coordinated > 0 && number(run, Metric::StorageUtilization) >= 0.75
+    config.network.regions > 1 && stats.puts_coordinated > 0 && metric_value(run, Metric::StorageUtilization) >= 0.75
 }
 
 fn skews_past_timeout(spec: &Spec) -> bool {
-    let Some(timeout) = spec.cluster.coordination.timeout_of_puts() else { return false };
+    let Some(timeout) = spec.cluster.coordination.write_timeout() else { return false };
     any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
 }
 
 /// Returns whether a driver may have reached its in-flight limit: at a silent node, or on average by Little's law.
-fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
+fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
     let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
-    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
+    let latency_s = metric_value(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
     let connections = (config.node_names.len() * config.groups.len()).max(1) as f64;
-    has_limit && timeouts(run, MetricOp::Ops) >= IN_FLIGHT_MAX
-        || number(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
+    has_limit && timeout_count(run, MetricOp::Ops) >= IN_FLIGHT_MAX
+        || metric_value(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
 }
 
 /// Returns whether gets that wait for their last replica could occupy half of a node's request slots, by Little's law.
@@ -353,16 +368,16 @@ fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
 fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
     let Some(limit) = config.node.coordination.admission.limit else { return false };
     let end = run.end();
-    let faults = end.faults.iter().filter(|fault| delays_answers(config, fault.step));
+    let faults = end.faults.iter().filter(|fault| delays_responses(config, fault.step));
     let load_end = end.load_ended_at.or(config.duration).unwrap_or(end.ended_at);
     let lengths = faults.map(|fault| fault.to.map_or(load_end, |to| to.min(load_end)).0.saturating_sub(fault.from.0));
     let longest = Span(lengths.max().unwrap_or(0));
     let timeout = config.node.profiles[0].timeout.unwrap_or(Span::MAX);
     let wait_s = longest.min(timeout).as_secs().max(2.0 * config.network.delay_exceeded(0.5) / 1e9);
-    number(run, Metric::Rate(MetricOp::Get)) / config.node_names.len() as f64 * wait_s >= f64::from(limit) / 2.0
+    metric_value(run, Metric::Rate(MetricOp::Get)) / config.node_names.len() as f64 * wait_s >= f64::from(limit) / 2.0
 }
 
-fn delays_answers(config: &RunConfig, step: u32) -> bool {
+fn delays_responses(config: &RunConfig, step: u32) -> bool {
     let RunAction::Fault(fault) = &config.steps[step as usize].action else { return false };
     match fault {
         Fault::Crash { silent, .. } => *silent,
@@ -381,7 +396,7 @@ fn membership_change_survives_crash(config: &RunConfig, run: &Measured) -> bool 
 }
 
 /// Returns the nodes that may join through the script or chaos.
-fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
+fn joining_nodes<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
     let has_random_joins = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
     let scripted = spec.script.iter().filter_map(|step| match &step.action {
         Action::Join(join) => Some(&name_table.nodes[name_table.node(&join.node)?]),
@@ -393,7 +408,7 @@ fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item 
 /// Returns whether a seed node may join with data. Source: `StorageService.shouldBootstrap`.
 fn seed_joins(spec: &Spec) -> bool {
     let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
-    spec.cluster.transfer.joins == JoinMode::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
+    spec.cluster.transfer.joins == JoinMode::WithData && joining_nodes(spec, &NameTable::of(spec)).any(is_seed)
 }
 
 /// Returns whether a joining node needs allocated tokens in a region with two racks. Source:
@@ -406,21 +421,21 @@ fn allocates_in_two_racks(spec: &Spec) -> bool {
         let has_tokens = matches!(&spec.cluster.ring, Ring::Tokens(tokens) if tokens.get(&joiner.name).is_some());
         racks.len() == 2 && racks.contains(&joiner.rack) && !has_tokens
     };
-    spec.cluster.placement.tokens == TokenChoice::Allocated && joiners(spec, &name_table).any(is_refused)
+    spec.cluster.placement.tokens == TokenChoice::Allocated && joining_nodes(spec, &name_table).any(is_refused)
 }
 
-fn any_disk_error(config: &RunConfig) -> bool {
+fn has_disk_error(config: &RunConfig) -> bool {
     config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
 }
 
 /// Returns whether a network partition includes clients, and requests have timed out.
 fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
     let is_client_cut =
-        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(names_clients));
-    config.steps.iter().any(|step| is_client_cut(&step.action)) && timeouts(run, MetricOp::Ops) > 0.0
+        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(includes_clients));
+    config.steps.iter().any(|step| is_client_cut(&step.action)) && timeout_count(run, MetricOp::Ops) > 0.0
 }
 
-fn names_clients(cut: &CutSpec) -> bool {
+fn includes_clients(cut: &CutSpec) -> bool {
     match cut {
         CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
         CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
@@ -430,7 +445,7 @@ fn names_clients(cut: &CutSpec) -> bool {
 /// Returns whether a node may restart after a scripted crash whose effect on the disk satisfies `predicate`.
 fn restarts_after(spec: &Spec, predicate: impl Fn(DiskFate) -> bool) -> bool {
     let name_table = NameTable::of(spec);
-    let timeline = Timeline::of(spec, &name_table);
+    let timeline = Timeline::new(spec, &name_table);
     let mut steps = spec.script.iter().enumerate();
     steps.any(
         |(i, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(i)),
@@ -442,7 +457,7 @@ fn restarts_without_disk(spec: &Spec) -> bool {
     restarts_after(spec, |disk| disk == DiskFate::Lost) || crashes.is_some_and(|crash| crash.disk.lost > 0.0)
 }
 
-fn repairs(spec: &Spec) -> bool {
+fn has_repairs(spec: &Spec) -> bool {
     any_action(spec, starts_repair) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
 }
 
@@ -460,7 +475,7 @@ fn tombstones_expire(spec: &Spec) -> bool {
     deletes && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
 }
 
-fn deletes_blindly(spec: &Spec) -> bool {
+fn has_blind_deletes(spec: &Spec) -> bool {
     let none = PutContext::Rule(ContextRule::None);
     spec.clients.iter().any(|group| group.deletes())
         || spec.script.iter().any(|step| matches!(&step.action, Action::Delete(delete) if delete.context == none))
@@ -481,35 +496,35 @@ impl Store {
         }
     }
 
-    fn notices(self, applies: impl Fn(&Sign) -> bool) -> Vec<String> {
-        let gaps = GAPS.iter().filter(|gap| gap.stores.contains(&self) && applies(&gap.sign));
-        gaps.map(|gap| format!("differs from {}: {}", self.title(), gap.what)).collect()
+    fn notices(self, applies: impl Fn(&Trigger) -> bool) -> Vec<String> {
+        let gaps = GAPS.iter().filter(|gap| gap.stores.contains(&self) && applies(&gap.trigger));
+        gaps.map(|gap| format!("differs from {}: {}", self.title(), gap.description)).collect()
     }
 
     /// Returns a notice for each gap that affects a scenario.
-    pub(crate) fn gaps_of_scenario(self, spec: &Spec) -> Vec<String> {
-        self.notices(|trigger| matches!(trigger, Sign::Scenario(applies) if applies(spec)))
+    pub(crate) fn scenario_gap_notices(self, spec: &Spec) -> Vec<String> {
+        self.notices(|trigger| matches!(trigger, Trigger::Scenario(applies) if applies(spec)))
     }
 
     /// Returns a notice for each gap that affects a run, or none if the run models no store.
-    pub(crate) fn gaps_of_run(config: &RunConfig, run: &Measured) -> Vec<String> {
+    pub(crate) fn run_gap_notices(config: &RunConfig, run: &Measured) -> Vec<String> {
         let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
-        let applies = |trigger: &Sign| matches!(trigger, Sign::Run(applies) if applies(config, run));
+        let applies = |trigger: &Trigger| matches!(trigger, Trigger::Run(applies) if applies(config, run));
         store.map_or_else(Vec::new, |store| store.notices(applies))
     }
 
     /// Renders the table in docs/reference/gaps.md.
-    pub fn table_of_gaps() -> String {
+    pub fn gaps_table() -> String {
         let row = |gap: &Gap| {
             let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];
             let names: Vec<&str> =
                 names.iter().filter(|(store, _)| gap.stores.contains(store)).map(|entry| entry.1).collect();
-            let notice = match gap.sign {
-                Sign::None => "",
-                Sign::Scenario(_) => "scenario",
-                Sign::Run(_) => "run",
+            let notice = match gap.trigger {
+                Trigger::None => "",
+                Trigger::Scenario(_) => "scenario",
+                Trigger::Run(_) => "run",
             };
-            format!("| {} | {} | {notice} |\n", names.join(", "), gap.what)
+            format!("| {} | {} | {notice} |\n", names.join(", "), gap.description)
         };
         format!("| store | not modelled | notice |\n|---|---|---|\n{}", GAPS.iter().map(row).collect::<String>())
     }

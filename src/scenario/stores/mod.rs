@@ -28,20 +28,20 @@ words! {
 
 /// The store that a file names, and the store whose defaults have already been merged in. No file sets the latter.
 #[derive(Clone, Copy, Debug)]
-pub struct WrittenStore(pub Option<Store>, pub Option<Store>);
+pub struct StoreField(pub Option<Store>, pub Option<Store>);
 
-impl PartialEq for WrittenStore {
+impl PartialEq for StoreField {
     fn eq(&self, other: &Self) -> bool {
         self.0 == other.0
     }
 }
 
-impl Decode for WrittenStore {
+impl Decode for StoreField {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        Store::decode(node, cx).map(|store| WrittenStore(Some(store), None))
+        Store::decode(node, cx).map(|store| StoreField(Some(store), None))
     }
     fn absent() -> Option<Self> {
-        Some(WrittenStore(None, None))
+        Some(StoreField(None, None))
     }
     fn encode(&self) -> serde_json::Value {
         self.0.encode()
@@ -52,7 +52,7 @@ impl Decode for WrittenStore {
 }
 
 /// The fields whose value is one of several variants. A different variant replaces the store's, instead of merging.
-const CHOICES: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes", "routing", "failures_known"];
+const VARIANT_FIELDS: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes", "routing", "failures_known"];
 
 impl Store {
     /// All stores.
@@ -82,7 +82,7 @@ impl Store {
     }
 
     /// Returns the store's `cluster` defaults for variants that apply only if a file chooses them.
-    fn other_forms(self) -> serde_json::Value {
+    fn alternative_variant_defaults(self) -> serde_json::Value {
         match self {
             // `riak_object:update` merges the clocks, and `small_vclock` keeps 50 entries.
             Store::Riak3 => {
@@ -100,7 +100,7 @@ impl Store {
 
 /// Returns the tree with `store` replaced by that store's defaults, or `None` if it names no store. The defaults get
 /// the source location of `store`.
-pub fn expanded(tree: &Node) -> Option<Node> {
+pub fn apply_store_defaults(tree: &Node) -> Option<Node> {
     let store = Store::from_tree(tree)?;
     let origin = &tree.get("store")?.origin;
     let defaults = Node::from_json(store.shared_defaults(), origin);
@@ -116,19 +116,19 @@ pub fn expanded(tree: &Node) -> Option<Node> {
         match (name.as_str(), defaults.get(name), &mut node.value) {
             ("cluster", Some(cluster), Value::Map(_)) => {
                 if store == Store::Riak3 {
-                    write_blindly_if_last_write_wins(node);
+                    apply_riak_lww_defaults(node);
                 }
                 merge_defaults(node, cluster, name);
-                merge_defaults(node, &Node::from_json(&store.other_forms(), origin), name);
+                merge_defaults(node, &Node::from_json(&store.alternative_variant_defaults(), origin), name);
                 if matches!(store, Store::Cassandra41 | Store::Cassandra50) {
-                    renew_hedge_at_each_timeout(node);
+                    apply_hedge_refresh_interval(node);
                 }
             }
             ("network", Some(network), Value::Map(_) | Value::Null) => merge_defaults(node, network, name),
             ("clients", Some(group_defaults), Value::List(groups)) => {
                 for group_node in groups.iter_mut().filter(|group_node| group_node.value != Value::Null) {
                     if store != Store::Riak3 {
-                        take_timeout_of_driver(group_node);
+                        apply_driver_timeout(group_node);
                     }
                     merge_defaults(group_node, group_defaults, name);
                 }
@@ -140,9 +140,9 @@ pub fn expanded(tree: &Node) -> Option<Node> {
 }
 
 /// Defaults the timeout of a group that names its driver to that driver's timeout.
-fn take_timeout_of_driver(group: &mut Node) -> Option<()> {
+fn apply_driver_timeout(group: &mut Node) -> Option<()> {
     let driver = group.get("failures_known")?.get("by_effects")?.get("driver")?;
-    let timeout = DriverKind::decode(driver, &mut Errors::default())?.timeout()?;
+    let timeout = DriverKind::decode(driver, &mut Errors::default())?.default_timeout()?;
     let default = Node::from_json(&serde_json::json!({ "timeout": timeout.encode() }), &driver.origin);
     merge_defaults(group, &default, "clients");
     Some(())
@@ -150,7 +150,7 @@ fn take_timeout_of_driver(group: &mut Node) -> Option<()> {
 
 /// Disables reads before writes under last write wins, where Riak with Bitcask does not need the old object
 /// (`riak_kv_vnode:prepare_put`).
-fn write_blindly_if_last_write_wins(cluster: &mut Node) {
+fn apply_riak_lww_defaults(cluster: &mut Node) {
     let Some(versioning) = cluster.get("versioning") else { return };
     if versioning.as_text() == Some("last_write_wins") || versioning.get("last_write_wins").is_some() {
         let default = serde_json::json!({ "storage": { "reads_before_writes": false } });
@@ -161,7 +161,7 @@ fn write_blindly_if_last_write_wins(cluster: &mut Node) {
 
 /// Defaults the hedge's refresh interval to the read timeout, which is how often Cassandra recomputes the delay of
 /// speculative retries (`CassandraDaemon.setup`).
-fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
+fn apply_hedge_refresh_interval(cluster: &mut Node) -> Option<()> {
     let timeouts = cluster.get("coordination")?.get("timeout")?;
     let timeout = Span::decode(timeouts.get("get").unwrap_or(timeouts), &mut Errors::default())?;
     let hedge = cluster.get_mut("reads")?.get_mut("hedge")?;
@@ -180,7 +180,8 @@ fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
 /// kept.
 fn merge_defaults(node: &mut Node, default: &Node, field: &str) {
     let defaults = if let Value::Map(defaults) = &default.value { &defaults[..] } else { &[] };
-    let variant = if CHOICES.contains(&field) { defaults.first().map(|variant| variant.name.as_str()) } else { None };
+    let variant =
+        if VARIANT_FIELDS.contains(&field) { defaults.first().map(|variant| variant.name.as_str()) } else { None };
     let is_shorthand = |text: &str| variant.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
     // Such a store schedules no repairs by default. `"off"` only confirms that, so the store's settings still apply to
     // repair steps.

@@ -2,7 +2,7 @@
 //! leaves unset.
 
 use super::Swarm;
-use super::draws::Draws;
+use super::draws::FieldSampler;
 use crate::kernel::time::Span;
 use crate::scenario::decode::Decode;
 use crate::scenario::json::Node;
@@ -10,14 +10,14 @@ use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, Fraction, Mechanism, S
 
 /// Disk weights that make half of the crashes power failures. A process crash loses no write that has reached the
 /// operating system, so a store that never flushes would pass a check with only such crashes.
-pub(crate) const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
+pub(crate) const CRASH_DISK_WEIGHTS: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The sampled value of one `chaos` field. It can be written into a file or applied to an already decoded scenario.
-pub(super) enum Drawn {
+pub(super) enum ChaosValue {
     /// The interval between faults of the named class.
-    Every(&'static str, DistSpec<Span>),
-    For(&'static str, DistSpec<Span>),
-    Disks,
+    Interval(&'static str, DistSpec<Span>),
+    Duration(&'static str, DistSpec<Span>),
+    DiskWeights,
     SlowStorage(u64),
     SlowNetwork(u64),
     Loss(Fraction),
@@ -28,67 +28,77 @@ pub(super) enum Drawn {
 
 impl Swarm<'_> {
     /// Samples the unset fields of `chaos`. `sampler` holds the values that the built-in profile has already sampled.
-    pub(super) fn draw_chaos(&self, sampler: &Draws, chaos: &Chaos) -> Vec<Drawn> {
+    pub(super) fn sample_chaos(&self, sampler: &FieldSampler, chaos: &Chaos) -> Vec<ChaosValue> {
         // If the run is too short for the default rates, its faults come sooner and are shorter.
-        let chaos_ms = sampler.chaos_for.as_ms();
+        let chaos_ms = sampler.chaos_duration.as_ms();
         let mean_interval = (chaos_ms / 3.0).min(10_000.0);
         let mean_length = (chaos_ms / 10.0).min(3_000.0);
-        let percent = |field, min, max| Fraction(sampler.between(field, min, max) as f64 / 100.0);
+        let percent = |field, min, max| Fraction(sampler.int_in_range(field, min, max) as f64 / 100.0);
         let mut values = Vec::new();
-        for (class, is_on) in classes(chaos) {
+        for (class, is_on) in fault_classes(chaos) {
             if !sampler.get::<Mechanism<Node>>(&format!("chaos.{class}")).map_or(is_on, |value| value != Mechanism::Off)
             {
                 continue;
             }
-            values.push(Drawn::Every(class, sampler.around(&format!("{class}.every"), mean_interval)));
+            values.push(ChaosValue::Interval(
+                class,
+                sampler.exponential_around(&format!("{class}.every"), mean_interval),
+            ));
             if !matches!(class, "wipe" | "join" | "leave") {
-                values.push(Drawn::For(class, sampler.around(&format!("{class}.for"), mean_length)));
+                values.push(ChaosValue::Duration(
+                    class,
+                    sampler.exponential_around(&format!("{class}.for"), mean_length),
+                ));
             }
             match class {
-                "crash" if self.draws_disks() => values.push(Drawn::Disks),
+                "crash" if self.chooses_disk_weights() => values.push(ChaosValue::DiskWeights),
                 "slow" => values.extend([
-                    Drawn::SlowStorage(sampler.between("slow.storage", 2, 30)),
-                    Drawn::SlowNetwork(sampler.between("slow.network", 2, 30)),
+                    ChaosValue::SlowStorage(sampler.int_in_range("slow.storage", 2, 30)),
+                    ChaosValue::SlowNetwork(sampler.int_in_range("slow.network", 2, 30)),
                 ]),
                 "link" => values.extend([
-                    Drawn::Loss(percent("link.loss", 1, 30)),
-                    Drawn::Duplicate(percent("link.duplicate", 0, 10)),
+                    ChaosValue::Loss(percent("link.loss", 1, 30)),
+                    ChaosValue::Duplicate(percent("link.duplicate", 0, 10)),
                 ]),
-                "cut" => values.push(Drawn::Shapes(shapes(sampler))),
+                "cut" => values.push(ChaosValue::Shapes(sample_cut_shapes(sampler))),
                 _ => {}
             }
         }
-        values.push(Drawn::DownAtOnce(sampler.between("down_at_once", 1, 2)));
+        values.push(ChaosValue::DownAtOnce(sampler.int_in_range("down_at_once", 1, 2)));
         values.retain(|value| {
             let path = value.path();
-            !sampler.drawn.iter().any(|(earlier, _)| *earlier == path) && !self.is_set(&path) && !self.draft.says(&path)
+            !sampler.values.iter().any(|(earlier, _)| *earlier == path)
+                && !self.is_overridden(&path)
+                && !self.draft.says(&path)
         });
         values
     }
 }
 
-impl Drawn {
+impl ChaosValue {
     pub fn path(&self) -> String {
         match self {
-            Drawn::Every(class, _) => format!("chaos.{class}.every"),
-            Drawn::For(class, _) => format!("chaos.{class}.for"),
-            Drawn::Disks => "chaos.crash.disk".into(),
-            Drawn::SlowStorage(_) => "chaos.slow.storage".into(),
-            Drawn::SlowNetwork(_) => "chaos.slow.network".into(),
-            Drawn::Loss(_) => "chaos.link.loss".into(),
-            Drawn::Duplicate(_) => "chaos.link.duplicate".into(),
-            Drawn::Shapes(_) => "chaos.cut.shapes".into(),
-            Drawn::DownAtOnce(_) => "chaos.down_at_once".into(),
+            ChaosValue::Interval(class, _) => format!("chaos.{class}.every"),
+            ChaosValue::Duration(class, _) => format!("chaos.{class}.for"),
+            ChaosValue::DiskWeights => "chaos.crash.disk".into(),
+            ChaosValue::SlowStorage(_) => "chaos.slow.storage".into(),
+            ChaosValue::SlowNetwork(_) => "chaos.slow.network".into(),
+            ChaosValue::Loss(_) => "chaos.link.loss".into(),
+            ChaosValue::Duplicate(_) => "chaos.link.duplicate".into(),
+            ChaosValue::Shapes(_) => "chaos.cut.shapes".into(),
+            ChaosValue::DownAtOnce(_) => "chaos.down_at_once".into(),
         }
     }
 
     pub fn encode(&self) -> Node {
         match self {
-            Drawn::Every(_, time) | Drawn::For(_, time) => time.encode_node(),
-            Drawn::Disks => CRASHES.encode_node(),
-            Drawn::SlowStorage(number) | Drawn::SlowNetwork(number) | Drawn::DownAtOnce(number) => number.encode_node(),
-            Drawn::Loss(fraction) | Drawn::Duplicate(fraction) => fraction.encode_node(),
-            Drawn::Shapes(weights) => weights.encode_node(),
+            ChaosValue::Interval(_, time) | ChaosValue::Duration(_, time) => time.encode_node(),
+            ChaosValue::DiskWeights => CRASH_DISK_WEIGHTS.encode_node(),
+            ChaosValue::SlowStorage(number) | ChaosValue::SlowNetwork(number) | ChaosValue::DownAtOnce(number) => {
+                number.encode_node()
+            }
+            ChaosValue::Loss(fraction) | ChaosValue::Duplicate(fraction) => fraction.encode_node(),
+            ChaosValue::Shapes(weights) => weights.encode_node(),
         }
     }
 
@@ -108,21 +118,23 @@ impl Drawn {
             }};
         }
         match self {
-            Drawn::Every(name, time) => set_time!(every of name = time; crash pause slow cut link skew wipe join leave),
-            Drawn::For(name, time) => set_time!(for_ of name = time; crash pause slow cut link skew),
-            Drawn::Disks => set!(crash.disk = CRASHES),
-            Drawn::SlowStorage(factor) => set!(slow.storage = *factor as f64),
-            Drawn::SlowNetwork(factor) => set!(slow.network = *factor as f64),
-            Drawn::Loss(fraction) => set!(link.loss = *fraction),
-            Drawn::Duplicate(fraction) => set!(link.duplicate = *fraction),
-            Drawn::Shapes(weights) => set!(cut.shapes = weights.clone()),
-            Drawn::DownAtOnce(nodes) => chaos.down_at_once = *nodes as u32,
+            ChaosValue::Interval(name, time) => {
+                set_time!(every of name = time; crash pause slow cut link skew wipe join leave)
+            }
+            ChaosValue::Duration(name, time) => set_time!(for_ of name = time; crash pause slow cut link skew),
+            ChaosValue::DiskWeights => set!(crash.disk = CRASH_DISK_WEIGHTS),
+            ChaosValue::SlowStorage(factor) => set!(slow.storage = *factor as f64),
+            ChaosValue::SlowNetwork(factor) => set!(slow.network = *factor as f64),
+            ChaosValue::Loss(fraction) => set!(link.loss = *fraction),
+            ChaosValue::Duplicate(fraction) => set!(link.duplicate = *fraction),
+            ChaosValue::Shapes(weights) => set!(cut.shapes = weights.clone()),
+            ChaosValue::DownAtOnce(nodes) => chaos.down_at_once = *nodes as u32,
         }
     }
 }
 
 /// Returns each fault class and whether the scenario enables it.
-fn classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
+fn fault_classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
     [
         ("crash", chaos.crash.as_on().is_some()),
         ("pause", chaos.pause.as_on().is_some()),
@@ -137,7 +149,7 @@ fn classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
 }
 
 /// Samples the weights of the partition shapes. At least one weight is positive.
-fn shapes(sampler: &Draws) -> ShapeWeights {
+fn sample_cut_shapes(sampler: &FieldSampler) -> ShapeWeights {
     let weight = |shape: &str| [0.0, 1.0, 3.0][sampler.stream(&format!("cut.{shape}")).below(3) as usize];
     let [halves, isolate, one_way, bridge, majorities_ring] =
         ["halves", "isolate", "one_way", "bridge", "majorities_ring"].map(weight);

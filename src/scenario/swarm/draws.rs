@@ -9,12 +9,12 @@ use crate::scenario::json::Node;
 use crate::scenario::spec::{DistSpec, Exponential};
 
 /// Samples field values for one seed and collects them.
-pub(super) struct Draws {
+pub(super) struct FieldSampler {
     seed: u64,
     /// The sampled paths and values, to be applied in this order like `--set` options.
-    pub drawn: Vec<(String, Node)>,
+    pub values: Vec<(String, Node)>,
     /// The length of the interval in which faults may start.
-    pub chaos_for: Span,
+    pub chaos_duration: Span,
 }
 
 /// Returns an exponential distribution with the given mean.
@@ -22,9 +22,9 @@ pub(super) fn exponential(mean: Span) -> DistSpec<Span> {
     DistSpec::Exponential(Exponential { mean: Some(mean), rate: None })
 }
 
-impl Draws {
-    pub fn new(seed: u64, chaos_duration: Span) -> Draws {
-        Draws { seed, drawn: Vec::new(), chaos_for: chaos_duration }
+impl FieldSampler {
+    pub fn new(seed: u64, chaos_duration: Span) -> FieldSampler {
+        FieldSampler { seed, values: Vec::new(), chaos_duration }
     }
 
     /// Returns the random stream of a field, always from its start.
@@ -33,12 +33,12 @@ impl Draws {
     }
 
     /// Samples an integer in `min..=max`.
-    pub fn between(&self, field: &str, min: u64, max: u64) -> u64 {
+    pub fn int_in_range(&self, field: &str, min: u64, max: u64) -> u64 {
         min + self.stream(field).below(max - min + 1)
     }
 
     /// Returns an exponential distribution whose mean is sampled between 0.3 and 3 times `mean_ms`.
-    pub fn around(&self, field: &str, mean_ms: f64) -> DistSpec<Span> {
+    pub fn exponential_around(&self, field: &str, mean_ms: f64) -> DistSpec<Span> {
         let factor = 0.3 * pow(10.0, self.stream(field).unit());
         exponential(Span::from_ms((mean_ms * factor) as u64 + 1))
     }
@@ -57,20 +57,20 @@ impl Draws {
 
     /// Returns the value that was set for exactly this path.
     pub fn get<T: Decode>(&self, path: &str) -> Option<T> {
-        let (_, node) = self.drawn.iter().find(|(entry_path, _)| entry_path == path)?;
+        let (_, node) = self.values.iter().find(|(entry_path, _)| entry_path == path)?;
         T::decode(node, &mut Errors::default())
     }
 
     /// Sets a path to `value`, replacing any earlier value.
-    pub fn put<T: Decode>(&mut self, path: &str, value: &T) {
-        self.drawn.retain(|(entry_path, _)| entry_path != path);
-        self.drawn.push((path.to_string(), value.encode_node()));
+    pub fn set<T: Decode>(&mut self, path: &str, value: &T) {
+        self.values.retain(|(entry_path, _)| entry_path != path);
+        self.values.push((path.to_string(), value.encode_node()));
     }
 
     /// Samples one of the weighted `choices`, sets the path to it, and returns it.
-    pub fn pick<T: Decode + Clone>(&mut self, path: &str, choices: &[(u64, T)]) -> T {
+    pub fn choose_and_set<T: Decode + Clone>(&mut self, path: &str, choices: &[(u64, T)]) -> T {
         let value = self.choose(path, choices);
-        self.put(path, &value);
+        self.set(path, &value);
         value
     }
 }

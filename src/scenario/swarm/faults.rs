@@ -1,7 +1,7 @@
 //! Classifies faults as an operator would, and suggests how to add each kind to a check.
 
 use super::Swarm;
-use super::chaos::CRASHES;
+use super::chaos::CRASH_DISK_WEIGHTS;
 use crate::cluster::config::Fault;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
@@ -31,7 +31,7 @@ impl FaultKind {
 
     /// Returns the kind under which `check` counts and blames a fault, whether random or scripted. Every fault needs
     /// one. Returns `None` for a load change, which `check` does not count as a fault.
-    pub fn of(fault: &Fault) -> Option<FaultKind> {
+    pub fn from_fault(fault: &Fault) -> Option<FaultKind> {
         Some(match fault {
             Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,
             Fault::Crash { disk: DiskFate::TailLost, announced: false, .. } => PowerFailure,
@@ -68,7 +68,7 @@ impl FaultKind {
     }
 
     /// Returns the name used in prose.
-    pub const fn words(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             Crash => "crashes",
             PowerFailure => "power failures",
@@ -84,12 +84,12 @@ impl FaultKind {
     }
 
     /// Returns the name of the form of this fault that an exhaustive check tries.
-    pub const fn in_stories(self) -> &'static str {
+    pub const fn exhaustive_label(self) -> &'static str {
         match self {
             Cut => "partitions",
             Link => "lost messages",
             MembershipChange => "a join",
-            other => other.words(),
+            other => other.label(),
         }
     }
 }
@@ -107,9 +107,9 @@ pub(crate) enum Remedy {
     Step(String),
     /// The user must write steps in the script. Random faults are unavailable, for example because the scenario has no
     /// clients or no time for faults.
-    OwnSteps,
+    CustomSteps,
     /// Values of `chaos.from` and `chaos.to`.
-    Times(String, String),
+    ChaosInterval(String, String),
     /// The drill of this name exercises the fault.
     Drill(&'static str),
     /// The fault occurred, but could have no effect.
@@ -136,13 +136,13 @@ impl Swarm<'_> {
             Skew => "--set chaos.skew=on",
             MembershipChange if self.has_spares => "--set chaos.join=on --set chaos.leave=on",
             MembershipChange => "--set cluster.spares=1 --set chaos.join=on --set chaos.leave=on",
-            DiskError => return self.step(r#""disk_error": { "nodes": "all", "on": "both", "chance": 0.1 }"#),
+            DiskError => return self.step_remedy(r#""disk_error": { "nodes": "all", "on": "both", "chance": 0.1 }"#),
         };
         let Some(chaos) = &self.chaos else {
             return match kind {
-                _ if !self.has_clients || self.chaos_for == Span::ZERO => Remedy::OwnSteps,
-                _ if is_default && self.is_faultless => Remedy::WithoutAsIs,
-                PowerFailure if !self.draws_disks() => Remedy::Options(enable_option.into()),
+                _ if !self.has_clients || self.chaos_duration == Span::ZERO => Remedy::CustomSteps,
+                _ if is_default && self.is_fault_free => Remedy::WithoutAsIs,
+                PowerFailure if !self.chooses_disk_weights() => Remedy::Options(enable_option.into()),
                 _ if is_default => Remedy::Options("--set chaos.present=0.5".into()),
                 _ => Remedy::Options(enable_option.into()),
             };
@@ -155,7 +155,7 @@ impl Swarm<'_> {
         if chaos.present.0 == 0.0 {
             options.push("--set chaos.present=0.5");
         }
-        if !self.is_switched_on(chaos, kind) {
+        if !self.is_enabled(chaos, kind) {
             options.push(enable_option);
         }
         if options.is_empty() { Remedy::MoreSeeds } else { Remedy::Options(options.join(" ")) }
@@ -163,18 +163,18 @@ impl Swarm<'_> {
 
     /// Suggests how to take all nodes down together. Random faults overlap only by chance.
     pub(crate) fn remedy_for_outage(&self) -> Remedy {
-        self.step(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
+        self.step_remedy(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
     }
 
     /// Suggests how to make network partitions last until the failure detector notices them.
     pub(crate) fn remedy_for_long_cut(&self, detection: Span) -> Remedy {
         let seconds = (1.5 * detection.as_secs()) as u64 + 1;
-        let is_short = self.chaos_for < Span::from_secs(2 * seconds);
-        let extension = (self.chaos_from.as_secs() as u64 + 3 * seconds, is_short);
+        let is_short = self.chaos_duration < Span::from_secs(2 * seconds);
+        let extension = (self.chaos_start.as_secs() as u64 + 3 * seconds, is_short);
         let duration = if let (end, true) = extension { format!(" --set duration={end}s") } else { String::new() };
         match self.chaos {
             Some(_) => Remedy::Options(format!("--set chaos.cut.for={seconds}s{duration}")),
-            None => Remedy::OwnSteps,
+            None => Remedy::CustomSteps,
         }
     }
 
@@ -182,21 +182,24 @@ impl Swarm<'_> {
     pub(crate) fn remedy_for_time(&self, start: Span, stop: Option<Span>) -> Remedy {
         let text = |span: Span| span.encode_node().as_text().unwrap_or_default().to_string();
         let to = stop.into_iter().chain(self.duration).min().filter(|to| self.chaos.is_some() && *to > start);
-        to.map_or(Remedy::OwnSteps, |to| Remedy::Times(text(start), text(to)))
+        to.map_or(Remedy::CustomSteps, |to| Remedy::ChaosInterval(text(start), text(to)))
     }
 
     /// Suggests a step that starts in the middle of the fault interval and lasts for a tenth of it.
-    fn step(&self, action: &str) -> Remedy {
-        if !self.has_clients || self.chaos_for == Span::ZERO {
-            return Remedy::OwnSteps;
+    fn step_remedy(&self, action: &str) -> Remedy {
+        if !self.has_clients || self.chaos_duration == Span::ZERO {
+            return Remedy::CustomSteps;
         }
-        let [start, duration] = [self.chaos_from + Span(self.chaos_for.0 / 2), Span(self.chaos_for.0 / 10)]
+        let [start, duration] = [self.chaos_start + Span(self.chaos_duration.0 / 2), Span(self.chaos_duration.0 / 10)]
             .map(|span| span.encode_node().to_json());
         Remedy::Step(format!(r#"{{ "at": {start}, "for": {duration}, {action} }}"#))
     }
 
-    fn is_switched_on(&self, chaos: &Chaos, kind: FaultKind) -> bool {
-        let disk = chaos.crash.as_on().map(|crash| if self.draws_disks() { &CRASHES } else { &crash.disk });
+    fn is_enabled(&self, chaos: &Chaos, kind: FaultKind) -> bool {
+        let disk = chaos
+            .crash
+            .as_on()
+            .map(|crash| if self.chooses_disk_weights() { &CRASH_DISK_WEIGHTS } else { &crash.disk });
         match kind {
             Crash => disk.is_some_and(|disk| disk.kept > 0.0),
             PowerFailure => disk.is_some_and(|disk| disk.tail_lost > 0.0),

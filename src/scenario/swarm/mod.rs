@@ -15,7 +15,7 @@ mod variety;
 
 use std::borrow::Cow;
 
-use super::short_forms::long_path;
+use super::short_forms::expand_path;
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
@@ -26,8 +26,8 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Memory, Source};
 use crate::scenario::spec::{Chaos, Expectation, Spec};
 use crate::scenario::{Draft, Loaded};
-pub(crate) use chaos::CRASHES;
-use draws::Draws;
+pub(crate) use chaos::CRASH_DISK_WEIGHTS;
+use draws::FieldSampler;
 pub(crate) use faults::{FaultKind, Remedy};
 
 /// The name that selects the built-in profile in place of a file name.
@@ -35,7 +35,7 @@ pub const BUILT_IN: &str = "@check";
 
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
-const SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
+const DEFAULT_SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
 
 /// Returns the source of the built-in profile.
 pub fn built_in() -> Memory {
@@ -62,8 +62,8 @@ pub struct Swarm<'a> {
     /// The scenario's configuration of random faults.
     chaos: Option<Chaos>,
     /// The length of the interval in which faults may start.
-    chaos_for: Span,
-    chaos_from: Span,
+    chaos_duration: Span,
+    chaos_start: Span,
     duration: Option<Span>,
     members: usize,
     has_spares: bool,
@@ -71,7 +71,7 @@ pub struct Swarm<'a> {
     may_shrink: bool,
     has_clients: bool,
     /// Whether the scenario has clients, and no faults other than those of `chaos`.
-    is_faultless: bool,
+    is_fault_free: bool,
     chaos_added: bool,
     properties_added: bool,
     settle_replaced: bool,
@@ -109,7 +109,7 @@ impl<'a> Swarm<'a> {
         if properties_added {
             draft.append("expect", &Expectation::of_property("all", None));
         }
-        let is_fault_free = is_faultless(&base);
+        let is_fault_free = is_fault_free(&base);
         let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_fault_free;
         if chaos_added {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
@@ -122,17 +122,18 @@ impl<'a> Swarm<'a> {
         let lacks_settle = (chaos_added || is_chaos_requested) && base.settle == Span::ZERO;
         let settle_replaced = lacks_settle && draft.says("settle");
         if lacks_settle {
-            draft.set("settle", &SETTLE.encode_node(), "added")?;
+            draft.set("settle", &DEFAULT_SETTLE.encode_node(), "added")?;
             if base.expect.iter().any(needs_repairs) {
                 let settings = draft.understand()?.settings;
-                let settle = settings.iter().map(|setting| setting.spec.settle_for_repairs()).fold(SETTLE, Span::max);
+                let settle =
+                    settings.iter().map(|setting| setting.spec.min_settle_for_repair()).fold(DEFAULT_SETTLE, Span::max);
                 draft.set("settle", &settle.encode_node(), "added")?;
             }
             if !draft.says("measure.until_settled") {
                 draft.set("measure.until_settled", &true.encode_node(), "added")?;
             }
         }
-        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|prefix| sweeps(&base, prefix));
+        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|prefix| sweeps_prefix(&base, prefix));
         let nodes = NameTable::of(&base).nodes;
         let members = nodes.iter().filter(|node| node.member).count();
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
@@ -142,16 +143,16 @@ impl<'a> Swarm<'a> {
             draft,
             additions,
             is_built_in: source.name() == BUILT_IN,
-            overrides: overrides.iter().map(|(path, value)| (long_path(path), value.clone())).collect(),
+            overrides: overrides.iter().map(|(path, value)| (expand_path(path), value.clone())).collect(),
             chaos,
-            chaos_for: Span(to.0.saturating_sub(from.0)),
-            chaos_from: from,
+            chaos_duration: Span(to.0.saturating_sub(from.0)),
+            chaos_start: from,
             duration: base.duration,
             members,
             has_spares: nodes.len() > members,
             may_shrink: members > base.cluster.replication.n as usize + 1,
             has_clients: !base.clients.is_empty(),
-            is_faultless: is_fault_free,
+            is_fault_free,
             chaos_added,
             properties_added,
             settle_replaced,
@@ -173,8 +174,8 @@ impl<'a> Swarm<'a> {
 
     /// Returns the notice about fault classes that the file does not mention. Sampling sets all classes, so a sampled
     /// scenario would not produce this notice.
-    pub(crate) fn unnamed_classes(&self) -> Option<String> {
-        let notice = Chaos::unnamed_classes(&self.draft.tree)?;
+    pub(crate) fn unnamed_classes_notice(&self) -> Option<String> {
+        let notice = Chaos::implicit_classes_notice(&self.draft.tree)?;
         if self.additions != Additions::Chaos {
             return None;
         }
@@ -204,49 +205,49 @@ impl<'a> Swarm<'a> {
 
     /// Returns the values sampled for `seed`, as paths and values like those of `--set`.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
-        let mut sampler = Draws::new(seed, self.chaos_for);
+        let mut sampler = FieldSampler::new(seed, self.chaos_duration);
         if self.additions == Additions::Chaos {
             if self.is_built_in {
-                profile::draw_cluster(&mut sampler);
-                profile::draw_clients(&mut sampler);
-                if !PACE.iter().any(|path| self.is_set(path)) {
-                    profile::draw_pace(&mut sampler);
+                profile::sample_cluster(&mut sampler);
+                profile::sample_clients(&mut sampler);
+                if !PACE_PATHS.iter().any(|path| self.is_overridden(path)) {
+                    profile::sample_pace(&mut sampler);
                 }
-                profile::draw_classes(&mut sampler);
+                profile::sample_fault_classes(&mut sampler);
                 let is_register = sampler.stream("register").chance(0.15);
                 if is_register {
                     profile::configure_as_register(&mut sampler);
                 }
-                profile::limit_search(&mut sampler);
+                profile::limit_linearizability_search(&mut sampler);
                 match self.draft.store() {
-                    Some(store) => stores::draw_for(&mut sampler, store),
+                    Some(store) => stores::sample_for_store(&mut sampler, store),
                     // These values depend on each other and on the rest, so overriding one on the command line could
                     // make the others invalid.
                     None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
-                    None => self.draw_beyond_dynamo(&mut sampler, is_register),
+                    None => self.sample_extensions(&mut sampler, is_register),
                 }
-                sampler.drawn.retain(|(path, _)| !self.is_set(path));
+                sampler.values.retain(|(path, _)| !self.is_overridden(path));
             }
             if let Some(chaos) = &self.chaos {
-                for value in self.draw_chaos(&sampler, chaos) {
-                    sampler.drawn.push((value.path(), value.encode()));
+                for value in self.sample_chaos(&sampler, chaos) {
+                    sampler.values.push((value.path(), value.encode()));
                 }
             }
         }
-        sampler.drawn
+        sampler.values
     }
 
     /// Samples the fields that depend on the sampled cluster: rare settings, store mechanisms and the schedule.
-    fn draw_beyond_dynamo(&self, sampler: &mut Draws, is_register: bool) {
+    fn sample_extensions(&self, sampler: &mut FieldSampler, is_register: bool) {
         let may_vary = !self.overrides.iter().any(|(path, _)| path.starts_with("clients"))
-            && !PACE.iter().any(|path| self.is_set(path));
+            && !PACE_PATHS.iter().any(|path| self.is_overridden(path));
         if may_vary {
-            let may_vary_replication = !stores::are_drawn(sampler);
-            variety::draw(sampler, is_register, may_vary_replication);
+            let may_vary_replication = !stores::is_sampled(sampler);
+            variety::sample(sampler, is_register, may_vary_replication);
         }
-        stores::draw(sampler, is_register);
+        stores::sample(sampler, is_register);
         if may_vary {
-            variety::draw_schedule(sampler, is_register);
+            variety::sample_schedule(sampler, is_register);
         }
         profile::skew_only_nodes(sampler);
     }
@@ -267,14 +268,14 @@ impl<'a> Swarm<'a> {
     }
 
     /// Applies the values sampled for `seed` to a setting that was decoded for another seed.
-    pub(crate) fn redrawn<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
+    pub(crate) fn resample<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
         let mut spec = Cow::Borrowed(decoded);
         if let Some(base_chaos) = self.chaos.as_ref()
             && self.additions == Additions::Chaos
             && !self.decodes_each_seed()
             && let Some(chaos) = &mut spec.to_mut().chaos
         {
-            for value in &self.draw_chaos(&Draws::new(seed, self.chaos_for), base_chaos) {
+            for value in &self.sample_chaos(&FieldSampler::new(seed, self.chaos_duration), base_chaos) {
                 value.apply(chaos);
             }
         }
@@ -282,10 +283,10 @@ impl<'a> Swarm<'a> {
     }
 
     /// Returns the scenario with the crash disk weights that all seeds share, but without any seed-dependent values.
-    pub(crate) fn undrawn(&self) -> Result<Draft<'a>, Errors> {
+    pub(crate) fn base_draft(&self) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
-        if self.draws_disks() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
-            draft.set_encoded(&chaos::Drawn::Disks.path(), &CRASHES.encode_node(), "added")?;
+        if self.chooses_disk_weights() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
+            draft.set_encoded(&chaos::ChaosValue::DiskWeights.path(), &CRASH_DISK_WEIGHTS.encode_node(), "added")?;
         }
         Ok(draft)
     }
@@ -303,7 +304,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Returns whether the command line overrides this path, an ancestor or a descendant.
-    fn is_set(&self, path: &str) -> bool {
+    fn is_overridden(&self, path: &str) -> bool {
         let is_ancestor =
             |outer: &str, inner: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
         self.overrides
@@ -312,11 +313,11 @@ impl<'a> Swarm<'a> {
     }
 
     /// Returns whether `check` chooses the effect of crashes on disks, because the file leaves it unset.
-    fn draws_disks(&self) -> bool {
+    fn chooses_disk_weights(&self) -> bool {
         let path = "chaos.crash.disk";
         self.additions == Additions::Chaos
             && !self.is_built_in
-            && !self.is_set(path)
+            && !self.is_overridden(path)
             && !self.draft.says(path)
             && !self.sweeps_disks
     }
@@ -324,7 +325,8 @@ impl<'a> Swarm<'a> {
 
 /// The paths whose values depend on the pace of a run. If the command line sets one, the profile keeps its own pace
 /// instead of sampling one.
-const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
+const PACE_PATHS: [&str; 7] =
+    ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
 /// Returns whether an expectation names a property that requires time for anti-entropy.
 fn needs_repairs(expectation: &Expectation) -> bool {
@@ -333,7 +335,7 @@ fn needs_repairs(expectation: &Expectation) -> bool {
 }
 
 /// Returns whether an axis sets a path that starts with `prefix`.
-fn sweeps(base: &Spec, prefix: &str) -> bool {
+fn sweeps_prefix(base: &Spec, prefix: &str) -> bool {
     base.sweep.axes.iter().any(|axis| {
         let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
         point_paths.chain(axis.path.as_deref()).any(|path| path.starts_with(prefix))
@@ -341,7 +343,7 @@ fn sweeps(base: &Spec, prefix: &str) -> bool {
 }
 
 /// Returns whether a file has clients, and no faults other than those of `chaos`.
-fn is_faultless(base: &Spec) -> bool {
+fn is_fault_free(base: &Spec) -> bool {
     let has_faults = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
     !base.clients.is_empty() && !has_faults
 }
@@ -354,14 +356,14 @@ mod tests {
     const FILE: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "users", "arrival": "closed" } ] CHAOS }"#;
 
-    fn swarm_of(source: &Memory) -> Swarm<'_> {
+    fn read_swarm(source: &Memory) -> Swarm<'_> {
         Swarm::read(source, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"))
     }
 
     #[test]
-    fn a_file_without_faults_gets_random_faults_and_time_to_settle() {
+    fn fault_free_file_gets_chaos_and_settle_time() {
         let source = Memory::new("x.json", &FILE.replace("CHAOS", ""));
-        let swarm = swarm_of(&source);
+        let swarm = read_swarm(&source);
         assert!(swarm.has_added_chaos());
         let loaded = swarm.loaded(3).unwrap_or_else(|errors| panic!("{errors}"));
         assert!(loaded.base.chaos.is_some() && loaded.base.settle == Span::from_secs(600));
@@ -372,10 +374,10 @@ mod tests {
     }
 
     #[test]
-    fn fields_that_a_file_sets_are_kept_and_the_others_are_drawn() {
+    fn only_unset_fields_are_sampled() {
         let chaos = r#", "settle": "9s", "chaos": { "crash": { "every": "5s" }, "cut": "off", "wipe": "on" }"#;
         let source = Memory::new("x.json", &FILE.replace("CHAOS", chaos));
-        let swarm = swarm_of(&source);
+        let swarm = read_swarm(&source);
         assert!(!swarm.has_added_chaos());
         let (left, right) = (swarm.drawn(1), swarm.drawn(2));
         assert_eq!(left, swarm.drawn(1), "a seed draws one thing");
@@ -390,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn drawing_on_typed_values_gives_what_decoding_the_drawn_file_gives() {
+    fn resampling_matches_decoding_the_sampled_file() {
         let cases = [
             "",
             r#", "chaos": {}, "store": "cassandra-4.1""#,
@@ -400,14 +402,14 @@ mod tests {
         ];
         for case in cases {
             let source = Memory::new("x.json", &FILE.replace("CHAOS", case));
-            let swarm = swarm_of(&source);
+            let swarm = read_swarm(&source);
             assert!(!swarm.decodes_each_seed());
             let first = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).settings;
             for seed in 2..8 {
                 let decoded = swarm.loaded(seed).unwrap().settings;
                 assert_eq!(decoded.len(), first.len());
                 for (first, decoded) in first.iter().zip(&decoded).map(|(left, right)| (&left.spec, &right.spec)) {
-                    assert_eq!(*swarm.redrawn(first, seed), *decoded, "{case}, {seed}");
+                    assert_eq!(*swarm.resample(first, seed), *decoded, "{case}, {seed}");
                     assert_ne!(first, decoded);
                     let (before, now) = (first.guarantees(), decoded.guarantees());
                     assert!(Property::ALL.iter().all(|property| before(*property) == now(*property)), "{case}, {seed}");
@@ -416,16 +418,16 @@ mod tests {
         }
         let axis =
             r#", "chaos": {}, "sweep": { "axes": [ { "name": "e", "path": "chaos.crash.every", "values": ["1s"] } ] }"#;
-        assert!(swarm_of(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
+        assert!(read_swarm(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
     }
 
     /// Only samples configurations, because their guarantees are known without simulating them.
     #[test]
     #[ignore = "slow"]
-    fn the_built_in_profile_asserts_each_property_in_a_twentieth_of_its_seeds() {
+    fn built_in_profile_asserts_each_property_in_5_percent_of_seeds() {
         const SEEDS: u64 = 600;
         let source = built_in();
-        let swarm = swarm_of(&source);
+        let swarm = read_swarm(&source);
         let mut asserted = vec![0u64; Property::ALL.len()];
         let mut linearizable_count = 0;
         for seed in 1..=SEEDS {
@@ -449,9 +451,9 @@ mod tests {
     }
 
     #[test]
-    fn the_built_in_profile_is_a_scenario_with_each_seed_and_yields_to_the_command_line() {
+    fn built_in_profile_is_valid_and_respects_overrides() {
         let source = built_in();
-        let swarm = swarm_of(&source);
+        let swarm = read_swarm(&source);
         for seed in 1..=50 {
             let loaded = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}"));
             let built = crate::scenario::build::run_config(&loaded.settings[0].spec, seed, &loaded.files);

@@ -1,7 +1,7 @@
 //! Lays out a sequence diagram and renders it as SVG or PNG. The result is readable without colour: requests are solid
 //! lines, and responses are dashed.
 
-use super::{Arrow, BracketKind, Diagram, DiagramRow, Fate};
+use super::{Arrow, BracketKind, Delivery, Diagram, DiagramRow};
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
 use crate::scenario::input_error::InputError;
@@ -9,17 +9,17 @@ use dynamo_sim_data::narration::formatting::format_duration;
 
 const MARGIN: f64 = 6.0;
 /// The height of a line of text.
-const LINE: f64 = 13.5;
+const LINE_HEIGHT: f64 = 13.5;
 /// The height of the boxes with the participants' names.
-const HEAD: f64 = 21.0;
+const HEADER_HEIGHT: f64 = 21.0;
 /// The minimum distance between two columns.
-const COLUMN: f64 = 36.0;
+const MIN_COLUMN_SPACING: f64 = 36.0;
 /// The width reserved for each bracket at the right edge.
-const BRACKET: f64 = 9.0;
+const BRACKET_WIDTH: f64 = 9.0;
 const DASHED: plot::Dashes = (5, 3);
 const DOTTED: plot::Dashes = (1, 4);
 /// The colour of a violation's frame. That frame is also thicker than others, for printing without colour.
-const ALARM: plot::Color = plot::Color::solid("c1", (213, 94, 0));
+const VIOLATION_COLOR: plot::Color = plot::Color::solid("c1", (213, 94, 0));
 
 /// The positions of a diagram's columns and rows.
 struct Layout<'a> {
@@ -36,7 +36,7 @@ struct Layout<'a> {
 struct RowLayout {
     lines: Vec<String>,
     top: f64,
-    at: f64,
+    anchor: f64,
     bottom: f64,
 }
 
@@ -45,7 +45,7 @@ impl Diagram {
     ///
     /// # Errors
     /// Fails if the sheet is too narrow for the columns.
-    pub fn svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
+    pub fn to_svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
         Ok(plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
     }
@@ -55,13 +55,13 @@ impl Diagram {
     ///
     /// # Errors
     /// Fails if the sheet is too narrow for the columns.
-    pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
+    pub fn to_png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
         Ok(plot::png_on_sheet((layout.width, layout.height), sheet, &mut |canvas| layout.draw(canvas)))
     }
 
     /// Returns the diagram's preferred width on a screen, in pixels.
-    pub fn width(&self) -> f64 {
+    pub fn preferred_width(&self) -> f64 {
         // The text of a violation that spans all columns is wrapped, so it does not widen the diagram.
         let rows = self.rows.iter().filter(|row| !matches!(row, DiagramRow::Violation(None, _)));
         let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
@@ -86,20 +86,21 @@ impl<'a> Layout<'a> {
     fn new(diagram: &'a Diagram, title: &'a str, sheet: &Sheet) -> Result<Layout<'a>, InputError> {
         let width = (sheet.width / sheet.scale()).round();
         let left = MARGIN;
-        let right = width - MARGIN - BRACKET * diagram.brackets.len() as f64;
+        let right = width - MARGIN - BRACKET_WIDTH * diagram.brackets.len() as f64;
         let spacing = (right - left) / diagram.participants.len() as f64;
-        if spacing < COLUMN {
-            let min_width = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
+        if spacing < MIN_COLUMN_SPACING {
+            let min_width =
+                (MIN_COLUMN_SPACING * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
             let count = diagram.participants.len();
             let mm = (min_width * 25.4 / 96.0).ceil();
             return Err(InputError::new(format!("{count} columns need {mm}mm with this size of text")).field("--width"));
         }
         let columns = (0..diagram.participants.len()).map(|index| left + spacing * (index as f64 + 0.5)).collect();
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());
-        let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEAD + 4.0;
+        let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEADER_HEIGHT + 4.0;
         let row_layout = |row: &DiagramRow| {
             let lines = plot::wrapped(&row.text(), SMALL, right - left - 12.0);
-            let text_height = LINE * lines.len() as f64;
+            let text_height = LINE_HEIGHT * lines.len() as f64;
             let (anchor, height) = match row {
                 DiagramRow::Time(_) => (8.0, 16.0),
                 DiagramRow::Rule(_) => (text_height / 2.0 + 3.0, text_height + 6.0),
@@ -108,7 +109,7 @@ impl<'a> Layout<'a> {
                 DiagramRow::Message(_) => (text_height + 3.0, text_height + 6.0),
                 DiagramRow::Arrival(..) => (5.0, 10.0),
             };
-            let row_layout = RowLayout { lines, top, at: top + anchor, bottom: top + height };
+            let row_layout = RowLayout { lines, top, anchor: top + anchor, bottom: top + height };
             top += height;
             row_layout
         };
@@ -120,20 +121,23 @@ impl<'a> Layout<'a> {
         self.draw_columns(canvas);
         for outage in &self.diagram.outages {
             let x = self.columns[outage.column];
-            let to = outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at);
-            canvas.line(&[(x, self.rows[outage.from].at), (x, to)], GRID, 7.0, WHOLE);
+            let to = outage.to.map_or(self.height - MARGIN, |to| self.rows[to].anchor);
+            canvas.line(&[(x, self.rows[outage.from].anchor), (x, to)], GRID, 7.0, WHOLE);
         }
         // Text is drawn after all lines, so that no line covers it.
         for (row, row_layout) in self.diagram.rows.iter().zip(&self.rows) {
             match row {
-                DiagramRow::Rule(_) => {
-                    canvas.line(&[(MARGIN, row_layout.at), (self.width - MARGIN, row_layout.at)], GRAY, 1.0, DASHED)
-                }
-                DiagramRow::Message(arrow) if arrow.fate != Fate::ArrivesLater => {
-                    self.draw_arrow(arrow, row_layout.at, row_layout.at, canvas)
+                DiagramRow::Rule(_) => canvas.line(
+                    &[(MARGIN, row_layout.anchor), (self.width - MARGIN, row_layout.anchor)],
+                    GRAY,
+                    1.0,
+                    DASHED,
+                ),
+                DiagramRow::Message(arrow) if arrow.delivery != Delivery::LaterRow => {
+                    self.draw_arrow(arrow, row_layout.anchor, row_layout.anchor, canvas)
                 }
                 DiagramRow::Arrival(send_row, arrow) => {
-                    self.draw_arrow(arrow, self.rows[*send_row].at, row_layout.at, canvas)
+                    self.draw_arrow(arrow, self.rows[*send_row].anchor, row_layout.anchor, canvas)
                 }
                 _ => {}
             }
@@ -142,9 +146,9 @@ impl<'a> Layout<'a> {
             self.draw_text(row, row_layout, canvas);
         }
         for (index, bracket) in self.diagram.brackets.iter().enumerate() {
-            let x = self.width - MARGIN - BRACKET * (index as f64 + 0.2);
-            let (from, to) = (self.rows[bracket.rows.0].at, self.rows[bracket.rows.1].at);
-            let dashes = if bracket.why == BracketKind::Missed { DASHED } else { WHOLE };
+            let x = self.width - MARGIN - BRACKET_WIDTH * (index as f64 + 0.2);
+            let (from, to) = (self.rows[bracket.rows.0].anchor, self.rows[bracket.rows.1].anchor);
+            let dashes = if bracket.kind == BracketKind::Missed { DASHED } else { WHOLE };
             canvas.line(&[(x - 5.0, from), (x, from), (x, to), (x - 5.0, to)], BLACK, 1.2, dashes);
         }
     }
@@ -170,8 +174,8 @@ impl<'a> Layout<'a> {
             let name = plot::fitting(&participant.name, SMALL, spacing - 8.0);
             let half_width = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(spacing / 2.0 - 1.0);
             let (fill, edge) = if participant.is_client { (GRID, GRID) } else { (PAPER, BLACK) };
-            boxed((*x, top - HEAD / 2.0), (half_width, HEAD / 2.0), fill, edge, canvas);
-            canvas.text(&name, (*x, top - HEAD / 2.0 + SMALL * 0.36), Align::Middle, SMALL, BLACK);
+            draw_box((*x, top - HEADER_HEIGHT / 2.0), (half_width, HEADER_HEIGHT / 2.0), fill, edge, canvas);
+            canvas.text(&name, (*x, top - HEADER_HEIGHT / 2.0 + SMALL * 0.36), Align::Middle, SMALL, BLACK);
         }
     }
 
@@ -182,8 +186,8 @@ impl<'a> Layout<'a> {
         let length = (dx * dx + dy * dy).sqrt();
         let ux = dx / length;
         let uy = dy / length;
-        let dashes = if arrow.is_answer { DASHED } else { WHOLE };
-        if arrow.fate == Fate::Lost {
+        let dashes = if arrow.is_response { DASHED } else { WHOLE };
+        if arrow.delivery == Delivery::Lost {
             // A lost message ends just before its receiver. Ending halfway would leave the receiver unclear.
             let end = (to.0 - 14.0 * dx.signum(), from.1);
             canvas.line(&[from, end], BLACK, 1.2, dashes);
@@ -201,38 +205,38 @@ impl<'a> Layout<'a> {
     fn draw_text(&self, row: &DiagramRow, row_layout: &RowLayout, canvas: &mut dyn Canvas) {
         let text_width = row_layout.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
         let half_width = text_width / 2.0 + 4.0;
-        let text_height = LINE * row_layout.lines.len() as f64;
-        let right = self.width - MARGIN - BRACKET * self.diagram.brackets.len() as f64;
+        let text_height = LINE_HEIGHT * row_layout.lines.len() as f64;
+        let right = self.width - MARGIN - BRACKET_WIDTH * self.diagram.brackets.len() as f64;
         let clamp_x = |x: f64| x.min(right - half_width).max(MARGIN + half_width);
         let (middle, top, color) = match row {
-            DiagramRow::Time(_) => (MARGIN + half_width, row_layout.at - text_height / 2.0, GRAY),
-            DiagramRow::Rule(_) => (self.width / 2.0, row_layout.at - text_height / 2.0, GRAY),
+            DiagramRow::Time(_) => (MARGIN + half_width, row_layout.anchor - text_height / 2.0, GRAY),
+            DiagramRow::Rule(_) => (self.width / 2.0, row_layout.anchor - text_height / 2.0, GRAY),
             DiagramRow::Note(column, _) => {
                 let middle = clamp_x(self.columns[*column]);
-                boxed((middle, row_layout.at), (half_width, text_height / 2.0 + 1.5), PAPER, GRAY, canvas);
-                (middle, row_layout.at - text_height / 2.0, BLACK)
+                draw_box((middle, row_layout.anchor), (half_width, text_height / 2.0 + 1.5), PAPER, GRAY, canvas);
+                (middle, row_layout.anchor - text_height / 2.0, BLACK)
             }
             DiagramRow::Violation(column, _) => {
                 let full_span = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
                 let (middle, half_width) =
                     column.map_or(full_span, |column| (clamp_x(self.columns[column]), half_width));
-                let corners = corners((middle, row_layout.at), (half_width, text_height / 2.0 + 3.0));
+                let corners = corners((middle, row_layout.anchor), (half_width, text_height / 2.0 + 3.0));
                 canvas.area(&corners, PAPER);
-                canvas.line(&corners, ALARM, 2.0, WHOLE);
-                (middle, row_layout.at - text_height / 2.0, BLACK)
+                canvas.line(&corners, VIOLATION_COLOR, 2.0, WHOLE);
+                (middle, row_layout.anchor - text_height / 2.0, BLACK)
             }
             DiagramRow::Message(arrow) => {
                 let (from, to) = (self.columns[arrow.from], self.columns[arrow.to]);
                 // A slanted arrow is labelled at its start.
                 let near_sender = if to > from { from + half_width + 2.0 } else { from - half_width - 2.0 };
-                let middle = if arrow.fate == Fate::ArrivesLater { near_sender } else { (from + to) / 2.0 };
-                (clamp_x(middle), row_layout.at - text_height - 3.0, BLACK)
+                let middle = if arrow.delivery == Delivery::LaterRow { near_sender } else { (from + to) / 2.0 };
+                (clamp_x(middle), row_layout.anchor - text_height - 3.0, BLACK)
             }
             DiagramRow::Arrival(..) => return,
         };
         if !matches!(row, DiagramRow::Note(..) | DiagramRow::Violation(..)) {
             // The label's background stops short of the arrow below it.
-            boxed(
+            draw_box(
                 (middle, top + text_height / 2.0 - 1.0),
                 (half_width - 2.0, text_height / 2.0 - 1.0),
                 PAPER,
@@ -241,7 +245,7 @@ impl<'a> Layout<'a> {
             );
         }
         for (index, line) in row_layout.lines.iter().enumerate() {
-            let baseline = top + LINE * index as f64 + SMALL * 0.92;
+            let baseline = top + LINE_HEIGHT * index as f64 + SMALL * 0.92;
             canvas.text(line, (middle, baseline), Align::Middle, SMALL, color);
         }
     }
@@ -259,7 +263,7 @@ fn corners((x, y): At, (half_width, half_height): At) -> [At; 5] {
     ]
 }
 
-fn boxed(center: At, half_size: At, fill: plot::Color, edge: plot::Color, canvas: &mut dyn Canvas) {
+fn draw_box(center: At, half_size: At, fill: plot::Color, edge: plot::Color, canvas: &mut dyn Canvas) {
     let corners = corners(center, half_size);
     canvas.area(&corners[..4], fill);
     if edge != fill {

@@ -11,13 +11,13 @@ use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
 use crate::protocol::disk::DiskFate;
-use crate::trace::recording::{HintEnd, Recording, SpanKind, StateSpan};
+use crate::trace::recording::{HintOutcome, Recording, SpanKind, StateSpan};
 use crate::version::Version;
 use dynamo_sim_data::narration::formatting::{format_duration, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
-const INCIDENTS_MAX: usize = 60;
+const MAX_INCIDENTS: usize = 60;
 
 /// A cluster event, drawn as a note at a node or as a rule across all columns.
 #[derive(Clone, Debug)]
@@ -39,30 +39,30 @@ pub(super) enum IncidentKind {
     Other,
 }
 
-struct Collector<'a> {
+struct IncidentCollector<'a> {
     names: TraceFormatter<'a>,
     scope: &'a Scope,
     /// Descriptions of the copies that disappear at a node. The fault that destroyed the copies removes their entry.
-    gone: BTreeMap<(SimTime, NodeId), Vec<String>>,
+    removed: BTreeMap<(SimTime, NodeId), Vec<String>>,
     /// The crashes by time and node. A crash ends the span of a pause or of an earlier crash, but the node stays down.
     crashes: BTreeSet<(SimTime, NodeId)>,
     incidents: Vec<Incident>,
 }
 
 /// Returns the incidents within a scope, in chronological order.
-pub(super) fn incidents(
+pub(super) fn collect_incidents(
     recording: &Recording,
     config: &RunConfig,
     moves: &[MoveResult],
     scope: &Scope,
 ) -> Vec<Incident> {
     let names = TraceFormatter { config };
-    let crashes = recording.spans.iter().filter_map(|span| match span.what {
+    let crashes = recording.spans.iter().filter_map(|span| match span.kind {
         SpanKind::Crashed(node, _) if span.from < span.to || !span.has_ended => Some((span.from, node)),
         _ => None,
     });
-    let removed = gone_copies(recording, names, scope);
-    let mut collector = Collector { names, scope, gone: removed, crashes: crashes.collect(), incidents: Vec::new() };
+    let removed = removed_copies(recording, names, scope);
+    let mut collector = IncidentCollector { names, scope, removed, crashes: crashes.collect(), incidents: Vec::new() };
     for span in recording.spans.iter().filter(|span| span.from <= scope.to && span.to >= scope.from) {
         collector.add_span(span);
     }
@@ -71,7 +71,7 @@ pub(super) fn incidents(
             collector.add_rules(change.from, change.to, &names.command(command));
         }
     }
-    for ((time, node), copies) in std::mem::take(&mut collector.gone) {
+    for ((time, node), copies) in std::mem::take(&mut collector.removed) {
         collector.add(
             time,
             Some(node),
@@ -81,8 +81,8 @@ pub(super) fn incidents(
     }
     let mut incidents = collector.incidents;
     sort::by_key(&mut incidents, |incident| incident.at);
-    if incidents.len() > INCIDENTS_MAX {
-        let middle = INCIDENTS_MAX / 2..incidents.len() - INCIDENTS_MAX / 2;
+    if incidents.len() > MAX_INCIDENTS {
+        let middle = MAX_INCIDENTS / 2..incidents.len() - MAX_INCIDENTS / 2;
         let text = format!("not shown: {}", pluralize(middle.len(), "fault event"));
         let gap = Incident { at: incidents[middle.start].at, node: None, text, kind: IncidentKind::Other };
         incidents.splice(middle, [gap]);
@@ -91,7 +91,7 @@ pub(super) fn incidents(
 }
 
 /// Finds the versions and hints that disappear from a node without being replaced by a newer version.
-fn gone_copies(
+fn removed_copies(
     recording: &Recording,
     names: TraceFormatter<'_>,
     scope: &Scope,
@@ -99,32 +99,33 @@ fn gone_copies(
     let mut removed: BTreeMap<(SimTime, NodeId), Vec<String>> = BTreeMap::new();
     let mut add = |time, node, prefix: &str, key, version: &Version| {
         if scope.covers(time) && scope.nodes.contains(&node) {
-            let copy = format!("{prefix}{} = {}", names.key(key), labels::version(names, version));
+            let copy = format!("{prefix}{} = {}", names.key(key), labels::version_label(names, version));
             removed.entry((time, node)).or_default().push(copy);
         }
     };
     let mut previous: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
-    for stored in recording.stored.iter().filter(|stored| scope.keys.contains(&stored.key)) {
+    for stored in recording.storage_changes.iter().filter(|stored| scope.keys.contains(&stored.key)) {
         let before = previous.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
-        for version in before.iter().filter(|version| stored.by.is_none() && !stored.versions.contains(version)) {
+        for version in before.iter().filter(|version| stored.applied_by.is_none() && !stored.versions.contains(version))
+        {
             add(stored.at, stored.node, "", stored.key, version);
         }
     }
     for hint in recording.hints.iter().filter(|hint| scope.keys.contains(&hint.key)) {
-        if let Some((time, HintEnd::Lost | HintEnd::Expired | HintEnd::Full)) = hint.ends {
+        if let Some((time, HintOutcome::Lost | HintOutcome::Expired | HintOutcome::Full)) = hint.removal {
             add(time, hint.holder, "hint ", hint.key, &hint.version);
         }
     }
     removed
 }
 
-impl Collector<'_> {
+impl IncidentCollector<'_> {
     fn add(&mut self, at: SimTime, node: Option<NodeId>, text: String, kind: IncidentKind) {
         self.incidents.push(Incident { at: at.max(self.scope.from), node, text, kind });
     }
 
     fn add_span(&mut self, span: &StateSpan) {
-        match span.what {
+        match span.kind {
             SpanKind::Fault(step) => self.add_fault(span, step),
             SpanKind::Crashed(node, disk) => {
                 let crashes = if disk == Some(DiskFate::Lost) { "crashes and loses its disk" } else { "crashes" };
@@ -165,7 +166,7 @@ impl Collector<'_> {
         let text = if self.scope.covers(span.from) {
             self.with_losses(stop_label, span.from, node)
         } else {
-            format!("{down_label} {}", since(span.from))
+            format!("{down_label} {}", since_label(span.from))
         };
         self.add(span.from, Some(node), text, IncidentKind::Down);
         if span.has_ended && self.scope.covers(span.to) && !self.crashes.contains(&(span.to, node)) {
@@ -175,7 +176,7 @@ impl Collector<'_> {
 
     /// Adds horizontal rules across all columns for the start and the end of an incident.
     fn add_rules(&mut self, from: SimTime, to: Option<SimTime>, text: &str) {
-        let prefix = if self.scope.covers(from) { "begins".into() } else { since(from) };
+        let prefix = if self.scope.covers(from) { "begins".into() } else { since_label(from) };
         self.add(from, None, format!("{prefix}: {text}"), IncidentKind::Other);
         if let Some(to) = to.filter(|to| self.scope.covers(*to)) {
             self.add(to, None, format!("ends: {text}"), IncidentKind::Other);
@@ -184,13 +185,13 @@ impl Collector<'_> {
 
     /// Appends the copies that `node` loses at `time` to `text`, so that they are not also reported separately.
     fn with_losses(&mut self, text: &str, time: SimTime, node: NodeId) -> String {
-        match self.gone.remove(&(time, node)) {
+        match self.removed.remove(&(time, node)) {
             Some(copies) => format!("{text}, loses {}", join_truncated(copies.into_iter(), ", ")),
             None => text.into(),
         }
     }
 }
 
-fn since(time: SimTime) -> String {
+fn since_label(time: SimTime) -> String {
     format!("since {}", format_duration(time.since(SimTime::ZERO)))
 }

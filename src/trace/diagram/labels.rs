@@ -9,25 +9,25 @@ use crate::measure::humanize::pluralize;
 use crate::network::Leg;
 use crate::plot::{SMALL, fitting};
 use crate::protocol::operation::Outcome;
-use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording};
-use crate::trace::verb;
+use crate::trace::op_kind_name;
+use crate::trace::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Returns the reason why a message was lost, if it was.
-fn loss(message: &Message) -> Option<&'static str> {
-    match message.end {
-        MessageEnd::Lost(reason) => Some(drop_reason_label(reason)),
-        MessageEnd::Arrived(Reception::Stopped) => Some("cut"),
-        MessageEnd::Arrived(Reception::ReceiverDown) => Some("receiver down"),
-        MessageEnd::Arrived(Reception::Taken | Reception::ReceiverPaused) | MessageEnd::UnderWay => None,
+fn loss_reason(message: &Message) -> Option<&'static str> {
+    match message.status {
+        MessageStatus::Lost(reason) => Some(drop_reason_label(reason)),
+        MessageStatus::Arrived(Reception::Stopped) => Some("cut"),
+        MessageStatus::Arrived(Reception::ReceiverDown) => Some("receiver down"),
+        MessageStatus::Arrived(Reception::Taken | Reception::ReceiverPaused) | MessageStatus::InFlight => None,
     }
 }
 
 /// Returns whether a message is a response. Repairs and hints use one message type for both requests and responses.
-pub fn is_answer(recording: &Recording, message: &Message) -> bool {
+pub fn is_response(recording: &Recording, message: &Message) -> bool {
     match message.leg {
         Leg::ClientResponse | Leg::WriteAck | Leg::ReadResponse => true,
         // Each message of an exchange causes the next. Messages to the node that began the exchange count as responses.
@@ -47,57 +47,64 @@ pub fn is_answer(recording: &Recording, message: &Message) -> bool {
 }
 
 /// Returns the label of a message. Versions appear as IDs; values are shown only where they are written and read.
-pub fn message(recording: &Recording, names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
+pub fn message_label(
+    recording: &Recording,
+    names: TraceFormatter<'_>,
+    message: &Message,
+    keys: &BTreeSet<KeyId>,
+) -> String {
     let operation = message.operation.map(|index| &recording.operations[index as usize]);
-    let carried_ids = || identities(names, &message.carries);
+    let carried_ids = || version_ids(names, &message.payload);
     let text = match message.leg {
-        Leg::ClientRequest => operation.map_or(String::new(), |operation| request(recording, names, operation)),
-        Leg::Forward if is_answer(recording, message) => "coordinates".into(),
+        Leg::ClientRequest => operation.map_or(String::new(), |operation| request_label(recording, names, operation)),
+        Leg::Forward if is_response(recording, message) => "coordinates".into(),
         Leg::Forward => "forwards".into(),
-        Leg::ClientResponse => operation.map_or_else(carried_ids, |operation| answer(names, operation.kind, message)),
+        Leg::ClientResponse => {
+            operation.map_or_else(carried_ids, |operation| response_label(names, operation.kind, message))
+        }
         Leg::ReadRequest => "read".into(),
         Leg::ReadResponse | Leg::WriteRequest => carried_ids(),
-        Leg::Hint | Leg::AntiEntropy | Leg::Transfer if message.key.is_some() => batch(names, message, keys),
+        Leg::Hint | Leg::AntiEntropy | Leg::Transfer if message.key.is_some() => batch_label(names, message, keys),
         Leg::AntiEntropy => {
             message.summary.as_ref().map_or("anti-entropy".into(), |summary| format!("anti-entropy: {summary}"))
         }
-        _ if is_answer(recording, message) => "ack".into(),
+        _ if is_response(recording, message) => "ack".into(),
         Leg::Hint => "hinted handoff".into(),
-        leg if message.carries.is_empty() => leg.name().replace('_', " "),
+        leg if message.payload.is_empty() => leg.name().replace('_', " "),
         leg => format!("{} {}", leg.name().replace('_', " "), carried_ids()),
     };
     let text = match message.role {
-        Some(role) if role.stands_alone() => role.words().into(),
-        Some(role) => format!("{text}, {}", role.words()),
+        Some(role) if role.replaces_label() => role.label().into(),
+        Some(role) => format!("{text}, {}", role.label()),
         None => text,
     };
     let retry = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", retry" } else { "" };
-    let owner = match message.hint_for {
+    let owner = match message.hint_owner {
         Some(owner) if message.leg != Leg::Hint => format!(", for {}", names.node(owner)),
         _ => String::new(),
     };
-    let lost = loss(message).map_or(String::new(), |reason| format!(" (lost: {reason})"));
+    let lost = loss_reason(message).map_or(String::new(), |reason| format!(" (lost: {reason})"));
     format!("{text}{owner}{retry}{lost}")
 }
 
 /// Returns the label of a background message, naming only the keys that the diagram is about.
-fn batch(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
+fn batch_label(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
     let all_keys: BTreeSet<KeyId> = message.keys().collect();
     let mut shown: Vec<KeyId> = all_keys.intersection(keys).copied().take(2).collect();
     if shown.is_empty() {
         shown.extend(message.key);
     }
     let entries = shown.iter().map(|&key| {
-        let versions: Vec<Version> = message.versions_of(key).cloned().collect();
+        let versions: Vec<Version> = message.versions_for(key).cloned().collect();
         if versions.is_empty() {
             names.key(key)
         } else {
-            format!("{} {}", names.key(key), identities(names, &versions))
+            format!("{} {}", names.key(key), version_ids(names, &versions))
         }
     });
     let prefix = match message.listing.as_ref().map(|listing| listing.purpose) {
-        Some(Purpose::Compare) => "hash of ",
-        Some(Purpose::Request) => "requests ",
+        Some(ListingPurpose::Compare) => "hash of ",
+        Some(ListingPurpose::Request) => "requests ",
         None => "",
     };
     let more = match all_keys.len() - shown.len() {
@@ -107,7 +114,7 @@ fn batch(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -
     format!("{}: {prefix}{}{more}", message.leg.name().replace('_', "-"), join_truncated(entries, ", "))
 }
 
-pub fn identities(names: TraceFormatter<'_>, versions: &[Version]) -> String {
+pub fn version_ids(names: TraceFormatter<'_>, versions: &[Version]) -> String {
     if versions.is_empty() {
         return "not found".into();
     }
@@ -115,25 +122,25 @@ pub fn identities(names: TraceFormatter<'_>, versions: &[Version]) -> String {
 }
 
 /// Formats the value of a version, truncated because a set such as a shopping cart may be large.
-pub fn value(names: TraceFormatter<'_>, version: &Version) -> String {
+pub fn value_label(names: TraceFormatter<'_>, version: &Version) -> String {
     /// The maximum width of a value in pixels, so that it fits into a column of a printed paper.
     const WIDTH_MAX: f64 = 160.0;
     fitting(&names.value(version.value()), SMALL, WIDTH_MAX)
 }
 
 /// Formats a version's value and ID.
-pub fn version(names: TraceFormatter<'_>, version: &Version) -> String {
-    format!("{} {}", value(names, version), names.version_id(version))
+pub fn version_label(names: TraceFormatter<'_>, version: &Version) -> String {
+    format!("{} {}", value_label(names, version), names.version_id(version))
 }
 
 /// Returns the label of a coordinator's response to a client.
-fn answer(names: TraceFormatter<'_>, kind: OpKind, message: &Message) -> String {
-    let versions = message.carries.versions();
+fn response_label(names: TraceFormatter<'_>, kind: OpKind, message: &Message) -> String {
+    let versions = message.payload.versions();
     match (kind, message.outcome) {
         (OpKind::Get, _) if !versions.is_empty() => {
-            join_truncated(versions.iter().map(|carried| version(names, carried)), " | ")
+            join_truncated(versions.iter().map(|carried| version_label(names, carried)), " | ")
         }
-        (_, _) if !versions.is_empty() => format!("ok {}", identities(names, versions)),
+        (_, _) if !versions.is_empty() => format!("ok {}", version_ids(names, versions)),
         (OpKind::Get, Some(Outcome::Ok)) => "not found".into(),
         (_, Some(outcome)) => format_outcome(outcome),
         (_, None) => "response".into(),
@@ -141,28 +148,28 @@ fn answer(names: TraceFormatter<'_>, kind: OpKind, message: &Message) -> String 
 }
 
 /// Returns the label of a client's request. For a write, it also names the versions that the client had seen.
-fn request(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> String {
-    let label = format!("{} {}", verb(operation.kind), names.key(operation.key));
-    let Some(&created) = operation.made.first() else { return label };
+fn request_label(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> String {
+    let label = format!("{} {}", op_kind_name(operation.kind), names.key(operation.key));
+    let Some(&created) = operation.created_versions.first() else { return label };
     let created = &recording.versions[created as usize];
-    let seen = created.parents.iter().filter_map(|write| recording.index_of_write(*write));
+    let seen = created.parents.iter().filter_map(|write| recording.write_index(*write));
     let seen: Vec<Version> = seen.map(|index| recording.versions[index as usize].version.clone()).collect();
     let shows_context = !seen.is_empty() && names.config.node.versioning.scheme != Scheme::LastWriteWins;
-    let after = if shows_context { format!(", after {}", identities(names, &seen)) } else { String::new() };
+    let after = if shows_context { format!(", after {}", version_ids(names, &seen)) } else { String::new() };
     match operation.kind {
         OpKind::Delete => format!("{label}{after}"),
-        _ => format!("{label} = {}{after}", value(names, &created.version)),
+        _ => format!("{label} = {}{after}", value_label(names, &created.version)),
     }
 }
 
 /// Returns the note for an outcome that no response shows, such as a stale read or a client timeout.
-pub fn verdict(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
-    if operation.missed > 0 {
+pub fn outcome_note(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
+    if operation.missed_count > 0 {
         let missed = operation.missed_versions.iter().map(|index| &recording.versions[*index as usize].version);
         let missed: Vec<Version> = missed.cloned().collect();
         let missed = match missed.as_slice() {
-            [] => pluralize(operation.missed, "acknowledged write"),
-            [only] => version(names, only),
+            [] => pluralize(operation.missed_count, "acknowledged write"),
+            [only] => version_label(names, only),
             several => join_truncated(several.iter().map(|missed| names.version_id(missed)), ", "),
         };
         return Some(format!("STALE: misses {missed}"));

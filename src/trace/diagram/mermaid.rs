@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use super::{Diagram, DiagramRow, Fate};
+use super::{Delivery, Diagram, DiagramRow};
 use crate::kernel::time::SimTime;
 use dynamo_sim_data::narration::formatting::format_duration;
 
 /// Escapes text for Mermaid: characters that would end the text or start other syntax become entities.
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -23,12 +23,12 @@ fn escaped(text: &str) -> String {
 impl Diagram {
     /// Renders the diagram in Mermaid syntax. Mermaid has only horizontal arrows, so a delayed message is drawn at its
     /// arrival, with a note at the time it was sent.
-    pub fn mermaid(&self) -> String {
+    pub fn to_mermaid(&self) -> String {
         let mut text = String::from("sequenceDiagram\n");
         let mut line = |content: String| text.push_str(&format!("    {content}\n"));
         for (index, participant) in self.participants.iter().enumerate() {
             let kind = if participant.is_client { "actor" } else { "participant" };
-            line(format!("{kind} p{index} as {}", escaped(&participant.name)));
+            line(format!("{kind} p{index} as {}", escape(&participant.name)));
         }
         let all_columns = match self.participants.len() {
             1 => "p0".to_string(),
@@ -39,25 +39,25 @@ impl Diagram {
                 DiagramRow::Time(time) => {
                     line(format!("Note over {all_columns}: {}", format_duration(time.since(SimTime::ZERO))))
                 }
-                DiagramRow::Rule(content) => line(format!("Note over {all_columns}: {}", escaped(content))),
-                DiagramRow::Note(column, content) => line(format!("Note over p{column}: {}", escaped(content))),
+                DiagramRow::Rule(content) => line(format!("Note over {all_columns}: {}", escape(content))),
+                DiagramRow::Note(column, content) => line(format!("Note over p{column}: {}", escape(content))),
                 DiagramRow::Violation(column, content) => {
                     let over = column.map_or(all_columns.clone(), |column| format!("p{column}"));
                     line("rect rgba(213, 94, 0, 0.3)".into());
-                    line(format!("Note over {over}: {}", escaped(content)));
+                    line(format!("Note over {over}: {}", escape(content)));
                     line("end".into());
                 }
-                DiagramRow::Message(arrow) if arrow.fate == Fate::ArrivesLater => {
-                    line(format!("Note over p{}: sends {}", arrow.from, escaped(&arrow.text)));
+                DiagramRow::Message(arrow) if arrow.delivery == Delivery::LaterRow => {
+                    line(format!("Note over p{}: sends {}", arrow.from, escape(&arrow.text)));
                 }
                 DiagramRow::Arrival(_, arrow) | DiagramRow::Message(arrow) => {
-                    let head = match (arrow.fate, arrow.is_answer) {
-                        (Fate::Lost, false) => "-x",
-                        (Fate::Lost, true) => "--x",
+                    let head = match (arrow.delivery, arrow.is_response) {
+                        (Delivery::Lost, false) => "-x",
+                        (Delivery::Lost, true) => "--x",
                         (_, false) => "->>",
                         (_, true) => "-->>",
                     };
-                    line(format!("p{}{head}p{}: {}", arrow.from, arrow.to, escaped(&arrow.text)));
+                    line(format!("p{}{head}p{}: {}", arrow.from, arrow.to, escape(&arrow.text)));
                 }
             }
         }

@@ -32,7 +32,7 @@ use faults::{Incident, IncidentKind};
 use scope::Scope;
 
 /// A gap between rows counts as a pause if it is longer than this many times the median gap.
-const PAUSE: u64 = 6;
+const PAUSE_FACTOR: u64 = 6;
 
 /// At most one pause is marked per this many rows.
 const ROWS_PER_PAUSE: usize = 8;
@@ -83,15 +83,15 @@ struct Arrow {
     from: usize,
     to: usize,
     text: String,
-    is_answer: bool,
-    fate: Fate,
+    is_response: bool,
+    delivery: Delivery,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Fate {
-    Arrives,
+enum Delivery {
+    SameRow,
     /// The message arrives in a later row.
-    ArrivesLater,
+    LaterRow,
     Lost,
 }
 
@@ -99,7 +99,7 @@ enum Fate {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Bracket {
     rows: (usize, usize),
-    why: BracketKind,
+    kind: BracketKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -114,33 +114,33 @@ enum BracketKind {
 type Slot = (SimTime, u8, usize);
 
 // The ranks of rows at the same instant, from top to bottom.
-const RULES: u8 = 0;
-const ARRIVALS: u8 = 1;
-const NOTES: u8 = 2;
-const VERDICTS: u8 = 3;
-const SENDS: u8 = 4;
-const VIOLATIONS: u8 = 5;
+const RULE_RANK: u8 = 0;
+const ARRIVAL_RANK: u8 = 1;
+const NOTE_RANK: u8 = 2;
+const OUTCOME_RANK: u8 = 3;
+const SEND_RANK: u8 = 4;
+const VIOLATION_RANK: u8 = 5;
 
 /// A message that the diagram shows.
 struct DrawnMessage<'a> {
     message: &'a Message,
-    number: usize,
+    index: usize,
     /// Whether the send gets its own row, which makes the arrow slanted.
-    is_late: bool,
+    is_slanted: bool,
 }
 
 impl DrawnMessage<'_> {
     fn is_lost(&self) -> bool {
-        self.message.end.is_lost()
+        self.message.status.is_lost()
     }
 
-    fn arrival(&self) -> Slot {
-        if self.is_lost() { self.sending() } else { (self.message.arrives, ARRIVALS, self.number) }
+    fn arrival_slot(&self) -> Slot {
+        if self.is_lost() { self.send_slot() } else { (self.message.arrives_at, ARRIVAL_RANK, self.index) }
     }
 
-    fn sending(&self) -> Slot {
-        let is_horizontal = !self.is_late && !self.is_lost();
-        if is_horizontal { self.arrival() } else { (self.message.sent, SENDS, self.number) }
+    fn send_slot(&self) -> Slot {
+        let is_horizontal = !self.is_slanted && !self.is_lost();
+        if is_horizontal { self.arrival_slot() } else { (self.message.sent_at, SEND_RANK, self.index) }
     }
 }
 
@@ -149,19 +149,19 @@ enum Item {
     Rule(String),
     Note(Endpoint, String),
     Violation(Option<Endpoint>, String),
-    Sending(usize),
+    Send(usize),
     Arrival(usize),
 }
 
 /// Collects a diagram's items and arranges them in rows and columns.
-struct Draft<'a> {
+struct DiagramBuilder<'a> {
     recording: &'a Recording,
     names: TraceFormatter<'a>,
-    flights: Vec<DrawnMessage<'a>>,
+    messages: Vec<DrawnMessage<'a>>,
     scope: &'a Scope,
     items: BTreeMap<Slot, Item>,
     /// The slot in which each version is created, by the index of the version.
-    made: BTreeMap<u32, Slot>,
+    version_slots: BTreeMap<u32, Slot>,
     brackets: Vec<(Slot, Slot, BracketKind)>,
     /// The slots of the notes at which nodes go down and come back up.
     outages: Vec<(Slot, Option<Slot>)>,
@@ -182,40 +182,40 @@ impl Diagram {
         let run = simulate(config, 0, &Checks { properties, ..Checks::default() }.into(), false);
         let scope = Scope::from_filter(recording, config, filter, &run)?;
         let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
-        let to_drawn = |(number, message)| DrawnMessage { message, number, is_late: false };
-        let mut builder = Draft {
+        let to_drawn = |(number, message)| DrawnMessage { message, index: number, is_slanted: false };
+        let mut builder = DiagramBuilder {
             recording,
             names: TraceFormatter { config },
-            flights: shown.enumerate().map(to_drawn).collect(),
+            messages: shown.enumerate().map(to_drawn).collect(),
             scope: &scope,
             items: BTreeMap::new(),
-            made: BTreeMap::new(),
+            version_slots: BTreeMap::new(),
             brackets: Vec::new(),
             outages: Vec::new(),
         };
         builder.add_versions();
-        builder.add_verdicts();
+        builder.add_outcome_notes();
         builder.add_siblings();
-        builder.add_incidents(faults::incidents(recording, config, &run.end.moves, &scope));
+        builder.add_incidents(faults::collect_incidents(recording, config, &run.end.moves, &scope));
         builder.add_violations();
         builder.add_messages();
         Ok(builder.finish())
     }
 }
 
-impl<'a> Draft<'a> {
-    fn takes_part(&self, endpoint: Endpoint) -> bool {
-        self.flights.iter().any(|drawn| drawn.message.from == endpoint || drawn.message.to == endpoint)
+impl<'a> DiagramBuilder<'a> {
+    fn is_participant(&self, endpoint: Endpoint) -> bool {
+        self.messages.iter().any(|drawn| drawn.message.from == endpoint || drawn.message.to == endpoint)
     }
 
     fn add(&mut self, time: SimTime, rank: u8, item: Item) -> Slot {
-        let slot = (time, rank, self.items.len() + self.flights.len());
+        let slot = (time, rank, self.items.len() + self.messages.len());
         self.items.insert(slot, item);
         slot
     }
 
     /// Returns the creator of a version: a node, or a client that acts as its own coordinator.
-    fn maker(&self, created: &CreatedVersion) -> Option<Endpoint> {
+    fn creator(&self, created: &CreatedVersion) -> Option<Endpoint> {
         let node = created.version.dot().actor.node();
         if node.index() < self.names.config.node_names.len() {
             return Some(Endpoint::node(node));
@@ -224,16 +224,19 @@ impl<'a> Draft<'a> {
     }
 
     fn add_versions(&mut self) {
-        let created =
-            self.scope.operations.iter().flat_map(|op_index| &self.recording.operations[*op_index as usize].made);
+        let created = self
+            .scope
+            .operations
+            .iter()
+            .flat_map(|op_index| &self.recording.operations[*op_index as usize].created_versions);
         let created: BTreeSet<u32> = created.copied().collect();
         for index in created {
             let created = &self.recording.versions[index as usize];
-            let Some(creator) = self.maker(created).filter(|creator| self.takes_part(*creator)) else { continue };
-            let version = labels::version(self.names, &created.version);
+            let Some(creator) = self.creator(created).filter(|creator| self.is_participant(*creator)) else { continue };
+            let version = labels::version_label(self.names, &created.version);
             let concurrent = self.concurrent_predecessor(index);
-            if let Some(lost) = created.lost {
-                self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
+            if let Some(lost) = created.lost_at {
+                self.add(lost, VIOLATION_RANK, Item::Violation(None, format!("{version} is LOST")));
             }
             if self.scope.is_client_view {
                 continue;
@@ -242,9 +245,9 @@ impl<'a> Draft<'a> {
                 let earlier = &self.recording.versions[earlier as usize].version;
                 format!(", has not seen {}", self.names.version_id(earlier))
             });
-            let slot = self.add(created.at, NOTES, Item::Note(creator, format!("{version}{clause}")));
+            let slot = self.add(created.at, NOTE_RANK, Item::Note(creator, format!("{version}{clause}")));
             self.brackets.extend(concurrent.map(|(_, earlier)| (earlier, slot, BracketKind::Concurrent)));
-            self.made.insert(index, slot);
+            self.version_slots.insert(index, slot);
         }
     }
 
@@ -255,22 +258,29 @@ impl<'a> Draft<'a> {
             return None;
         }
         let key = self.recording.versions[later as usize].key;
-        let seen = self.recording.history_of(later);
+        let seen = self.recording.ancestors(later);
         let is_unseen = |earlier: u32| self.recording.versions[earlier as usize].key == key && !seen.contains(&earlier);
-        self.made.iter().rev().find(|(earlier, _)| is_unseen(**earlier)).map(|(earlier, slot)| (*earlier, *slot))
+        self.version_slots
+            .iter()
+            .rev()
+            .find(|(earlier, _)| is_unseen(**earlier))
+            .map(|(earlier, slot)| (*earlier, *slot))
     }
 
     /// Adds notes for the outcomes that no response shows: failures, and the writes that reads missed.
-    fn add_verdicts(&mut self) {
+    fn add_outcome_notes(&mut self) {
         for &index in &self.scope.operations {
             let operation = &self.recording.operations[index as usize];
-            let Some(ended_at) = operation.ends else { continue };
+            let Some(ended_at) = operation.ended_at else { continue };
             let client = Endpoint::client(operation.session);
-            if let Some(text) = labels::verdict(self.recording, self.names, operation) {
-                let item =
-                    if operation.missed > 0 { Item::Violation(Some(client), text) } else { Item::Note(client, text) };
-                let slot = self.add(ended_at, VERDICTS, item);
-                let missed = operation.missed_versions.iter().filter_map(|missed| self.made.get(missed));
+            if let Some(text) = labels::outcome_note(self.recording, self.names, operation) {
+                let item = if operation.missed_count > 0 {
+                    Item::Violation(Some(client), text)
+                } else {
+                    Item::Note(client, text)
+                };
+                let slot = self.add(ended_at, OUTCOME_RANK, item);
+                let missed = operation.missed_versions.iter().filter_map(|missed| self.version_slots.get(missed));
                 self.brackets.extend(missed.map(|missed| (*missed, slot, BracketKind::Missed)));
             }
         }
@@ -279,11 +289,14 @@ impl<'a> Draft<'a> {
     /// Adds a note wherever a replica stores one of the diagram's versions as a sibling of others.
     fn add_siblings(&mut self) {
         let Scope { from: first, to: last, ref keys, .. } = *self.scope;
-        let is_drawn =
-            |version: &Version| self.recording.index_of(version).is_some_and(|index| self.made.contains_key(&index));
+        let is_drawn = |version: &Version| {
+            self.recording.version_index(version).is_some_and(|index| self.version_slots.contains_key(&index))
+        };
         let mut before: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
         let mut shown = Vec::new();
-        for stored in self.recording.stored.iter().filter(|stored| stored.at <= last && keys.contains(&stored.key)) {
+        for stored in
+            self.recording.storage_changes.iter().filter(|stored| stored.at <= last && keys.contains(&stored.key))
+        {
             let before = before.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
             let has_new_version = stored.versions.iter().any(|version| !before.contains(version) && is_drawn(version));
             if has_new_version && stored.versions.len() > 1 && stored.at >= first {
@@ -291,11 +304,11 @@ impl<'a> Draft<'a> {
             }
         }
         for stored in shown {
-            if self.takes_part(Endpoint::node(stored.node)) {
+            if self.is_participant(Endpoint::node(stored.node)) {
                 let values: Vec<String> =
-                    stored.versions.iter().map(|version| labels::value(self.names, version)).collect();
+                    stored.versions.iter().map(|version| labels::value_label(self.names, version)).collect();
                 let text = format!("keeps {}", values.join(" | "));
-                self.add(stored.at, NOTES, Item::Note(Endpoint::node(stored.node), text));
+                self.add(stored.at, NOTE_RANK, Item::Note(Endpoint::node(stored.node), text));
             }
         }
     }
@@ -307,10 +320,10 @@ impl<'a> Draft<'a> {
                 continue;
             }
             let Some(node) = node else {
-                self.add(at, RULES, Item::Rule(text));
+                self.add(at, RULE_RANK, Item::Rule(text));
                 continue;
             };
-            let rank = if kind == IncidentKind::Deletion { NOTES } else { RULES };
+            let rank = if kind == IncidentKind::Deletion { NOTE_RANK } else { RULE_RANK };
             // The note names its node, since a long note also covers other columns.
             let text = format!("{} {text}", self.names.node(node));
             let slot = self.add(at, rank, Item::Note(Endpoint::node(node), text));
@@ -326,7 +339,7 @@ impl<'a> Draft<'a> {
     fn add_violations(&mut self) {
         for violation in &self.scope.violations {
             let text = format!("VIOLATED {}: {}", violation.subject, violation.example);
-            self.add(violation.at, VIOLATIONS, Item::Violation(None, text));
+            self.add(violation.at, VIOLATION_RANK, Item::Violation(None, text));
         }
     }
 
@@ -334,27 +347,27 @@ impl<'a> Draft<'a> {
     fn add_messages(&mut self) {
         // A message must not appear to be sent after its sender's later events. Giving one send its own row may put
         // another message out of order, so repeat until none is.
-        while let Some(index) = self.flights.iter().position(|drawn| self.is_out_of_order(drawn)) {
-            self.flights[index].is_late = true;
+        while let Some(index) = self.messages.iter().position(|drawn| self.is_out_of_order(drawn)) {
+            self.messages[index].is_slanted = true;
         }
-        for (number, drawn) in self.flights.iter().enumerate() {
-            self.items.insert(drawn.sending(), Item::Sending(number));
-            if drawn.is_late {
-                self.items.insert(drawn.arrival(), Item::Arrival(number));
+        for (number, drawn) in self.messages.iter().enumerate() {
+            self.items.insert(drawn.send_slot(), Item::Send(number));
+            if drawn.is_slanted {
+                self.items.insert(drawn.arrival_slot(), Item::Arrival(number));
             }
         }
     }
 
     fn is_out_of_order(&self, drawn: &DrawnMessage<'_>) -> bool {
         let sender = drawn.message.from;
-        let sent = drawn.message.sent;
-        let slot = drawn.sending();
-        if drawn.is_late || drawn.is_lost() {
+        let sent = drawn.message.sent_at;
+        let slot = drawn.send_slot();
+        if drawn.is_slanted || drawn.is_lost() {
             return false;
         }
-        let message_events = self.flights.iter().flat_map(|other| {
-            let sending = (other.message.from, other.message.sent, other.sending());
-            let arrival = (other.message.to, other.message.arrives, other.arrival());
+        let message_events = self.messages.iter().flat_map(|other| {
+            let sending = (other.message.from, other.message.sent_at, other.send_slot());
+            let arrival = (other.message.to, other.message.arrives_at, other.arrival_slot());
             [Some(sending), (!other.is_lost()).then_some(arrival)].into_iter().flatten()
         });
         let notes = self.items.iter().filter_map(|(slot, item)| match item {
@@ -368,13 +381,13 @@ impl<'a> Draft<'a> {
 
     fn finish(self) -> Diagram {
         let mut diagram = Diagram::default();
-        for endpoint in self.flights.iter().flat_map(|drawn| [drawn.message.from, drawn.message.to]) {
+        for endpoint in self.messages.iter().flat_map(|drawn| [drawn.message.from, drawn.message.to]) {
             diagram.column(endpoint, self.names);
         }
         let row_by_slot = self.add_rows(&mut diagram);
 
         for (from, to, kind) in &self.brackets {
-            diagram.brackets.push(Bracket { rows: (row_by_slot[from], row_by_slot[to]), why: *kind });
+            diagram.brackets.push(Bracket { rows: (row_by_slot[from], row_by_slot[to]), kind: *kind });
         }
         for (from, to) in &self.outages {
             let DiagramRow::Note(column, _) = diagram.rows[row_by_slot[from]] else {
@@ -382,7 +395,7 @@ impl<'a> Draft<'a> {
             };
             diagram.outages.push(Outage { column, from: row_by_slot[from], to: to.map(|to| row_by_slot[&to]) });
         }
-        if self.flights.is_empty() {
+        if self.messages.is_empty() {
             for node in &self.scope.nodes {
                 diagram.column(Endpoint::node(*node), self.names);
             }
@@ -397,34 +410,34 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the time at which an item starts. A horizontal arrow is in the row of its arrival, but was sent earlier.
-    fn begin_of(&self, slot: &Slot, item: &Item) -> SimTime {
+    fn start_time(&self, slot: &Slot, item: &Item) -> SimTime {
         match item {
-            Item::Sending(number) => self.flights[*number].message.sent,
+            Item::Send(number) => self.messages[*number].message.sent_at,
             _ => slot.0,
         }
     }
 
     /// Adds a row for each item and a time marker after each pause. Returns the row index of each slot.
     fn add_rows(&self, diagram: &mut Diagram) -> BTreeMap<Slot, usize> {
-        let always_shows_time = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
+        let always_shows_time = |slot: &Slot| matches!(slot.1, RULE_RANK | VIOLATION_RANK);
         let times: Vec<SimTime> = self
             .items
             .iter()
             .filter(|(slot, _)| !always_shows_time(slot))
-            .map(|(slot, item)| self.begin_of(slot, item))
+            .map(|(slot, item)| self.start_time(slot, item))
             .collect();
-        let thresholds = TimeStepLimits::from_times(&times);
+        let thresholds = GapThresholds::from_times(&times);
 
         let mut row_by_slot: BTreeMap<Slot, usize> = BTreeMap::new();
-        let mut send_rows = vec![0; self.flights.len()];
+        let mut send_rows = vec![0; self.messages.len()];
         let mut previous_time = None;
         for (slot, item) in &self.items {
-            let start = self.begin_of(slot, item);
+            let start = self.start_time(slot, item);
             let max_gap = match item {
                 // A reader looks up faults and violations by their times.
                 _ if always_shows_time(slot) => Span::ZERO,
-                Item::Sending(number) if self.flights[*number].message.operation.is_none() => thresholds.usual,
-                _ => thresholds.unmarked,
+                Item::Send(number) if self.messages[*number].message.operation.is_none() => thresholds.pause,
+                _ => thresholds.marker,
             };
             if previous_time.is_none_or(|previous_time| start.since(previous_time) > max_gap) {
                 diagram.rows.push(DiagramRow::Time(start));
@@ -439,15 +452,15 @@ impl<'a> Draft<'a> {
                     DiagramRow::Violation(endpoint.map(|endpoint| diagram.column(endpoint, self.names)), text.clone())
                 }
                 Item::Arrival(number) => {
-                    DiagramRow::Arrival(send_rows[*number], self.arrow(&self.flights[*number], diagram))
+                    DiagramRow::Arrival(send_rows[*number], self.arrow(&self.messages[*number], diagram))
                 }
-                Item::Sending(number) => {
-                    let arrow = self.arrow(&self.flights[*number], diagram);
+                Item::Send(number) => {
+                    let arrow = self.arrow(&self.messages[*number], diagram);
                     send_rows[*number] = diagram.rows.len();
                     // A message that goes to several receivers at the same time is labelled only once.
                     if let Some(DiagramRow::Message(last)) = diagram.rows.last()
-                        && (last.fate, last.from, &last.text) == (Fate::ArrivesLater, arrow.from, &arrow.text)
-                        && arrow.fate == Fate::ArrivesLater
+                        && (last.delivery, last.from, &last.text) == (Delivery::LaterRow, arrow.from, &arrow.text)
+                        && arrow.delivery == Delivery::LaterRow
                         && is_same_instant
                     {
                         send_rows[*number] -= 1;
@@ -463,18 +476,18 @@ impl<'a> Draft<'a> {
 
     fn arrow(&self, drawn: &DrawnMessage<'_>, diagram: &mut Diagram) -> Arrow {
         let message = drawn.message;
-        let fate = match (drawn.is_lost(), drawn.is_late) {
-            (true, _) => Fate::Lost,
-            (false, true) => Fate::ArrivesLater,
-            (false, false) => Fate::Arrives,
+        let fate = match (drawn.is_lost(), drawn.is_slanted) {
+            (true, _) => Delivery::Lost,
+            (false, true) => Delivery::LaterRow,
+            (false, false) => Delivery::SameRow,
         };
-        let text = labels::message(self.recording, self.names, message, &self.scope.keys);
+        let text = labels::message_label(self.recording, self.names, message, &self.scope.keys);
         Arrow {
             from: diagram.column(message.from, self.names),
             to: diagram.column(message.to, self.names),
             text: self.name_in_violations(message).map_or(text.clone(), |name| format!("{name}: {text}")),
-            is_answer: labels::is_answer(self.recording, message),
-            fate,
+            is_response: labels::is_response(self.recording, message),
+            delivery: fate,
         }
     }
 
@@ -485,7 +498,7 @@ impl<'a> Draft<'a> {
         }
         let index = message.operation?;
         let operation = &self.recording.operations[index as usize];
-        self.scope.violations.iter().find_map(|violation| violation.name_of(operation, self.names))
+        self.scope.violations.iter().find_map(|violation| violation.operation_name(operation, self.names))
     }
 }
 
@@ -501,22 +514,22 @@ impl Diagram {
 }
 
 /// Thresholds for the time gap between consecutive rows.
-struct TimeStepLimits {
+struct GapThresholds {
     /// Longer gaps are pauses.
-    usual: Span,
+    pause: Span,
     /// Only longer gaps get a time marker. This exceeds `pause` if the operations have many pauses.
-    unmarked: Span,
+    marker: Span,
 }
 
-impl TimeStepLimits {
-    fn from_times(times: &[SimTime]) -> TimeStepLimits {
+impl GapThresholds {
+    fn from_times(times: &[SimTime]) -> GapThresholds {
         // The times are not sorted, since a message may be sent before the time of the row above it.
         let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
         let mut gaps: Vec<Span> = gaps.filter(|gap| gap.0 > 0).collect();
         sort::ascending(&mut gaps);
-        let pause = gaps.get(gaps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
+        let pause = gaps.get(gaps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE_FACTOR);
         let marker_cutoff =
             gaps.len().checked_sub(2 + times.len() / ROWS_PER_PAUSE).map_or(Span::ZERO, |index| gaps[index]);
-        TimeStepLimits { usual: pause, unmarked: pause.max(marker_cutoff) }
+        GapThresholds { pause, marker: pause.max(marker_cutoff) }
     }
 }

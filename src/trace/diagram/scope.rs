@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::labels::is_answer;
-use super::violations::{Violation, violations};
+use super::labels::is_response;
+use super::violations::{Violation, collect_violations};
 use crate::campaign::runs::result::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -16,14 +16,14 @@ use crate::trace::{Kind, TraceFilter};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The maximum number of selected messages. A reader cannot follow more in one diagram.
-const MESSAGES_MAX: usize = 60;
+const MAX_MESSAGES: usize = 60;
 
 /// The maximum number of background messages to add. The user did not select them, so any excess is dropped without an
 /// error.
-const BACKGROUND_MAX: usize = 20;
+const MAX_BACKGROUND_MESSAGES: usize = 20;
 
 /// Replicas that take part in no message get columns only if the diagram then has at most this many nodes.
-const NODES_MAX: usize = 12;
+const MAX_NODES: usize = 12;
 
 /// The messages, operations, keys, nodes and time range of a diagram.
 pub(super) struct Scope {
@@ -66,10 +66,10 @@ impl Scope {
         let names = TraceFormatter { config };
         let message = |index: &u32| &recording.messages[*index as usize];
         let selected =
-            filter.messages(recording, config)?.into_iter().chain(client_messages(recording, config, filter)?);
+            filter.select_messages(recording, config)?.into_iter().chain(client_messages(recording, config, filter)?);
         let messages: BTreeSet<u32> = selected.filter(|index| message(index).from != message(index).to).collect();
         let operations: BTreeSet<u32> = messages.iter().filter_map(|index| message(index).operation).collect();
-        if messages.len() > MESSAGES_MAX {
+        if messages.len() > MAX_MESSAGES {
             return Err(too_many_messages_error(recording, names, messages.len(), &operations));
         }
         let mut keys: BTreeSet<KeyId> =
@@ -88,7 +88,7 @@ impl Scope {
             is_unfiltered: filter.keys.is_empty() && filter.ops.is_empty() && filter.nodes.is_empty(),
             is_client_view: !filter.kinds.is_empty()
                 && filter.kinds.iter().all(|kind| matches!(kind, Kind::Operations | Kind::Faults)),
-            violations: violations(recording, config, run),
+            violations: collect_violations(recording, config, run),
         };
         if !filter.ops.is_empty() {
             // The time range starts empty, and is then widened to cover the selected operations.
@@ -115,8 +115,9 @@ impl Scope {
         (self.from..=self.to).contains(&time)
     }
 
-    fn versions<'a>(&self, recording: &'a Recording) -> impl Iterator<Item = &'a CreatedVersion> {
-        let created = self.operations.iter().flat_map(|op_index| &recording.operations[*op_index as usize].made);
+    fn created_versions<'a>(&self, recording: &'a Recording) -> impl Iterator<Item = &'a CreatedVersion> {
+        let created =
+            self.operations.iter().flat_map(|op_index| &recording.operations[*op_index as usize].created_versions);
         created.map(|index| &recording.versions[*index as usize])
     }
 
@@ -124,9 +125,9 @@ impl Scope {
     /// wrote.
     fn cover_messages(&mut self, recording: &Recording) {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
-        let ends = self.operations.iter().filter_map(|op_index| recording.operations[*op_index as usize].ends);
-        let losses = self.versions(recording).filter_map(|created| created.lost);
-        let times = messages.flat_map(|message| [message.sent, message.arrives]).chain(ends).chain(losses);
+        let ends = self.operations.iter().filter_map(|op_index| recording.operations[*op_index as usize].ended_at);
+        let losses = self.created_versions(recording).filter_map(|created| created.lost_at);
+        let times = messages.flat_map(|message| [message.sent_at, message.arrives_at]).chain(ends).chain(losses);
         (self.from, self.to) = times.fold((self.from, self.to), |(from, to), time| (from.min(time), to.max(time)));
     }
 
@@ -150,11 +151,11 @@ impl Scope {
         filter: &TraceFilter,
     ) -> Result<(), InputError> {
         let mut candidates = self.background_candidates(recording, config, filter)?;
-        let losses = self.versions(recording).filter_map(|created| created.lost);
+        let losses = self.created_versions(recording).filter_map(|created| created.lost_at);
         let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
-        let has_no_versions = |message: &Message, key| message.versions_of(key).next().is_none();
+        let has_no_versions = |message: &Message, key| message.versions_for(key).next().is_none();
         sort::by_key(&mut candidates, |Candidate { message, key, .. }| {
-            (has_no_versions(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
+            (has_no_versions(message, *key), message.status.is_lost(), message.sent_at.0.abs_diff(focus.0))
         });
         let count = candidates.len();
 
@@ -163,12 +164,12 @@ impl Scope {
         let mut seen = BTreeSet::new();
         candidates.retain(|Candidate { message, key, .. }| {
             let has_no_versions = has_no_versions(message, *key);
-            let is_lost = message.end.is_lost();
+            let is_lost = message.status.is_lost();
             let purpose = message.listing.as_ref().map(|listing| listing.purpose);
             !(has_no_versions || is_lost)
                 || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
         });
-        candidates.truncate(BACKGROUND_MAX);
+        candidates.truncate(MAX_BACKGROUND_MESSAGES);
         self.omitted_count = count - candidates.len();
         self.messages.extend(candidates.iter().map(|candidate| candidate.index));
         Ok(())
@@ -183,24 +184,24 @@ impl Scope {
         let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
         let background = TraceFilter { kinds, ops: Vec::new(), ..filter.clone() };
         let mut candidates = Vec::new();
-        for index in background.messages(recording, config)? {
+        for index in background.select_messages(recording, config)? {
             let message = &recording.messages[index as usize];
-            let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
+            let is_repair = message.leg == Leg::ReadRepair && !is_response(recording, message);
             let moves_data = is_repair || matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint);
             if !moves_data || message.from == message.to || self.messages.contains(&index) {
                 continue;
             }
             let Some(key) = message.keys().find(|key| self.keys.contains(key)) else { continue };
-            if self.covers(message.sent) || self.has_a_write_in(message, recording) {
+            if self.covers(message.sent_at) || self.carries_scoped_write(message, recording) {
                 candidates.push(Candidate { index, message, key });
             }
         }
         Ok(candidates)
     }
 
-    fn has_a_write_in(&self, message: &Message, recording: &Recording) -> bool {
-        self.versions(recording)
-            .any(|created| message.versions_of(created.key).any(|carried| carried.same(&created.version)))
+    fn carries_scoped_write(&self, message: &Message, recording: &Recording) -> bool {
+        self.created_versions(recording)
+            .any(|created| message.versions_for(created.key).any(|carried| carried.same(&created.version)))
     }
 
     /// Selects the senders and receivers of the messages, the nodes that a violation names, and the nodes that own or
@@ -222,13 +223,13 @@ impl Scope {
         self.nodes.extend(all_nodes.filter(is_named));
         let is_shown = |time, key| time <= self.to && self.keys.contains(&key);
         let holders =
-            recording.stored.iter().filter(|stored| is_shown(stored.at, stored.key)).map(|stored| stored.node);
+            recording.storage_changes.iter().filter(|stored| is_shown(stored.at, stored.key)).map(|stored| stored.node);
         let stand_ins = recording.hints.iter().filter(|hint| is_shown(hint.at, hint.key)).map(|hint| hint.holder);
-        let lists = recording.lists.iter().filter(|list| is_shown(list.at, list.key));
-        let owners = lists.flat_map(|list| list.nodes.iter().copied().take(list.owners.into()));
+        let lists = recording.preference_lists.iter().filter(|list| is_shown(list.at, list.key));
+        let owners = lists.flat_map(|list| list.nodes.iter().copied().take(list.owner_count.into()));
         let with_replicas: BTreeSet<NodeId> =
             holders.chain(stand_ins).chain(owners).chain(self.nodes.clone()).collect();
-        if filter.nodes.is_empty() && with_replicas.len() <= NODES_MAX {
+        if filter.nodes.is_empty() && with_replicas.len() <= MAX_NODES {
             self.nodes = with_replicas;
         }
         Ok(())
@@ -240,7 +241,8 @@ fn client_messages(recording: &Recording, config: &RunConfig, filter: &TraceFilt
     if !filter.kinds.contains(&Kind::Operations) {
         return Ok(Vec::new());
     }
-    let mut messages = TraceFilter { kinds: vec![Kind::Messages], ..filter.clone() }.messages(recording, config)?;
+    let mut messages =
+        TraceFilter { kinds: vec![Kind::Messages], ..filter.clone() }.select_messages(recording, config)?;
     // The message type cannot decide this, since a client that is its own coordinator sends its requests to the
     // replicas.
     let has_client = |message: &Message| message.from.as_client().or(message.to.as_client()).is_some();
@@ -259,6 +261,6 @@ fn too_many_messages_error(
     let first = recorded.map(|operation| names.op(operation.id, operation.step)).next();
     let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
     InputError::new(format!(
-        "{count} messages, but a diagram has room for {MESSAGES_MAX}: narrow it with --op, --key, --node, --kind, --from and --to{example}"
+        "{count} messages, but a diagram has room for {MAX_MESSAGES}: narrow it with --op, --key, --node, --kind, --from and --to{example}"
     ))
 }

@@ -27,7 +27,7 @@ pub(crate) struct Violation {
 
 impl Violation {
     /// Returns the name by which this violation mentions the operation, if it does.
-    pub fn name_of(&self, operation: &Operation, names: TraceFormatter<'_>) -> Option<String> {
+    pub fn operation_name(&self, operation: &Operation, names: TraceFormatter<'_>) -> Option<String> {
         match self.step {
             Some(step) => (operation.step == Some(step)).then(|| names.step(step)),
             None => (self.operation == Some(operation.id)).then(|| names.op(operation.id, None)),
@@ -36,7 +36,7 @@ impl Violation {
 }
 
 /// Returns the first violation of each checked property, and every step whose expectation failed.
-pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
+pub(crate) fn collect_violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
     let names = TraceFormatter { config };
     let mut found = Vec::new();
     for (property, finding) in &run.findings {
@@ -61,9 +61,9 @@ pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
             _ => operation.map(|operation| operation.key),
         };
         found.push(Violation {
-            at: operation.map_or(started_at, |operation| operation.ends).unwrap_or(recording.end),
+            at: operation.map_or(started_at, |operation| operation.ended_at).unwrap_or(recording.end),
             keys: key.into_iter().collect(),
-            nodes: nodes_of(&config.steps[result.step as usize]),
+            nodes: mentioned_nodes(&config.steps[result.step as usize]),
             subject: format!("step {}", names.step(result.step)),
             example: deviations.join("; "),
             step: Some(result.step),
@@ -74,7 +74,7 @@ pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
 }
 
 /// Returns the nodes that a step inspects or that its expectation names.
-fn nodes_of(step: &Step) -> Vec<NodeId> {
+fn mentioned_nodes(step: &Step) -> Vec<NodeId> {
     let mut nodes = if let Action::Inspect(Inspect::Node(node)) = step.action { vec![node] } else { Vec::new() };
     if let Some(expect) = &step.expect {
         nodes.extend(expect.coordinator);

@@ -13,9 +13,9 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
-pub(crate) use causes::Cause;
-pub(crate) use sentences::with_and;
-use tracker::Operation;
+pub(crate) use causes::StaleReadCause;
+pub(crate) use sentences::join_with_and;
+use tracker::TrackedOp;
 pub(crate) use tracker::WriteTracker;
 
 /// The events that led to a violation, and its cause.
@@ -28,19 +28,20 @@ pub(crate) struct Explanation {
 }
 
 /// The time of an event and a clause that describes it.
-type Event = (SimTime, String);
+type TimedClause = (SimTime, String);
 
 impl Explanation {
-    fn new(mut events: Vec<Event>, cause: String) -> Explanation {
+    fn new(mut events: Vec<TimedClause>, cause: String) -> Explanation {
         sort::by_key(&mut events, |(time, _)| *time);
-        let sentence = |(time, clause): Event| format!("At {} {clause}.", crate::measure::humanize::timestamp(time));
+        let sentence =
+            |(time, clause): TimedClause| format!("At {} {clause}.", crate::measure::humanize::timestamp(time));
         Explanation { events: events.into_iter().map(sentence).collect(), cause }
     }
 }
 
 impl WriteTracker<'_> {
     /// Returns whether violations of `property` come down to a missing write, and can therefore be explained.
-    pub const fn explains(property: Property) -> bool {
+    pub const fn can_explain(property: Property) -> bool {
         use Property::*;
         matches!(
             property,
@@ -60,7 +61,7 @@ impl WriteTracker<'_> {
             }
             Linearizable => {
                 let missed = self.reads().find_map(|read| self.explain_read(read, property));
-                missed.or_else(|| self.reads().find_map(|read| self.explain_return(read)))
+                missed.or_else(|| self.reads().find_map(|read| self.explain_reappearance(read)))
             }
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => Some(self.explain_loss(write?)),
             MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, time)),
@@ -73,9 +74,9 @@ impl WriteTracker<'_> {
     /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
     fn explain_divergence(&self, replicas: &[NodeId], time: SimTime) -> Option<Explanation> {
         for write in self.writes().rev() {
-            let is_held = write.nodes().any(|node| write.is_on(node, time));
-            if is_held && let Some(node) = replicas.iter().find(|node| !write.is_on(**node, time)) {
-                let events = vec![self.write_event(write), self.absence(write, *node, time)];
+            let is_held = write.involved_nodes().any(|node| write.is_held_by(node, time));
+            if is_held && let Some(node) = replicas.iter().find(|node| !write.is_held_by(**node, time)) {
+                let events = vec![self.write_event(write), self.absence_event(write, *node, time)];
                 let cause = "no hint, read repair or anti-entropy has brought the write to that replica by the end";
                 return Some(Explanation::new(events, cause.into()));
             }
@@ -84,115 +85,126 @@ impl WriteTracker<'_> {
     }
 
     fn explain_resurrection(&self, time: SimTime) -> Option<Explanation> {
-        let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(time))?;
-        if self.rival_of(delete).is_some_and(|replacement| replacement.began < delete.began) {
+        let delete = self.writes().rfind(|write| write.is_delete() && write.succeeded_by(time))?;
+        if self.replacing_write(delete).is_some_and(|replacement| replacement.started_at < delete.started_at) {
             return Some(self.explain_loss(delete));
         }
-        let mut events: Vec<_> = delete.nodes().map(|node| self.absence(delete, node, time)).collect();
+        let mut events: Vec<_> = delete.involved_nodes().map(|node| self.absence_event(delete, node, time)).collect();
         events.push(self.write_event(delete));
         let cause = "the tombstones were discarded while a replica still had the old value, which then spreads again";
         Some(Explanation::new(events, cause.into()))
     }
 
     /// Returns a one-line explanation of why a read that has just finished is stale.
-    pub fn why_stale(&self, read: OpId) -> Option<String> {
+    pub fn stale_read_summary(&self, read: OpId) -> Option<String> {
         let read = self.operation(read)?;
-        let (write, _) = self.missed_by(read, Property::Regular)?;
-        let write_quorum = self.quorum(write);
-        let read_quorum = self.quorum(read);
-        Some(format!("{write_quorum} acknowledged it and {read_quorum} answered; {}", self.cause_in_words(read, write)))
+        let (write, _) = self.find_missed_write(read, Property::Regular)?;
+        let write_quorum = self.describe_quorum(write);
+        let read_quorum = self.describe_quorum(read);
+        Some(format!("{write_quorum} acknowledged it and {read_quorum} answered; {}", self.describe_cause(read, write)))
     }
 
-    fn explain_read(&self, read: &Operation, property: Property) -> Option<Explanation> {
-        let Some((write, earlier)) = self.missed_by(read, property) else {
+    fn explain_read(&self, read: &TrackedOp, property: Property) -> Option<Explanation> {
+        let Some((write, earlier)) = self.find_missed_write(read, property) else {
             return if property == Property::Linearizable { None } else { self.explain_missing_initial_value(read) };
         };
         let mut events = vec![self.write_event(write)];
-        events.extend(self.hider(read, write).map(|hiding_write| self.write_event(hiding_write)));
-        events.extend(
-            earlier.map(|earlier| (earlier.ended_at(), format!("{}, and returns the write", self.clause(earlier)))),
-        );
-        let lacking = read.counted.iter().filter(|node| !write.is_on(**node, read.answered_at(**node)));
-        events.extend(lacking.map(|node| self.absence(write, *node, read.answered_at(*node))));
-        events.push((read.ended_at(), format!("{}, and misses the write", self.clause(read))));
-        Some(Explanation::new(events, self.cause_in_words(read, write)))
+        events.extend(self.find_hiding_write(read, write).map(|hiding_write| self.write_event(hiding_write)));
+        events.extend(earlier.map(|earlier| {
+            (earlier.ended_at(), format!("{}, and returns the write", self.describe_operation(earlier)))
+        }));
+        let lacking = read.quorum_replicas.iter().filter(|node| !write.is_held_by(**node, read.responded_at(**node)));
+        events.extend(lacking.map(|node| self.absence_event(write, *node, read.responded_at(*node))));
+        events.push((read.ended_at(), format!("{}, and misses the write", self.describe_operation(read))));
+        Some(Explanation::new(events, self.describe_cause(read, write)))
     }
 
     /// Explains a read that returns an already replaced write, because a second version of that write was created.
-    fn explain_return(&self, read: &Operation) -> Option<Explanation> {
-        let mut repeated = self.writes().filter(|write| write.made.len() > 1 && read.returns(write));
+    fn explain_reappearance(&self, read: &TrackedOp) -> Option<Explanation> {
+        let mut repeated = self.writes().filter(|write| write.creations.len() > 1 && read.returned(write));
         let (write, successor) = repeated.find_map(|write| {
             let is_successor =
-                |successor: &&Operation| successor.began > write.began && self.replaces(successor, write);
+                |successor: &&TrackedOp| successor.started_at > write.started_at && self.may_replace(successor, write);
             let mut successors = self.writes().filter(is_successor);
             let successor =
-                successors.find(|successor| successor.is_acknowledged_by(read.began) || read.returns(successor))?;
+                successors.find(|successor| successor.succeeded_by(read.started_at) || read.returned(successor))?;
             Some((write, successor))
         })?;
 
         let mut events = vec![self.write_event(write)];
-        for (time, node) in &write.made[1..] {
-            events.push((*time, format!("{} coordinates the write again", self.name(*node))));
+        for (time, node) in &write.creations[1..] {
+            events.push((*time, format!("{} coordinates the write again", self.node_name(*node))));
         }
         events.push((
-            successor.began,
+            successor.started_at,
             format!("{}; it replaces the first version of the write", self.write_event(successor).1),
         ));
-        events.push((read.ended_at(), format!("{}, and returns the write again", self.clause(read))));
+        events.push((read.ended_at(), format!("{}, and returns the write again", self.describe_operation(read))));
         let cause = "one write was coordinated twice after a timeout, and its second version brings the value back";
         Some(Explanation::new(events, cause.into()))
     }
 
-    fn explain_missing_initial_value(&self, read: &Operation) -> Option<Explanation> {
-        let losses = read.counted.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
+    fn explain_missing_initial_value(&self, read: &TrackedOp) -> Option<Explanation> {
+        let losses =
+            read.quorum_replicas.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
         let mut events: Vec<_> =
-            losses.map(|(time, node)| (time, format!("{} loses its disk", self.name(node)))).collect();
-        events.push((read.ended_at(), format!("{}, and misses the initial value", self.clause(read))));
+            losses.map(|(time, node)| (time, format!("{} loses its disk", self.node_name(node)))).collect();
+        events.push((read.ended_at(), format!("{}, and misses the initial value", self.describe_operation(read))));
         let cause = "each replica that answered has lost the key's initial value, or has never held it";
         read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))
     }
 
-    fn explain_loss(&self, write: &Operation) -> Explanation {
+    fn explain_loss(&self, write: &TrackedOp) -> Explanation {
         let mut events = vec![self.write_event(write)];
         // A write survives in the writes that legitimately replaced it, so it is lost together with the last of them.
         let mut last = write;
-        while let Some(next) = self.rival_of(last).filter(|next| next.began > last.began && self.replaces(next, last)) {
+        while let Some(next) =
+            self.replacing_write(last).filter(|next| next.started_at > last.started_at && self.may_replace(next, last))
+        {
             last = next;
         }
         if last.id != write.id {
-            events.push((last.began, format!("{}; it has the right to replace the first", self.write_event(last).1)));
+            events.push((
+                last.started_at,
+                format!("{}; it has the right to replace the first", self.write_event(last).1),
+            ));
         }
-        let Some(replacement) = self.rival_of(last) else {
-            events.extend(last.nodes().map(|node| self.absence(last, node, SimTime::MAX)));
-            return Explanation::new(events, self.loss_in_words(last));
+        let Some(replacement) = self.replacing_write(last) else {
+            events.extend(last.involved_nodes().map(|node| self.absence_event(last, node, SimTime::MAX)));
+            return Explanation::new(events, self.describe_loss(last));
         };
         events.push(self.write_event(replacement));
-        events.extend(self.displacement(last, replacement));
-        Explanation::new(events, self.why_hidden(last, replacement))
+        events.extend(self.displacement_event(last, replacement));
+        Explanation::new(events, self.describe_hiding(last, replacement))
     }
 
     /// Explains why a node stored a write without an earlier one that the same session had written or read.
     fn explain_order(
         &self,
-        later: &Operation,
+        later: &TrackedOp,
         property: Property,
         (node, time): (NodeId, SimTime),
     ) -> Option<Explanation> {
-        let is_earlier_in_session = |operation: &&Operation| {
-            operation.id.session() == later.id.session() && operation.ended_at() <= later.began
+        let is_earlier_in_session = |operation: &&TrackedOp| {
+            operation.id.session() == later.id.session() && operation.ended_at() <= later.started_at
         };
         let read =
             if property == Property::WritesFollowReads { self.reads().rfind(is_earlier_in_session) } else { None };
         let earlier = match read {
-            Some(read) => self.writes().rfind(|write| read.returns(write) && !write.is_on(node, time))?,
+            Some(read) => self.writes().rfind(|write| read.returned(write) && !write.is_held_by(node, time))?,
             None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
-        let mut events = vec![self.write_event(earlier), self.absence(earlier, node, time)];
-        events.extend(read.map(|read| (read.ended_at(), format!("{}, and returns the write", self.clause(read)))));
-        events.push((time, format!("{} stores {}", self.name(node), self.subject(later))));
+        let mut events = vec![self.write_event(earlier), self.absence_event(earlier, node, time)];
+        events.extend(
+            read.map(|read| (read.ended_at(), format!("{}, and returns the write", self.describe_operation(read)))),
+        );
+        events.push((time, format!("{} stores {}", self.node_name(node), self.subject(later))));
         Some(Explanation::new(
             events,
-            format!("{} stores the later write without the earlier one, which it does not replace", self.name(node)),
+            format!(
+                "{} stores the later write without the earlier one, which it does not replace",
+                self.node_name(node)
+            ),
         ))
     }
 }

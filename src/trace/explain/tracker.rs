@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use super::Cause;
+use super::StaleReadCause;
 use crate::check::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
@@ -21,16 +21,16 @@ use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The number of recent writes to remember per key when all keys are tracked.
-const REMEMBERED: usize = 8;
+const MAX_WRITES_PER_KEY: usize = 8;
 
 /// An event in the life of a write at one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fate {
+pub(super) enum ReplicaEvent {
     Sent,
     Dropped(DropReason),
-    FindsItDown,
-    FindsItPaused,
-    Arrives,
+    ReceiverDown,
+    ReceiverPaused,
+    Received,
     Shed,
     Stored,
     /// The node stores a hint for this owner.
@@ -44,26 +44,26 @@ pub(super) enum Fate {
     /// The hint that held the write has expired.
     HintDropped,
     /// The node has passed its copy or its hint on to the owners.
-    HandedOver,
+    HandedOff,
     CleanedUp,
 }
 
-impl Fate {
-    pub const fn is_of_a_message(self) -> bool {
-        use Fate::*;
-        matches!(self, Sent | Dropped(_) | FindsItDown | FindsItPaused | Arrives | Shed)
+impl ReplicaEvent {
+    pub const fn is_message_event(self) -> bool {
+        use ReplicaEvent::*;
+        matches!(self, Sent | Dropped(_) | ReceiverDown | ReceiverPaused | Received | Shed)
     }
 }
 
 /// A tracked get, put or delete.
 #[derive(Debug)]
-pub(super) struct Operation {
+pub(super) struct TrackedOp {
     pub id: OpId,
     pub kind: OpKind,
     pub key: KeyId,
     /// Whether this is the get or the put of an update.
     pub is_part: bool,
-    pub began: SimTime,
+    pub started_at: SimTime,
     pub ended: Option<(SimTime, Outcome)>,
     pub coordinator: Option<NodeId>,
     pub owners: Vec<NodeId>,
@@ -74,7 +74,7 @@ pub(super) struct Operation {
     /// The owners that the coordinator suspected.
     pub suspected: Vec<NodeId>,
     /// The replicas whose responses counted towards R or W.
-    pub counted: Vec<NodeId>,
+    pub quorum_replicas: Vec<NodeId>,
     /// The owners among those replicas whose read response came from a fallback vnode on the same node.
     pub fallbacks: Vec<NodeId>,
     pub read: Vec<Version>,
@@ -82,34 +82,34 @@ pub(super) struct Operation {
     /// The writes in the operation's context.
     pub parents: Vec<OpId>,
     /// The latest skew fault on the clock that timestamped the write.
-    pub skew: Option<Skew>,
+    pub skew: Option<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
     /// retried.
-    pub made: Vec<(SimTime, NodeId)>,
+    pub creations: Vec<(SimTime, NodeId)>,
     /// Replica events in chronological order. A read has one per response: `Stored` if the node has a value, otherwise
     /// `Received`.
-    pub fates: Vec<(SimTime, NodeId, Fate)>,
+    pub replica_events: Vec<(SimTime, NodeId, ReplicaEvent)>,
 }
 
 /// A clock skew fault that has started.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Skew {
+pub(super) struct ClockSkew {
     pub step: u32,
     pub has_ended: bool,
 }
 
 /// A write that a node holds, with the owner if it holds a hint.
-type Held = (OpId, Option<NodeId>);
+type HeldWrite = (OpId, Option<NodeId>);
 
 /// An observer that tracks the reads and writes of one key, or of all keys.
 #[derive(Debug)]
 pub(crate) struct WriteTracker<'a> {
     pub(super) names: TraceFormatter<'a>,
-    only: Option<KeyId>,
-    operations: Map<OpId, Operation>,
+    tracked_key: Option<KeyId>,
+    operations: Map<OpId, TrackedOp>,
     /// The operations of each key, in start order. Reads are omitted if all keys are tracked.
     by_key: BTreeMap<KeyId, VecDeque<OpId>>,
-    held: Map<(KeyId, NodeId), Vec<Held>>,
+    held: Map<(KeyId, NodeId), Vec<HeldWrite>>,
     /// The most recently finished read. If all keys are tracked, it is evicted when the next read finishes.
     last_read: Option<OpId>,
     placement: Option<Rc<Placement>>,
@@ -117,11 +117,11 @@ pub(crate) struct WriteTracker<'a> {
     /// The latest placement with pending replicas.
     changing_placement: Option<Rc<Placement>>,
     lost_disks: Vec<(SimTime, NodeId)>,
-    skews: Vec<Skew>,
+    skews: Vec<ClockSkew>,
     /// The number of stale reads by cause, where `None` is an unknown cause.
-    pub stale_reads: BTreeMap<Option<Cause>, u64>,
+    pub stale_reads: BTreeMap<Option<StaleReadCause>, u64>,
     /// The number of reads that missed a write of their own session, by cause.
-    pub own_writes_missed: BTreeMap<Option<Cause>, u64>,
+    pub own_writes_missed: BTreeMap<Option<StaleReadCause>, u64>,
 }
 
 impl<'a> WriteTracker<'a> {
@@ -129,7 +129,7 @@ impl<'a> WriteTracker<'a> {
     pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> WriteTracker<'a> {
         WriteTracker {
             names: TraceFormatter { config },
-            only: key,
+            tracked_key: key,
             operations: Map::default(),
             by_key: BTreeMap::new(),
             held: Map::default(),
@@ -144,25 +144,26 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
-    pub(super) fn operation(&self, id: OpId) -> Option<&Operation> {
+    pub(super) fn operation(&self, id: OpId) -> Option<&TrackedOp> {
         self.operations.get(&id)
     }
 
-    pub(super) fn of_key(&self, key: Option<KeyId>) -> impl DoubleEndedIterator<Item = &Operation> {
+    pub(super) fn operations_for_key(&self, key: Option<KeyId>) -> impl DoubleEndedIterator<Item = &TrackedOp> {
         key.and_then(|key| self.by_key.get(&key)).into_iter().flatten().filter_map(|id| self.operation(*id))
     }
 
     /// Returns the operations on the tracked key.
-    pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Operation> {
-        self.of_key(self.only)
+    pub(super) fn tracked_operations(&self) -> impl DoubleEndedIterator<Item = &TrackedOp> {
+        self.operations_for_key(self.tracked_key)
     }
 
-    pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = &Operation> {
-        self.all().filter(|operation| operation.version.is_some())
+    pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = &TrackedOp> {
+        self.tracked_operations().filter(|operation| operation.version.is_some())
     }
 
-    pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &Operation> {
-        self.all().filter(|operation| operation.kind == OpKind::Get && operation.outcome() == Some(Outcome::Ok))
+    pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &TrackedOp> {
+        self.tracked_operations()
+            .filter(|operation| operation.kind == OpKind::Get && operation.outcome() == Some(Outcome::Ok))
     }
 
     pub(super) fn disk_lost_at(&self, node: NodeId, before: SimTime) -> Option<SimTime> {
@@ -170,22 +171,22 @@ impl<'a> WriteTracker<'a> {
     }
 
     fn on_started(&mut self, started_at: SimTime, (id, kind, is_part): (OpId, OpKind, bool), key: KeyId) {
-        if kind == OpKind::Update || self.only.is_some_and(|tracked_key| tracked_key != key) {
+        if kind == OpKind::Update || self.tracked_key.is_some_and(|tracked_key| tracked_key != key) {
             return;
         }
         let (owners, former_owners, suspected, quorum_replicas, read, parents, replica_events) = Default::default();
         let (ended, coordinator, version, skew, creations, fallbacks, pending) = Default::default();
         #[rustfmt::skip]
-        let operation = Operation {
-            id, kind, key, is_part, began: started_at, ended, coordinator, owners, former_owners, suspected,
-            counted: quorum_replicas, read, version, parents, skew, made: creations, fates: replica_events,
+        let operation = TrackedOp {
+            id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
+            quorum_replicas, read, version, parents, skew, creations, replica_events,
             fallbacks, pending,
         };
         self.operations.insert(id, operation);
-        if kind != OpKind::Get || self.only.is_some() {
+        if kind != OpKind::Get || self.tracked_key.is_some() {
             let ids = self.by_key.entry(key).or_default();
             ids.push_back(id);
-            if self.only.is_none() && ids.len() > REMEMBERED {
+            if self.tracked_key.is_none() && ids.len() > MAX_WRITES_PER_KEY {
                 ids.pop_front().map(|oldest| self.operations.remove(&oldest));
             }
         }
@@ -202,13 +203,14 @@ impl<'a> WriteTracker<'a> {
             return;
         }
         self.find_fallbacks(finished.op);
-        if self.only.is_some() {
+        if self.tracked_key.is_some() {
             return;
         }
         self.last_read.replace(finished.op).map(|last| self.operations.remove(&last));
         if finished.verdict.is_some_and(|verdict| verdict.is_stale()) {
             let Some(read) = self.operation(finished.op) else { return };
-            let cause = |property| self.missed_by(read, property).map(|(write, _)| self.cause(read, write));
+            let cause =
+                |property| self.find_missed_write(read, property).map(|(write, _)| self.classify_miss(read, write));
             let stale_cause = cause(Property::Regular);
             let own_write_cause = cause(Property::ReadYourWrites);
             *self.stale_reads.entry(stale_cause).or_default() += 1;
@@ -224,8 +226,8 @@ impl<'a> WriteTracker<'a> {
         }
         let Some(read) = self.operation(id) else { return };
         let mut fallbacks = Vec::new();
-        for &node in &read.counted {
-            if !read.suspected.is_empty() && read.owners.contains(&node) && self.holds_more_than(node, read) {
+        for &node in &read.quorum_replicas {
+            if !read.suspected.is_empty() && read.owners.contains(&node) && self.holds_unreturned_value(node, read) {
                 fallbacks.push(node);
             }
         }
@@ -233,39 +235,41 @@ impl<'a> WriteTracker<'a> {
     }
 
     /// Returns whether `node` responded to a read while holding a value that the read did not return.
-    fn holds_more_than(&self, node: NodeId, read: &Operation) -> bool {
-        let finds_nothing = read.read.is_empty() && !self.of_key(Some(read.key)).any(Operation::is_delete);
-        if finds_nothing && read.is_on(node, read.ended_at()) {
+    fn holds_unreturned_value(&self, node: NodeId, read: &TrackedOp) -> bool {
+        let finds_nothing = read.read.is_empty() && !self.operations_for_key(Some(read.key)).any(TrackedOp::is_delete);
+        if finds_nothing && read.is_held_by(node, read.ended_at()) {
             return true;
         }
-        let mut puts = self.of_key(Some(read.key)).filter(|write| write.version.is_some() && !write.is_delete());
+        let mut puts =
+            self.operations_for_key(Some(read.key)).filter(|write| write.version.is_some() && !write.is_delete());
         puts.any(|put| {
-            put.is_on(node, read.answered_at(node)) && !read.read.iter().any(|version| self.may_be_as_new(version, put))
+            put.is_held_by(node, read.responded_at(node))
+                && !read.read.iter().any(|version| self.may_be_as_new(version, put))
         })
     }
 
-    fn may_be_as_new(&self, version: &Version, write: &Operation) -> bool {
-        self.operation(operation_of(version.write())).is_some_and(|source| source.ended_at() > write.began)
-            || self.has_timestamps() && write.version.as_ref().is_some_and(|written| version.rank() >= written.rank())
+    fn may_be_as_new(&self, version: &Version, write: &TrackedOp) -> bool {
+        self.operation(operation_of(version.write())).is_some_and(|source| source.ended_at() > write.started_at)
+            || self.uses_timestamps() && write.version.as_ref().is_some_and(|written| version.rank() >= written.rank())
     }
 
-    fn note(&mut self, op: OpId, event: (SimTime, NodeId, Fate)) {
+    fn record_event(&mut self, op: OpId, event: (SimTime, NodeId, ReplicaEvent)) {
         if let Some(operation) = self.operations.get_mut(&op) {
-            operation.fates.push(event);
+            operation.replica_events.push(event);
         }
     }
 
-    fn on_write_request(&mut self, now: SimTime, header: Header, event: Fate) {
+    fn on_write_request(&mut self, now: SimTime, header: Header, event: ReplicaEvent) {
         if header.leg == Leg::WriteRequest
             && let Some(to) = header.to.as_node()
         {
-            self.note(header.op, (now, to, event));
+            self.record_event(header.op, (now, to, event));
         }
     }
 
     /// Records the changes in what a node holds for `key`. `removal` is the event for writes that vanished without
     /// being replaced.
-    fn poll(&mut self, (now, node): (SimTime, NodeId), key: KeyId, removal: Fate, nodes: Inspector<'_>) {
+    fn poll_key(&mut self, (now, node): (SimTime, NodeId), key: KeyId, removal: ReplicaEvent, nodes: Inspector<'_>) {
         if !self.by_key.contains_key(&key) {
             return;
         }
@@ -278,17 +282,20 @@ impl<'a> WriteTracker<'a> {
         let held: Vec<_> = stored.chain(hints).collect();
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
         let mut added = held.iter().filter(|version| !before.contains(version));
-        let winner = if matches!(removal, Fate::Destroyed(_)) { None } else { added.clone().next() };
+        let winner = if matches!(removal, ReplicaEvent::Destroyed(_)) { None } else { added.clone().next() };
         for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
-            self.note(*write, (now, node, winner.map_or(removal, |(winner, _)| Fate::Displaced(*winner))));
+            self.record_event(
+                *write,
+                (now, node, winner.map_or(removal, |(winner, _)| ReplicaEvent::Displaced(*winner))),
+            );
         }
         for (write, owner) in added.by_ref() {
-            self.note(*write, (now, node, owner.map_or(Fate::Stored, Fate::Hinted)));
+            self.record_event(*write, (now, node, owner.map_or(ReplicaEvent::Stored, ReplicaEvent::Hinted)));
         }
     }
 
     /// Records an operation's coordinator and the current owners of its key.
-    fn on_coordinator(&mut self, op: OpId, node: NodeId, nodes: Inspector<'_>) -> Option<&mut Operation> {
+    fn record_coordinator(&mut self, op: OpId, node: NodeId, nodes: Inspector<'_>) -> Option<&mut TrackedOp> {
         let operation = self.operations.get_mut(&op)?;
         let ring = &self.placement.as_ref()?.ring;
         if operation.ended.is_none() && operation.coordinator.replace(node) != Some(node) {
@@ -317,33 +324,33 @@ impl<'a> WriteTracker<'a> {
     fn on_node_event(&mut self, site @ (now, node): (SimTime, NodeId), event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
             NodeEvent::Coordinated { op, version, context, .. } => {
-                let applies = |skew: &Skew| match &self.names.config.steps[skew.step as usize].action {
+                let applies = |skew: &ClockSkew| match &self.names.config.steps[skew.step as usize].action {
                     Action::Fault(Fault::Skew { nodes, clients, .. }) => nodes.contains(&node) || !clients.is_empty(),
                     _ => false,
                 };
                 let skew = self.skews.iter().copied().filter(applies).max_by_key(|skew| !skew.has_ended);
-                let Some(write) = self.on_coordinator(*op, node, nodes) else { return };
+                let Some(write) = self.record_coordinator(*op, node, nodes) else { return };
                 write.parents = context.iter().map(|parent| operation_of(parent.write())).collect();
                 write.version = Some(version.clone());
                 write.skew = skew;
-                write.made.push((now, node));
+                write.creations.push((now, node));
             }
             NodeEvent::Counted { op, from, .. } => {
-                let operation = self.on_coordinator(*op, node, nodes).filter(|operation| operation.ended.is_none());
+                let operation = self.record_coordinator(*op, node, nodes).filter(|operation| operation.ended.is_none());
                 if let Some(operation) = operation {
-                    operation.counted = from.to_vec();
+                    operation.quorum_replicas = from.to_vec();
                 }
             }
             NodeEvent::Replied { op, .. } => self.on_reply(site, *op, nodes),
-            NodeEvent::Shed { op, .. } => self.note(*op, (now, node, Fate::Shed)),
-            NodeEvent::HintDropped { key, .. } => self.poll(site, *key, Fate::HintDropped, nodes),
+            NodeEvent::Shed { op, .. } => self.record_event(*op, (now, node, ReplicaEvent::Shed)),
+            NodeEvent::HintDropped { key, .. } => self.poll_key(site, *key, ReplicaEvent::HintDropped, nodes),
             NodeEvent::Applied { key, .. } | NodeEvent::HintStored { key, .. } | NodeEvent::Reaped { key } => {
-                self.poll(site, *key, Fate::Discarded, nodes)
+                self.poll_key(site, *key, ReplicaEvent::Discarded, nodes)
             }
             NodeEvent::HintDelivered { key, .. } | NodeEvent::Removed { key } => {
-                self.poll(site, *key, Fate::HandedOver, nodes);
+                self.poll_key(site, *key, ReplicaEvent::HandedOff, nodes);
             }
-            NodeEvent::CleanedUp { key } => self.poll(site, *key, Fate::CleanedUp, nodes),
+            NodeEvent::CleanedUp { key } => self.poll_key(site, *key, ReplicaEvent::CleanedUp, nodes),
             _ => {}
         }
     }
@@ -354,12 +361,20 @@ impl<'a> WriteTracker<'a> {
         if kind == OpKind::Get {
             let has_value =
                 nodes.get(node).is_some_and(|state| state.versions(key).iter().any(|version| !version.is_tombstone()));
-            return self.note(op, (now, node, if has_value { Fate::Stored } else { Fate::Arrives }));
+            return self
+                .record_event(op, (now, node, if has_value { ReplicaEvent::Stored } else { ReplicaEvent::Received }));
         }
-        self.poll((now, node), key, Fate::Discarded, nodes);
+        self.poll_key((now, node), key, ReplicaEvent::Discarded, nodes);
         let held = self.held.get(&(key, node)).map_or(&[][..], Vec::as_slice);
         if held.iter().all(|(write, _)| *write != op) {
-            self.note(op, (now, node, held.first().map_or(Fate::Discarded, |(winner, _)| Fate::Displaced(*winner))));
+            self.record_event(
+                op,
+                (
+                    now,
+                    node,
+                    held.first().map_or(ReplicaEvent::Discarded, |(winner, _)| ReplicaEvent::Displaced(*winner)),
+                ),
+            );
         }
     }
 
@@ -368,7 +383,7 @@ impl<'a> WriteTracker<'a> {
             self.lost_disks.push(site);
         }
         for key in self.by_key.keys().copied().collect::<Vec<_>>() {
-            self.poll(site, key, Fate::Destroyed(disk), nodes);
+            self.poll_key(site, key, ReplicaEvent::Destroyed(disk), nodes);
         }
     }
 }
@@ -399,15 +414,19 @@ impl Observer for WriteTracker<'_> {
                 self.on_write_request(
                     now,
                     header,
-                    if let MessageFate::Lost(reason) = fate { Fate::Dropped(reason) } else { Fate::Sent },
+                    if let MessageFate::Lost(reason) = fate {
+                        ReplicaEvent::Dropped(reason)
+                    } else {
+                        ReplicaEvent::Sent
+                    },
                 );
             }
             Observation::Arrived { header, end: reception, .. } => {
                 let fate = match reception {
-                    Reception::Taken => Fate::Arrives,
-                    Reception::Stopped => Fate::Dropped(DropReason::Cut),
-                    Reception::ReceiverDown => Fate::FindsItDown,
-                    Reception::ReceiverPaused => Fate::FindsItPaused,
+                    Reception::Taken => ReplicaEvent::Received,
+                    Reception::Stopped => ReplicaEvent::Dropped(DropReason::Cut),
+                    Reception::ReceiverDown => ReplicaEvent::ReceiverDown,
+                    Reception::ReceiverPaused => ReplicaEvent::ReceiverPaused,
                 };
                 self.on_write_request(now, header, fate);
             }
@@ -426,7 +445,7 @@ impl Observer for WriteTracker<'_> {
                 let is_skew =
                     matches!(self.names.config.steps[step as usize].action, Action::Fault(Fault::Skew { .. }));
                 if is_skew {
-                    self.skews.push(Skew { step, has_ended: false });
+                    self.skews.push(ClockSkew { step, has_ended: false });
                 }
             }
             Observation::FaultEnds { step, .. } => {
@@ -439,7 +458,7 @@ impl Observer for WriteTracker<'_> {
     }
 }
 
-impl Operation {
+impl TrackedOp {
     pub fn outcome(&self) -> Option<Outcome> {
         self.ended.map(|(_, outcome)| outcome)
     }
@@ -448,21 +467,22 @@ impl Operation {
         self.ended.map_or(SimTime::MAX, |(time, _)| time)
     }
 
-    pub fn is_acknowledged_by(&self, time: SimTime) -> bool {
+    pub fn succeeded_by(&self, time: SimTime) -> bool {
         self.outcome() == Some(Outcome::Ok) && self.ended_at() <= time
     }
 
     /// Returns whether the response at `position` in `quorum_replicas` came from a stand-in, which may run on an
     /// owner's node.
     pub fn is_stand_in(&self, position: usize) -> bool {
-        let occurrences = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[position]).count();
-        occurrences(&self.counted[..=position])
+        let occurrences =
+            |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.quorum_replicas[position]).count();
+        occurrences(&self.quorum_replicas[..=position])
             > occurrences(&self.owners) + occurrences(&self.former_owners) + occurrences(&self.pending)
-            || self.fallbacks.contains(&self.counted[position])
+            || self.fallbacks.contains(&self.quorum_replicas[position])
     }
 
     pub fn has_stand_in(&self) -> bool {
-        (0..self.counted.len()).any(|position| self.is_stand_in(position))
+        (0..self.quorum_replicas.len()).any(|position| self.is_stand_in(position))
     }
 
     pub fn is_delete(&self) -> bool {
@@ -470,20 +490,21 @@ impl Operation {
     }
 
     /// Returns whether this read returned a version of `write`.
-    pub fn returns(&self, write: &Operation) -> bool {
+    pub fn returned(&self, write: &TrackedOp) -> bool {
         self.read.iter().any(|version| operation_of(version.write()) == write.id)
     }
 
     /// Returns the time at which `node` responded to this read.
-    pub fn answered_at(&self, node: NodeId) -> SimTime {
-        let response = self.fates.iter().rfind(|(time, replica, _)| *replica == node && *time <= self.ended_at());
+    pub fn responded_at(&self, node: NodeId) -> SimTime {
+        let response =
+            self.replica_events.iter().rfind(|(time, replica, _)| *replica == node && *time <= self.ended_at());
         response.map_or(self.ended_at(), |(time, ..)| *time)
     }
 
     /// Returns the owners of the key, followed by any other node involved in this write.
-    pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub fn involved_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let mut nodes = Vec::new();
-        for node in self.owners.iter().copied().chain(self.fates.iter().map(|(_, node, _)| *node)) {
+        for node in self.owners.iter().copied().chain(self.replica_events.iter().map(|(_, node, _)| *node)) {
             if !nodes.contains(&node) {
                 nodes.push(node);
             }
@@ -493,16 +514,16 @@ impl Operation {
 
     /// Returns the latest event of this write at `node`, up to `until`. Storage events take precedence, because later
     /// messages add no information.
-    pub fn fate_at(&self, node: NodeId, until: SimTime) -> Option<(SimTime, Fate)> {
+    pub fn last_event(&self, node: NodeId, until: SimTime) -> Option<(SimTime, ReplicaEvent)> {
         let events = self
-            .fates
+            .replica_events
             .iter()
             .filter(|(time, replica, _)| *replica == node && *time <= until)
             .map(|(time, _, event)| (*time, *event));
-        events.clone().rfind(|(_, event)| !event.is_of_a_message()).or_else(|| events.clone().next_back())
+        events.clone().rfind(|(_, event)| !event.is_message_event()).or_else(|| events.clone().next_back())
     }
 
-    pub fn is_on(&self, node: NodeId, time: SimTime) -> bool {
-        matches!(self.fate_at(node, time), Some((_, Fate::Stored | Fate::Hinted(_))))
+    pub fn is_held_by(&self, node: NodeId, time: SimTime) -> bool {
+        matches!(self.last_event(node, time), Some((_, ReplicaEvent::Stored | ReplicaEvent::Hinted(_))))
     }
 }

@@ -13,15 +13,15 @@ use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{Endpoint, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
-use crate::trace::recording::{MessageEnd, Recording, SpanKind};
-use crate::trace::verb;
+use crate::trace::op_kind_name;
+use crate::trace::recording::{MessageStatus, Recording, SpanKind};
 use crate::workload::config::Routing;
 use dynamo_sim_data::narration::formatting::drop_reason_keyword;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// The duration of the slices at a message's ends. Sending and receiving take no time, but a flow must be bound to a
 /// slice.
-const INSTANT: Span = Span(1);
+const MIN_SLICE_DURATION: Span = Span(1);
 
 /// An entry in the time-ordered list of events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,9 +31,9 @@ enum Event {
     Sent(u32),
     Arrived(u32),
     /// An increment or decrement of the number of hints that a node holds, or of peers that it suspects.
-    Count(Counter, NodeId, i32),
+    CounterChange(Counter, NodeId, i32),
     /// The queueing time of a storage task that begins now.
-    Waited(NodeId, Span),
+    QueueWait(NodeId, Span),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ enum Counter {
 
 /// The process id for faults. The ids of nodes follow, then those of client groups. Perfetto reserves 0 for the
 /// kernel's idle task.
-const FAULTS: u32 = 1;
+const FAULTS_PID: u32 = 1;
 
 /// A thread of a process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,11 +71,11 @@ impl Track {
 struct Slice {
     track: Track,
     name: String,
-    length: Span,
+    duration: Span,
     arguments: String,
 }
 
-struct Writer<'a> {
+struct PerfettoWriter<'a> {
     recording: &'a Recording,
     names: TraceFormatter<'a>,
     text: String,
@@ -88,13 +88,13 @@ struct Writer<'a> {
 }
 
 /// Returns the trace events for the messages and operations with the given indices, and for all faults and counters.
-pub(crate) fn perfetto(
+pub(crate) fn perfetto_json(
     recording: &Recording,
     config: &RunConfig,
     messages: &[u32],
     operations: &BTreeSet<u32>,
 ) -> String {
-    let mut writer = Writer {
+    let mut writer = PerfettoWriter {
         recording,
         names: TraceFormatter { config },
         text: String::from("{\"displayTimeUnit\":\"ms\",\"traceEvents\":[\n"),
@@ -105,48 +105,50 @@ pub(crate) fn perfetto(
     };
     writer.add_operations(operations);
     writer.add_fault_spans();
-    writer.add_counts();
+    writer.add_counters();
     for &index in messages {
         let message = &recording.messages[index as usize];
         writer.threads.extend([message.from, message.to].map(|endpoint| (Track::from_endpoint(endpoint), 0)));
-        writer.events.push((message.sent, Event::Sent(index)));
-        if matches!(message.end, MessageEnd::Arrived(Reception::Taken)) {
-            writer.events.push((message.arrives.max(message.sent + INSTANT), Event::Arrived(index)));
+        writer.events.push((message.sent_at, Event::Sent(index)));
+        if matches!(message.status, MessageStatus::Arrived(Reception::Taken)) {
+            writer.events.push((message.arrives_at.max(message.sent_at + MIN_SLICE_DURATION), Event::Arrived(index)));
         }
     }
     writer.events.sort_unstable();
     writer.write()
 }
 
-fn quoted(text: &str) -> String {
+fn json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
 /// Formats nanoseconds as microseconds with a fraction.
-fn us(ns: u64) -> String {
+fn format_micros(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000, ns % 1_000)
 }
 
-impl Writer<'_> {
+impl PerfettoWriter<'_> {
     /// Returns the `pid` and `tid` of a track.
-    fn ids(&self, track: Track) -> (u32, u32) {
+    fn track_ids(&self, track: Track) -> (u32, u32) {
         let process = match track {
-            Track::Fault(_) => FAULTS,
-            Track::Messages(node) | Track::State(node) => self.process_of_node(node),
-            Track::Session(session, _) => self.process_of(session),
+            Track::Fault(_) => FAULTS_PID,
+            Track::Messages(node) | Track::State(node) => self.node_pid(node),
+            Track::Session(session, _) => self.session_pid(session),
         };
         (process, self.threads[&track])
     }
 
     /// Returns the `pid` of a node. A coordinator that is embedded in clients belongs to the process of their group.
-    fn process_of_node(&self, node: NodeId) -> u32 {
+    fn node_pid(&self, node: NodeId) -> u32 {
         let config = self.names.config;
-        let Some(hidden_index) = node.index().checked_sub(config.node_names.len()) else { return FAULTS + 1 + node.0 };
+        let Some(hidden_index) = node.index().checked_sub(config.node_names.len()) else {
+            return FAULTS_PID + 1 + node.0;
+        };
         let mut groups = config.groups.iter().filter(|group| matches!(group.routing, Routing::ClientDriven { .. }));
-        self.process_of(groups.nth(hidden_index).expect("a hidden node belongs to a group").first_session)
+        self.session_pid(groups.nth(hidden_index).expect("a hidden node belongs to a group").first_session)
     }
 
-    fn process_of(&self, session: SessionId) -> u32 {
+    fn session_pid(&self, session: SessionId) -> u32 {
         let config = self.names.config;
         let group = config.groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
         let first_scripted = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
@@ -155,11 +157,11 @@ impl Writer<'_> {
         } else {
             config.groups.len() as u32 + session.0 - first_scripted
         };
-        FAULTS + 1 + config.node_names.len() as u32 + offset
+        FAULTS_PID + 1 + config.node_names.len() as u32 + offset
     }
 
     fn add_slice(&mut self, time: SimTime, slice: Slice) {
-        let order = std::cmp::Reverse(slice.length);
+        let order = std::cmp::Reverse(slice.duration);
         self.events.push((time, Event::Slice(order, self.slices.len() as u32)));
         self.threads.insert(slice.track, 0);
         self.slices.push(slice);
@@ -171,14 +173,15 @@ impl Writer<'_> {
         let selected: BTreeSet<OpId> =
             selected.iter().map(|index| parent_op(recording.operations[*index as usize].id)).collect();
         for operation in
-            recording.operations.iter().filter(|operation| selected.contains(&recording.whole(operation.id)))
+            recording.operations.iter().filter(|operation| selected.contains(&recording.parent_id(operation.id)))
         {
-            let ended_at = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
+            let ended_at = operation.ended_at.unwrap_or(recording.end).max(operation.started_at + MIN_SLICE_DURATION);
             // A script may begin an operation before the same client's previous operation has finished.
             let lanes = self.lanes.entry(operation.session).or_default();
-            let parent_id = recording.whole(operation.id);
-            let free_lane =
-                lanes.iter().position(|(last, end)| (operation.part && *last == parent_id) || *end <= operation.begins);
+            let parent_id = recording.parent_id(operation.id);
+            let free_lane = lanes
+                .iter()
+                .position(|(last, end)| (operation.is_part && *last == parent_id) || *end <= operation.started_at);
             let lane = free_lane.unwrap_or(lanes.len());
             if lane == lanes.len() {
                 lanes.push((parent_id, ended_at));
@@ -189,13 +192,13 @@ impl Writer<'_> {
             let name = self.names.op(operation.id, operation.step);
             let arguments = format!(
                 "\"operation\":{},\"outcome\":\"{outcome}\",\"missed_writes\":{}",
-                quoted(&name),
-                operation.missed
+                json_string(&name),
+                operation.missed_count
             );
-            let name = format!("{} {}", verb(operation.kind), self.names.key(operation.key));
+            let name = format!("{} {}", op_kind_name(operation.kind), self.names.key(operation.key));
             self.add_slice(
-                operation.begins,
-                Slice { track, name, length: ended_at.since(operation.begins), arguments },
+                operation.started_at,
+                Slice { track, name, duration: ended_at.since(operation.started_at), arguments },
             );
         }
     }
@@ -204,7 +207,7 @@ impl Writer<'_> {
     fn add_fault_spans(&mut self) {
         let recording = self.recording;
         for (index, span) in recording.spans.iter().enumerate() {
-            let (track, name) = match &span.what {
+            let (track, name) = match &span.kind {
                 SpanKind::Fault(step) => {
                     let action: &Action = &self.names.config.steps[*step as usize].action;
                     (Track::Fault(*step), self.names.action(action))
@@ -212,51 +215,56 @@ impl Writer<'_> {
                 SpanKind::Crashed(node, _) => (Track::State(*node), "crashed".to_string()),
                 SpanKind::Paused(node) => (Track::State(*node), "paused".to_string()),
                 SpanKind::Suspects(node, _) => {
-                    self.events.push((span.from, Event::Count(Counter::Suspects, *node, 1)));
-                    self.events.push((span.to, Event::Count(Counter::Suspects, *node, -1)));
+                    self.events.push((span.from, Event::CounterChange(Counter::Suspects, *node, 1)));
+                    self.events.push((span.to, Event::CounterChange(Counter::Suspects, *node, -1)));
                     continue;
                 }
             };
-            let length = span.to.since(span.from).max(INSTANT);
-            self.add_slice(span.from, Slice { track, name, length, arguments: format!("\"stretch\":{index}") });
+            let length = span.to.since(span.from).max(MIN_SLICE_DURATION);
+            self.add_slice(
+                span.from,
+                Slice { track, name, duration: length, arguments: format!("\"stretch\":{index}") },
+            );
         }
     }
 
-    fn add_counts(&mut self) {
+    fn add_counters(&mut self) {
         for hint in &self.recording.hints {
-            self.events.push((hint.at, Event::Count(Counter::Hints, hint.holder, 1)));
-            self.events.extend(hint.ends.map(|(end, _)| (end, Event::Count(Counter::Hints, hint.holder, -1))));
+            self.events.push((hint.at, Event::CounterChange(Counter::Hints, hint.holder, 1)));
+            self.events
+                .extend(hint.removal.map(|(end, _)| (end, Event::CounterChange(Counter::Hints, hint.holder, -1))));
         }
-        self.events
-            .extend(self.recording.waits.iter().map(|(time, node, waited)| (*time, Event::Waited(*node, *waited))));
+        self.events.extend(
+            self.recording.queue_waits.iter().map(|(time, node, waited)| (*time, Event::QueueWait(*node, *waited))),
+        );
     }
 
     fn write(mut self) -> String {
-        self.write_names();
+        self.write_metadata();
         let mut counts: BTreeMap<(Counter, NodeId), i32> = BTreeMap::new();
         let mut events = std::mem::take(&mut self.events).into_iter().peekable();
         while let Some((time, event)) = events.next() {
             match event {
                 Event::Slice(_, index) => {
-                    let Slice { track, name, length, arguments } = &self.slices[index as usize];
-                    let (process, thread) = self.ids(*track);
+                    let Slice { track, name, duration: length, arguments } = &self.slices[index as usize];
+                    let (process, thread) = self.track_ids(*track);
                     let _ = writeln!(
                         self.text,
                         "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{},\"dur\":{},\"name\":{},\"args\":{{{arguments}}}}},",
-                        us(time.0),
-                        us(length.0),
-                        quoted(name)
+                        format_micros(time.0),
+                        format_micros(length.0),
+                        json_string(name)
                     );
                 }
-                Event::Sent(index) => self.write_end(time, index, true),
-                Event::Arrived(index) => self.write_end(time, index, false),
-                Event::Count(counter, node, delta) => {
+                Event::Sent(index) => self.write_message_slice(time, index, true),
+                Event::Arrived(index) => self.write_message_slice(time, index, false),
+                Event::CounterChange(counter, node, delta) => {
                     let count = counts.entry((counter, node)).or_default();
                     *count += delta;
                     // If a counter changes several times at one instant, only its last value is written.
                     let is_same = |(next_time, next): &(SimTime, Event)| {
                         *next_time == time
-                            && matches!(next, Event::Count(kind, other, _) if (*kind, *other) == (counter, node))
+                            && matches!(next, Event::CounterChange(kind, other, _) if (*kind, *other) == (counter, node))
                     };
                     if events.peek().is_some_and(is_same) {
                         continue;
@@ -265,7 +273,7 @@ impl Writer<'_> {
                     let count = f64::from(*count);
                     self.write_counter(time, node, name, count);
                 }
-                Event::Waited(node, waited) => self.write_counter(time, node, "storage queue (ms)", waited.as_ms()),
+                Event::QueueWait(node, waited) => self.write_counter(time, node, "storage queue (ms)", waited.as_ms()),
             }
         }
         // JSON does not allow a trailing comma.
@@ -275,8 +283,8 @@ impl Writer<'_> {
     }
 
     fn write_counter(&mut self, time: SimTime, node: NodeId, name: &str, value: f64) {
-        let process = self.process_of_node(node);
-        let time = us(time.0);
+        let process = self.node_pid(node);
+        let time = format_micros(time.0);
         let _ = writeln!(
             self.text,
             "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{time},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
@@ -284,23 +292,23 @@ impl Writer<'_> {
     }
 
     /// Writes the sending or the receipt of a message as a slice, with a flow if the message arrives.
-    fn write_end(&mut self, time: SimTime, index: u32, is_sender: bool) {
+    fn write_message_slice(&mut self, time: SimTime, index: u32, is_sender: bool) {
         let message = &self.recording.messages[index as usize];
-        let (process, thread) = self.ids(Track::from_endpoint(if is_sender { message.from } else { message.to }));
-        let time = us(time.0);
-        let length = us(INSTANT.0);
+        let (process, thread) = self.track_ids(Track::from_endpoint(if is_sender { message.from } else { message.to }));
+        let time = format_micros(time.0);
+        let length = format_micros(MIN_SLICE_DURATION.0);
         let leg = message.leg.name();
-        let arrives = matches!(message.end, MessageEnd::Arrived(Reception::Taken));
-        let fate = match message.end {
+        let arrives = matches!(message.status, MessageStatus::Arrived(Reception::Taken));
+        let fate = match message.status {
             _ if !is_sender => "taken",
-            MessageEnd::UnderWay => "under way",
-            MessageEnd::Lost(reason) => drop_reason_keyword(reason),
-            MessageEnd::Arrived(Reception::Taken) => "sent",
-            MessageEnd::Arrived(Reception::Stopped) => "cut on its way",
-            MessageEnd::Arrived(Reception::ReceiverDown) => "receiver down",
-            MessageEnd::Arrived(Reception::ReceiverPaused) => "receiver paused",
+            MessageStatus::InFlight => "under way",
+            MessageStatus::Lost(reason) => drop_reason_keyword(reason),
+            MessageStatus::Arrived(Reception::Taken) => "sent",
+            MessageStatus::Arrived(Reception::Stopped) => "cut on its way",
+            MessageStatus::Arrived(Reception::ReceiverDown) => "receiver down",
+            MessageStatus::Arrived(Reception::ReceiverPaused) => "receiver paused",
         };
-        let lost = if is_sender && message.end.is_lost() { "LOST " } else { "" };
+        let lost = if is_sender && message.status.is_lost() { "LOST " } else { "" };
         let direction = if is_sender { "flow_out" } else { "flow_in" };
         let flow =
             if arrives { format!("\"bind_id\":\"{:#x}\",\"{direction}\":true,", index + 1) } else { String::new() };
@@ -312,13 +320,13 @@ impl Writer<'_> {
     }
 
     /// Assigns thread IDs, and writes the names of processes and threads.
-    fn write_names(&mut self) {
+    fn write_metadata(&mut self) {
         let config = self.names.config;
         let clients = crate::campaign::runs::names::group_names(config);
         let processes = std::iter::once("faults").chain(config.node_names.iter().map(String::as_str)).chain(clients);
-        let mut ids = FAULTS..;
+        let mut ids = FAULTS_PID..;
         for (name, process) in processes.zip(&mut ids) {
-            let name = quoted(name);
+            let name = json_string(name);
             let _ = writeln!(
                 self.text,
                 "{{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_name\",\"args\":{{\"name\":{name}}}}},\n\
@@ -330,8 +338,8 @@ impl Writer<'_> {
             *thread = id;
         }
         for &track in self.threads.keys() {
-            let (process, thread) = self.ids(track);
-            let name = quoted(&match track {
+            let (process, thread) = self.track_ids(track);
+            let name = json_string(&match track {
                 Track::Fault(step) => self.names.step(step),
                 Track::Messages(_) => "messages".into(),
                 Track::State(_) => "process".into(),

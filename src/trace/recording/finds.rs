@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::overwrites::Overwrites;
-use super::{Find, FindKind, Operation, Recording};
+use super::{Highlight, HighlightKind, Operation, Recording};
 use crate::cluster::config::RunConfig;
 use crate::kernel::map::Map;
 use crate::kernel::sort;
@@ -16,32 +16,33 @@ use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
 /// The number of slowest operations to include in the highlights.
-const SLOWEST: usize = 10;
+const SLOWEST_COUNT: usize = 10;
 
 /// The copies and hints at the end of a run that will never reach an owner of their key.
 #[derive(Debug, Default)]
-pub(super) struct Stranded {
+pub(super) struct StrandedCopies {
     /// Indices into [`Recording::storage_changes`].
     pub copies: BTreeSet<usize>,
     /// Indices into [`Recording::hints`].
     pub hints: BTreeSet<usize>,
     /// Versions of the same keys that are still in flight to an owner.
-    pub arriving: Vec<Version>,
+    pub in_flight: Vec<Version>,
 }
 
 impl Operation {
     /// Returns the time from the operation's intended start to its end, or `None` if it has not ended.
     pub fn latency(&self) -> Option<Span> {
-        self.ends.map(|ended_at| ended_at.since(self.intended))
+        self.ended_at.map(|ended_at| ended_at.since(self.intended_at))
     }
 }
 
 impl Recording {
     /// Returns the `count` slowest successful operations that match `predicate`, slowest first. An update counts as one
     /// operation.
-    pub fn slowest(&self, count: usize, predicate: impl Fn(&Operation) -> bool) -> Vec<Find> {
-        let is_candidate =
-            |operation: &Operation| !operation.part && operation.outcome == Some(Outcome::Ok) && predicate(operation);
+    pub fn slowest_operations(&self, count: usize, predicate: impl Fn(&Operation) -> bool) -> Vec<Highlight> {
+        let is_candidate = |operation: &Operation| {
+            !operation.is_part && operation.outcome == Some(Outcome::Ok) && predicate(operation)
+        };
         let candidates = (0..).zip(&self.operations).filter(|(_, operation)| is_candidate(operation));
         let mut ranked: Vec<_> = candidates.map(|(index, operation)| (Reverse(operation.latency()), index)).collect();
         if count < ranked.len() {
@@ -49,21 +50,24 @@ impl Recording {
             ranked.truncate(count);
         }
         sort::ascending(&mut ranked);
-        ranked.into_iter().map(|(_, operation)| self.find(FindKind::Slowest, operation, None)).collect()
+        ranked.into_iter().map(|(_, operation)| self.new_highlight(HighlightKind::Slowest, operation, None)).collect()
     }
 
     /// Returns the operations related to a highlight: its own operation first, then the writes that a read missed, or
     /// that are concurrent with a write or have replaced it.
-    pub fn neighbours(&self, highlight: &Find) -> Vec<u32> {
+    pub fn related_operations(&self, highlight: &Highlight) -> Vec<u32> {
         let subject = &self.operations[highlight.operation as usize];
-        let changed = self.stored.partition_point(|stored| stored.at < highlight.at);
-        let changed = self.stored[changed..]
+        let changed = self.storage_changes.partition_point(|stored| stored.at < highlight.at);
+        let changed = self.storage_changes[changed..]
             .iter()
-            .take_while(|stored| stored.at == highlight.at && highlight.kind.is_of_writes());
+            .take_while(|stored| stored.at == highlight.at && highlight.kind.concerns_storage());
         let stored_versions =
             changed.filter(|stored| stored.key == highlight.key).flat_map(|stored| stored.versions.iter());
-        let versions =
-            subject.missed_versions.iter().copied().chain(stored_versions.filter_map(|version| self.index_of(version)));
+        let versions = subject
+            .missed_versions
+            .iter()
+            .copied()
+            .chain(stored_versions.filter_map(|version| self.version_index(version)));
         let mut operations = vec![highlight.operation];
         for operation in versions.filter_map(|version| self.versions[version as usize].operation) {
             if !operations.contains(&operation) {
@@ -74,42 +78,43 @@ impl Recording {
     }
 
     /// Fills in the missed writes, the lost writes and the list of highlights.
-    pub(super) fn collect_finds(
+    pub(super) fn collect_highlights(
         &mut self,
         config: &RunConfig,
         stale: &[(u32, ReadVerdict)],
         overwrites: &Overwrites,
-        stranded: &Stranded,
+        stranded: &StrandedCopies,
     ) {
-        self.find_missed(stale);
+        self.identify_missed_writes(stale);
         let overwrites = if config.node.versioning.scheme == Scheme::LastWriteWins { Some(overwrites) } else { None };
-        self.find_lost(config.node.deletes.are_forgotten(), overwrites, stranded);
-        let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
+        self.mark_lost_writes(config.node.deletes.are_forgotten(), overwrites, stranded);
+        let stale = stale.iter().map(|(operation, _)| (HighlightKind::StaleRead, *operation));
         let failed = (0..)
             .zip(&self.operations)
-            .filter(|(_, op)| !op.part && op.outcome.is_some_and(|outcome| outcome != Outcome::Ok));
-        let ended = stale.chain(failed.map(|(operation, _)| (FindKind::Failure, operation)));
-        let ended = ended.map(|(kind, operation)| self.find(kind, operation, self.operations[operation as usize].ends));
-        let lost = self.versions.iter().filter_map(|created| Some((created.operation?, created.lost?)));
-        let lost = lost.map(|(operation, time)| self.find(FindKind::LostWrite, operation, Some(time)));
-        let mut highlights: Vec<Find> = ended.chain(lost).chain(self.conflicts()).collect();
+            .filter(|(_, op)| !op.is_part && op.outcome.is_some_and(|outcome| outcome != Outcome::Ok));
+        let ended = stale.chain(failed.map(|(operation, _)| (HighlightKind::Failure, operation)));
+        let ended = ended
+            .map(|(kind, operation)| self.new_highlight(kind, operation, self.operations[operation as usize].ended_at));
+        let lost = self.versions.iter().filter_map(|created| Some((created.operation?, created.lost_at?)));
+        let lost = lost.map(|(operation, time)| self.new_highlight(HighlightKind::LostWrite, operation, Some(time)));
+        let mut highlights: Vec<Highlight> = ended.chain(lost).chain(self.find_conflicts()).collect();
         sort::by_key(&mut highlights, |highlight| (highlight.at, highlight.kind, highlight.operation));
         // Two coordinators may have created two versions of one lost put.
         highlights.dedup();
-        highlights.extend(self.slowest(SLOWEST, |_| true));
-        self.finds = highlights;
+        highlights.extend(self.slowest_operations(SLOWEST_COUNT, |_| true));
+        self.highlights = highlights;
     }
 
     /// Creates a highlight for an operation. `time` defaults to the operation's start.
-    fn find(&self, kind: FindKind, operation: u32, time: Option<SimTime>) -> Find {
+    fn new_highlight(&self, kind: HighlightKind, operation: u32, time: Option<SimTime>) -> Highlight {
         let recorded = &self.operations[operation as usize];
-        Find { at: time.unwrap_or(recorded.begins), kind, key: recorded.key, operation }
+        Highlight { at: time.unwrap_or(recorded.started_at), kind, key: recorded.key, operation }
     }
 
     /// Identifies the writes that stale reads missed, by the acknowledgement times in each read's verdict.
-    fn find_missed(&mut self, stale: &[(u32, ReadVerdict)]) {
+    fn identify_missed_writes(&mut self, stale: &[(u32, ReadVerdict)]) {
         let acked =
-            (0..).zip(&self.versions).filter_map(|(index, created)| Some(((created.key, created.acked?), index)));
+            (0..).zip(&self.versions).filter_map(|(index, created)| Some(((created.key, created.acked_at?), index)));
         let mut acked: Vec<_> = acked.collect();
         sort::ascending(&mut acked);
         for (operation, verdict) in stale {
@@ -131,21 +136,21 @@ impl Recording {
 
     /// Returns the time until which each version was held as a copy or a hint, or [`SimTime::MAX`] if it is still held.
     /// A stranded copy counts only up to the time at which it was stored.
-    fn held_until(&self, stranded: &Stranded) -> Vec<SimTime> {
+    fn held_until(&self, stranded: &StrandedCopies) -> Vec<SimTime> {
         let mut until: Vec<SimTime> = self.versions.iter().map(|created| created.at).collect();
         let mut next_change = Map::default();
-        for (position, stored) in self.stored.iter().enumerate().rev() {
+        for (position, stored) in self.storage_changes.iter().enumerate().rev() {
             let mut replaced_at = next_change.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
             if stranded.copies.contains(&position) {
                 replaced_at = stored.at;
             }
-            for index in stored.versions.iter().filter_map(|version| self.index_of(version)) {
+            for index in stored.versions.iter().filter_map(|version| self.version_index(version)) {
                 until[index as usize] = until[index as usize].max(replaced_at);
             }
         }
         for (position, hint) in self.hints.iter().enumerate() {
-            if let Some(index) = self.index_of(&hint.version) {
-                let ended_at = match hint.ends {
+            if let Some(index) = self.version_index(&hint.version) {
+                let ended_at = match hint.removal {
                     Some((time, _)) => time,
                     None if stranded.hints.contains(&position) => hint.at,
                     None => SimTime::MAX,
@@ -153,7 +158,7 @@ impl Recording {
                 until[index as usize] = until[index as usize].max(ended_at);
             }
         }
-        for index in stranded.arriving.iter().filter_map(|version| self.index_of(version)) {
+        for index in stranded.in_flight.iter().filter_map(|version| self.version_index(version)) {
             until[index as usize] = SimTime::MAX;
         }
         until
@@ -161,43 +166,48 @@ impl Recording {
 
     /// Marks the acknowledged writes of which neither a copy nor a superseding version is left anywhere. Vector clocks
     /// are not consulted, since they may claim ancestry that does not exist.
-    fn find_lost(&mut self, collects_tombstones: bool, overwrites: Option<&Overwrites>, stranded: &Stranded) {
+    fn mark_lost_writes(
+        &mut self,
+        collects_tombstones: bool,
+        overwrites: Option<&Overwrites>,
+        stranded: &StrandedCopies,
+    ) {
         let mut until = self.held_until(stranded);
         // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
         for index in (0..self.versions.len() as u32).rev() {
             let created = &self.versions[index as usize];
-            let first = first_version_of_operation(self, index) as usize;
+            let first = canonical_version(self, index) as usize;
             // A delete is not lost when its tombstone has been garbage-collected.
             let is_collected = collects_tombstones
                 && created.version.is_tombstone()
-                && created.acked.is_some()
+                && created.acked_at.is_some()
                 && overwrites.is_none();
             let last = if is_collected { SimTime::MAX } else { until[index as usize].max(until[first]) };
             until[first] = last;
-            let parents = created.parents.iter().filter_map(|write| self.index_of_write(*write));
+            let parents = created.parents.iter().filter_map(|write| self.write_index(*write));
             for parent in parents {
-                let parent = first_version_of_operation(self, parent) as usize;
+                let parent = canonical_version(self, parent) as usize;
                 until[parent] = until[parent].max(last);
             }
         }
         if let Some(overwrites) = overwrites {
-            overwrites.prolong(self, &mut until);
+            overwrites.extend_lifetimes(self, &mut until);
         }
         for index in 0..self.versions.len() as u32 {
-            let last = until[first_version_of_operation(self, index) as usize];
+            let last = until[canonical_version(self, index) as usize];
             let created = &mut self.versions[index as usize];
-            created.lost = if created.acked.is_some() && last != SimTime::MAX { Some(last) } else { None };
+            created.lost_at = if created.acked_at.is_some() && last != SimTime::MAX { Some(last) } else { None };
         }
     }
 
     /// Finds the writes that were stored or read as siblings. Each set of siblings is represented by its latest write.
-    fn conflicts(&self) -> Vec<Find> {
-        let stored = self.stored.iter().map(|stored| (&stored.versions, stored.at));
+    fn find_conflicts(&self) -> Vec<Highlight> {
+        let stored = self.storage_changes.iter().map(|stored| (&stored.versions, stored.at));
         let reads = self.operations.iter().filter(|operation| operation.kind == OpKind::Get);
-        let returned = reads.filter_map(|read| Some((&read.read, read.ends?)));
+        let returned = reads.filter_map(|read| Some((&read.read, read.ended_at?)));
         let mut first_seen: BTreeMap<u32, SimTime> = BTreeMap::new();
         for (siblings, time) in stored.chain(returned).filter(|(siblings, _)| siblings.len() > 1) {
-            if let Some(latest) = siblings.iter().filter_map(|version| self.index_of(version)).max() {
+            if let Some(latest) = siblings.iter().filter_map(|version| self.version_index(version)).max() {
                 let first = first_seen.entry(latest).or_insert(time);
                 *first = time.min(*first);
             }
@@ -206,7 +216,7 @@ impl Recording {
         let mut finds = Vec::new();
         for (version, time) in first_seen {
             if let Some(operation) = self.versions[version as usize].operation {
-                finds.push(self.find(FindKind::Conflict, operation, Some(time)));
+                finds.push(self.new_highlight(HighlightKind::Conflict, operation, Some(time)));
             }
         }
         finds
@@ -215,7 +225,7 @@ impl Recording {
 
 /// Returns the first version created by the same operation. The versions of one put are equivalent, so the first
 /// represents them all.
-fn first_version_of_operation(recording: &Recording, index: u32) -> u32 {
+fn canonical_version(recording: &Recording, index: u32) -> u32 {
     let operation = recording.versions[index as usize].operation;
-    operation.map_or(index, |op_index| recording.operations[op_index as usize].made[0])
+    operation.map_or(index, |op_index| recording.operations[op_index as usize].created_versions[0])
 }

@@ -45,9 +45,9 @@ pub(crate) fn record(config: &RunConfig) -> (Recording, RunEnd) {
 
 /// Simulates a run and records only what is needed for the highlights of `keys`, or of all keys if `None`. Messages and
 /// preference lists are omitted.
-pub(crate) fn record_finds(config: &RunConfig, keys: Option<BTreeSet<KeyId>>) -> Recording {
+pub(crate) fn record_highlights(config: &RunConfig, keys: Option<BTreeSet<KeyId>>) -> Recording {
     let mut recorder = Recorder::new(config);
-    recorder.is_for_finds = true;
+    recorder.highlights_only = true;
     recorder.watched_keys = keys.clone().map(Vec::from_iter);
     let end = crate::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys)]);
     recorder.finish(end.ended_at)
@@ -65,45 +65,45 @@ pub struct Recording {
     /// The versions, in creation order. The initial value of a key comes first.
     pub versions: Vec<CreatedVersion>,
     /// Changes to the nodes' stored versions. Each entry is valid until the next entry with the same node and key.
-    pub stored: Vec<Stored>,
+    pub storage_changes: Vec<StorageChange>,
     /// The hints, in the order in which they were stored.
     pub hints: Vec<Hint>,
     /// The intervals in which nodes were down, links were cut, or peers were suspected.
     pub spans: Vec<StateSpan>,
     /// The preference lists of keys. Each is valid from its time until the key's next list.
-    pub lists: Vec<PreferenceList>,
+    pub preference_lists: Vec<PreferenceList>,
     /// The tokens of the ring, or `None` for modulo placement, which has no tokens.
-    pub tokens: Option<tokens::Tokens>,
+    pub tokens: Option<tokens::TokenHistory>,
     /// The start time, node and queueing time of each storage task that had to wait.
-    pub waits: Vec<(SimTime, NodeId, Span)>,
+    pub queue_waits: Vec<(SimTime, NodeId, Span)>,
     /// The start time of each script step, with its index in the configuration.
     pub steps: Vec<(SimTime, u32)>,
     /// The notable operations in chronological order, followed by the slowest operations, slowest first.
-    pub finds: Vec<Find>,
+    pub highlights: Vec<Highlight>,
     /// The time at which the run ended.
     pub end: SimTime,
     /// The index of each version, by write ID and hash.
     version_indices: Map<(WriteId, u64), u32>,
     /// The index of each write's last version. Two coordinators may have created two versions of one write.
-    by_write: Map<WriteId, u32>,
+    write_indices: Map<WriteId, u32>,
 }
 
 impl Recording {
     /// Returns the ID of the update that a get or put belongs to, following restarts. Other operations keep their own
     /// ID.
-    pub(crate) fn whole(&self, part: OpId) -> OpId {
+    pub(crate) fn parent_id(&self, part: OpId) -> OpId {
         let parent = dynamo_sim_data::narration::names::parent_op(part);
         self.restarts.get(&parent).copied().unwrap_or(parent)
     }
 
     /// Returns the index of a version in `versions`.
-    pub fn index_of(&self, version: &Version) -> Option<u32> {
+    pub fn version_index(&self, version: &Version) -> Option<u32> {
         self.version_indices.get(&(version.write(), version.hash())).copied()
     }
 
     /// Returns all keys that were stored or operated on.
     pub fn keys(&self) -> BTreeSet<KeyId> {
-        self.stored
+        self.storage_changes
             .iter()
             .map(|stored| stored.key)
             .chain(self.operations.iter().map(|operation| operation.key))
@@ -111,42 +111,42 @@ impl Recording {
     }
 
     /// Returns the index of the last version that a write created.
-    pub fn index_of_write(&self, write: WriteId) -> Option<u32> {
-        self.by_write.get(&write).copied()
+    pub fn write_index(&self, write: WriteId) -> Option<u32> {
+        self.write_indices.get(&write).copied()
     }
 
     /// Returns the indices of all causal ancestors of a version, regardless of what its clock claims.
-    pub fn history_of(&self, version: u32) -> BTreeSet<u32> {
+    pub fn ancestors(&self, version: u32) -> BTreeSet<u32> {
         let mut seen = BTreeSet::new();
         let mut stack = vec![version];
         while let Some(index) = stack.pop() {
             let parents = self.versions[index as usize].parents.iter();
-            stack.extend(parents.filter_map(|write| self.index_of_write(*write)).filter(|parent| seen.insert(*parent)));
+            stack.extend(parents.filter_map(|write| self.write_index(*write)).filter(|parent| seen.insert(*parent)));
         }
         seen
     }
 
     fn add_version(&mut self, created: CreatedVersion) {
         self.version_indices.insert((created.version.write(), created.version.hash()), self.versions.len() as u32);
-        self.by_write.insert(created.version.write(), self.versions.len() as u32);
+        self.write_indices.insert(created.version.write(), self.versions.len() as u32);
         self.versions.push(created);
     }
 }
 
 /// A list of keys, each with its versions.
-pub type Batch = Box<[(KeyId, Siblings)]>;
+pub type KeyBatch = Box<[(KeyId, Siblings)]>;
 
 /// A recorded message and its final status.
 #[derive(Clone, Debug)]
 pub struct Message {
-    pub sent: SimTime,
+    pub sent_at: SimTime,
     /// The actual or scheduled arrival time, or the send time if no arrival was ever scheduled.
-    pub arrives: SimTime,
+    pub arrives_at: SimTime,
     pub from: Endpoint,
     pub to: Endpoint,
     pub leg: Leg,
     pub attempt: u16,
-    pub end: MessageEnd,
+    pub status: MessageStatus,
     /// The index of the message's operation; `None` for background messages.
     pub operation: Option<u32>,
     /// The key that the message is about; for a batch, the first key.
@@ -154,24 +154,24 @@ pub struct Message {
     /// The outcome that the message reports, if it is a response to a client.
     pub outcome: Option<Outcome>,
     /// The versions of `key` that the message carries.
-    pub carries: Siblings,
+    pub payload: Siblings,
     /// The remaining keys of a batch, with their versions.
-    pub further: Option<Batch>,
+    pub extra_entries: Option<KeyBatch>,
     /// The keys that the message lists without their versions.
-    pub listing: Option<Box<Listing>>,
+    pub listing: Option<Box<KeyListing>>,
     /// A description of an anti-entropy message that names no key.
     pub summary: Option<Box<str>>,
     /// The intended owner, if the message asks a stand-in to store a hint or delivers a hint.
-    pub hint_for: Option<NodeId>,
+    pub hint_owner: Option<NodeId>,
     /// The message's special purpose, if its type (`leg`) does not show it.
-    pub role: Option<Role>,
+    pub role: Option<MessageRole>,
     /// The index of the message that triggered this message; `None` for timers, scripts and new client requests.
     pub cause: Option<u32>,
 }
 
 /// A special purpose of a message that its type (`leg`) does not show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Role {
+pub enum MessageRole {
     /// A digest read: a request for the hash of the versions, or the response with that hash.
     Digest,
     SecondRound,
@@ -183,57 +183,68 @@ pub enum Role {
     Reap,
     Shutdown,
     /// A request's connection closes because the process has crashed.
-    Closing,
+    ConnectionClosed,
 }
 
-impl Role {
-    pub const ALL: [Role; 7] =
-        [Role::Digest, Role::SecondRound, Role::Relay, Role::Refusal, Role::Reap, Role::Shutdown, Role::Closing];
+impl MessageRole {
+    pub const ALL: [MessageRole; 7] = [
+        MessageRole::Digest,
+        MessageRole::SecondRound,
+        MessageRole::Relay,
+        MessageRole::Refusal,
+        MessageRole::Reap,
+        MessageRole::Shutdown,
+        MessageRole::ConnectionClosed,
+    ];
 
     /// Returns the text for this role in a message label.
-    pub const fn words(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
-            Role::Digest => "digest",
-            Role::SecondRound => "second round",
-            Role::Relay => "to relay",
-            Role::Refusal => "connection refused",
-            Role::Reap => "remove the tombstone",
-            Role::Shutdown => "shutting down",
-            Role::Closing => "connection closed",
+            MessageRole::Digest => "digest",
+            MessageRole::SecondRound => "second round",
+            MessageRole::Relay => "to relay",
+            MessageRole::Refusal => "connection refused",
+            MessageRole::Reap => "remove the tombstone",
+            MessageRole::Shutdown => "shutting down",
+            MessageRole::ConnectionClosed => "connection closed",
         }
     }
 
     /// Returns whether the role's label replaces that of the message type instead of being appended to it.
-    pub const fn stands_alone(self) -> bool {
-        matches!(self, Role::Refusal | Role::Reap | Role::Shutdown | Role::Closing)
+    pub const fn replaces_label(self) -> bool {
+        matches!(self, MessageRole::Refusal | MessageRole::Reap | MessageRole::Shutdown | MessageRole::ConnectionClosed)
     }
 }
 
 impl Message {
     /// Returns all keys that the message is about. A key may occur more than once.
     pub fn keys(&self) -> impl Iterator<Item = KeyId> {
-        let extra = self.further.iter().flatten().map(|(key, _)| *key);
+        let extra = self.extra_entries.iter().flatten().map(|(key, _)| *key);
         self.key.into_iter().chain(extra).chain(self.listing.iter().flat_map(|listing| listing.keys.iter().copied()))
     }
 
     /// Returns the versions of `key` that the message carries.
-    pub fn versions_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        let extra =
-            self.further.iter().flatten().filter(move |(entry_key, _)| *entry_key == key).map(|(_, versions)| versions);
-        (self.key == Some(key)).then_some(&self.carries).into_iter().chain(extra).flat_map(|versions| versions.iter())
+    pub fn versions_for(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+        let extra = self
+            .extra_entries
+            .iter()
+            .flatten()
+            .filter(move |(entry_key, _)| *entry_key == key)
+            .map(|(_, versions)| versions);
+        (self.key == Some(key)).then_some(&self.payload).into_iter().chain(extra).flat_map(|versions| versions.iter())
     }
 }
 
 /// The keys listed in an anti-entropy or transfer message that carries no versions.
 #[derive(Clone, Debug)]
-pub struct Listing {
-    pub purpose: Purpose,
+pub struct KeyListing {
+    pub purpose: ListingPurpose,
     pub keys: Vec<KeyId>,
 }
 
 /// The reason why a message lists keys.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Purpose {
+pub enum ListingPurpose {
     /// The sender provides the hashes of its copies.
     Compare,
     /// The sender asks for the receiver's copies.
@@ -242,17 +253,17 @@ pub enum Purpose {
 
 /// The final state of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MessageEnd {
+pub enum MessageStatus {
     /// The message was still in flight when the run ended.
-    UnderWay,
+    InFlight,
     Arrived(Reception),
     Lost(DropReason),
 }
 
-impl MessageEnd {
+impl MessageStatus {
     /// Returns whether the message will never be handled.
     pub const fn is_lost(self) -> bool {
-        matches!(self, MessageEnd::Lost(_) | MessageEnd::Arrived(Reception::Stopped | Reception::ReceiverDown))
+        matches!(self, MessageStatus::Lost(_) | MessageStatus::Arrived(Reception::Stopped | Reception::ReceiverDown))
     }
 }
 
@@ -267,13 +278,13 @@ pub struct Operation {
     pub kind: OpKind,
     pub key: KeyId,
     /// Whether this is the get or the put of an update.
-    pub part: bool,
+    pub is_part: bool,
     /// The intended start time, from which latency is measured.
-    pub intended: SimTime,
+    pub intended_at: SimTime,
     /// The time at which the request was sent.
-    pub begins: SimTime,
+    pub started_at: SimTime,
     /// The end time; `None` if the operation was still in progress when the run ended.
-    pub ends: Option<SimTime>,
+    pub ended_at: Option<SimTime>,
     pub outcome: Option<Outcome>,
     /// The versions that a read returned.
     pub read: Siblings,
@@ -281,17 +292,17 @@ pub struct Operation {
     pub written: Option<Version>,
     /// The indices of the versions created for this operation: none for a read, two if two coordinators handled one
     /// put.
-    pub made: SmallVec<[u32; 1]>,
+    pub created_versions: SmallVec<[u32; 1]>,
     /// The last coordinator that responded to the client.
     pub coordinator: Option<NodeId>,
     /// The replicas whose responses counted towards R or W.
-    pub counted: SmallVec<[NodeId; 4]>,
+    pub quorum_replicas: SmallVec<[NodeId; 4]>,
     /// The number of acknowledged writes that a read missed.
-    pub missed: u32,
+    pub missed_count: u32,
     /// The indices of at most five versions that a read missed, oldest first, as far as those versions are known.
     pub missed_versions: SmallVec<[u32; 1]>,
     /// The time from the acknowledgement of the oldest missed write to the read.
-    pub missed_for: Span,
+    pub staleness: Span,
 }
 
 /// A version created by a coordinator, or an initial value.
@@ -305,21 +316,21 @@ pub struct CreatedVersion {
     /// The versions that the client had seen.
     pub parents: SmallVec<[WriteId; 1]>,
     /// When the write was acknowledged to its client.
-    pub acked: Option<SimTime>,
+    pub acked_at: Option<SimTime>,
     /// For an acknowledged write, when the last copy or hint of this version and of all its descendants disappeared.
-    pub lost: Option<SimTime>,
+    pub lost_at: Option<SimTime>,
 }
 
 /// The versions of a key that a node stores from a given time on.
 #[derive(Clone, Debug)]
-pub struct Stored {
+pub struct StorageChange {
     pub at: SimTime,
     pub node: NodeId,
     pub key: KeyId,
     /// Empty after a loss of data or a deletion.
     pub versions: Siblings,
     /// The mechanism that caused the change; `None` for the initial state, crashes, wipes and deletions.
-    pub by: Option<AppliedBy>,
+    pub applied_by: Option<AppliedBy>,
 }
 
 /// A recorded hint and its lifetime.
@@ -331,12 +342,12 @@ pub struct Hint {
     pub key: KeyId,
     pub version: Version,
     /// When and why the hint was removed; `None` if it is still stored at the end of the run.
-    pub ends: Option<(SimTime, HintEnd)>,
+    pub removal: Option<(SimTime, HintOutcome)>,
 }
 
 /// The reason why a hint was removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HintEnd {
+pub enum HintOutcome {
     Delivered,
     /// A newer hint for the same owner and key replaced the hint.
     Replaced,
@@ -354,7 +365,7 @@ pub struct StateSpan {
     /// The end of the interval, or the end of the run if the state lasted until then.
     pub to: SimTime,
     pub has_ended: bool,
-    pub what: SpanKind,
+    pub kind: SpanKind,
 }
 
 #[derive(Clone, Debug)]
@@ -375,21 +386,21 @@ pub struct PreferenceList {
     /// The N owners in order, and after them the stand-ins that a sloppy quorum would ask next.
     pub nodes: SmallVec<[NodeId; 5]>,
     /// The number of owners at the start of `nodes`.
-    pub owners: u8,
+    pub owner_count: u8,
 }
 
 /// A notable operation: a stale read, a lost or conflicting write, a failure, or one of the slowest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Find {
+pub struct Highlight {
     pub at: SimTime,
-    pub kind: FindKind,
+    pub kind: HighlightKind,
     pub key: KeyId,
     /// The index of the stale read, the lost or conflicting write, or the failed or slow operation.
     pub operation: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum FindKind {
+pub enum HighlightKind {
     StaleRead,
     LostWrite,
     /// A write that became a sibling of another.
@@ -399,9 +410,9 @@ pub enum FindKind {
     Slowest,
 }
 
-impl FindKind {
+impl HighlightKind {
     /// Returns whether this kind of highlight concerns the versions that replicas store.
-    pub(crate) const fn is_of_writes(self) -> bool {
-        matches!(self, FindKind::LostWrite | FindKind::Conflict)
+    pub(crate) const fn concerns_storage(self) -> bool {
+        matches!(self, HighlightKind::LostWrite | HighlightKind::Conflict)
     }
 }

@@ -14,42 +14,43 @@ use crate::version::Version;
 #[derive(Debug, Default)]
 pub(super) struct Overwrites {
     /// When each write was acknowledged or first read.
-    settled: BTreeMap<u32, u32>,
+    visible_at: BTreeMap<u32, u32>,
     /// When a replica last discarded the tombstone of each delete.
-    discarded: BTreeMap<u32, u32>,
+    discarded_at: BTreeMap<u32, u32>,
 }
 
-fn operation_of(recording: &Recording, version: &Version) -> Option<u32> {
-    recording.versions[recording.index_of(version)? as usize].operation
+fn operation_index(recording: &Recording, version: &Version) -> Option<u32> {
+    recording.versions[recording.version_index(version)? as usize].operation
 }
 
 impl Overwrites {
     /// Records that a version was acknowledged or read.
-    pub fn settle(&mut self, recording: &Recording, version: &Version) {
-        if let Some(operation) = operation_of(recording, version) {
-            self.settled.entry(operation).or_insert(recording.operations.len() as u32);
+    pub fn record_visible(&mut self, recording: &Recording, version: &Version) {
+        if let Some(operation) = operation_index(recording, version) {
+            self.visible_at.entry(operation).or_insert(recording.operations.len() as u32);
         }
     }
 
     /// Records that a replica dropped a version without replacing it by a newer one.
-    pub fn discard(&mut self, recording: &Recording, version: &Version) {
+    pub fn record_discarded(&mut self, recording: &Recording, version: &Version) {
         if version.is_tombstone()
-            && let Some(operation) = operation_of(recording, version)
+            && let Some(operation) = operation_index(recording, version)
         {
-            self.discarded.insert(operation, recording.operations.len() as u32);
+            self.discarded_at.insert(operation, recording.operations.len() as u32);
         }
     }
 
     /// Extends each entry of `held_until` to the lifetime of the writes that legitimately overwrote it. For the first
     /// version of each put, `held_until` gives the time until which that version or a descendant was held. A discarded
     /// tombstone counts as held.
-    pub fn prolong(&self, recording: &Recording, held_until: &mut [SimTime]) {
+    pub fn extend_lifetimes(&self, recording: &Recording, held_until: &mut [SimTime]) {
         let mut bounds = Vec::new();
-        for (write, index) in recording.operations.iter().zip(0..).filter(|(write, _)| !write.part) {
-            let Some(&first_version) = write.made.first() else { continue };
-            let settled = self.settled.get(&index).copied();
+        for (write, index) in recording.operations.iter().zip(0..).filter(|(write, _)| !write.is_part) {
+            let Some(&first_version) = write.created_versions.first() else { continue };
+            let settled = self.visible_at.get(&index).copied();
             bounds.push((write.key, settled.unwrap_or(u32::MAX), held_until[first_version as usize]));
-            bounds.extend(self.discarded.get(&index).map(|time| (write.key, settled.unwrap_or(*time), SimTime::MAX)));
+            bounds
+                .extend(self.discarded_at.get(&index).map(|time| (write.key, settled.unwrap_or(*time), SimTime::MAX)));
         }
         crate::kernel::sort::ascending(&mut bounds);
         for index in (1..bounds.len()).rev() {

@@ -5,12 +5,12 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::finds::Stranded;
+use super::finds::StrandedCopies;
 use super::overwrites::Overwrites;
-use super::tokens::Tokens;
+use super::tokens::TokenHistory;
 use super::{
-    Batch, CreatedVersion, Hint, HintEnd, Listing, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording,
-    Role, SpanKind, StateSpan, Stored,
+    CreatedVersion, Hint, HintOutcome, KeyBatch, KeyListing, ListingPurpose, Message, MessageRole, MessageStatus,
+    Operation, PreferenceList, Recording, SpanKind, StateSpan, StorageChange,
 };
 use crate::check::delivery::DeliveryForecast;
 use crate::cluster::config::RunConfig;
@@ -27,13 +27,13 @@ use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::ring::Placement;
 use crate::staleness::ReadVerdict;
 use crate::store::HintKey;
-use crate::trace::messages::keys_of;
+use crate::trace::messages::mentioned_keys;
 use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// The time and the node of an event.
-type At = (SimTime, NodeId);
+type EventSite = (SimTime, NodeId);
 
 /// Records a run.
 #[derive(Debug)]
@@ -45,29 +45,29 @@ pub(crate) struct Recorder<'a> {
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
     /// For each node and key, the index of its latest entry in `stored`.
-    held: BTreeMap<(NodeId, KeyId), u32>,
+    latest_changes: BTreeMap<(NodeId, KeyId), u32>,
     /// The indices of the hints that nodes currently hold. Sorted by key first, because every hint event looks up the
     /// hints of one key.
     hints: BTreeMap<(NodeId, KeyId, HintKey), u32>,
     /// The indices of the spans that are still open: faults by step, nodes that are down or paused, and suspicions.
-    faults: Vec<(u32, u32)>,
-    down: Map<NodeId, u32>,
-    suspicions: BTreeMap<(NodeId, NodeId), u32>,
+    open_faults: Vec<(u32, u32)>,
+    open_outages: Map<NodeId, u32>,
+    open_suspicions: BTreeMap<(NodeId, NodeId), u32>,
     /// The newest placement, which reflects the most membership changes.
     placement: Option<Rc<Placement>>,
     /// The index of each key's latest preference list.
-    lists: Vec<u32>,
+    latest_lists: Vec<u32>,
     /// The intended owner of the next batch of hints that a node sends.
-    hints_of: Option<NodeId>,
+    next_hint_owner: Option<NodeId>,
     /// The indices of requests to replicas, by operation, sender and receiver. Storage may delay the response to a
     /// request.
-    asked: Map<(OpId, NodeId, NodeId), u32>,
+    replica_requests: Map<(OpId, NodeId, NodeId), u32>,
     /// The index and verdict of each stale read.
-    stale: Vec<(u32, ReadVerdict)>,
+    stale_reads: Vec<(u32, ReadVerdict)>,
     overwrites: Overwrites,
-    stranded: Stranded,
+    stranded: StrandedCopies,
     /// Whether to omit data that only diagrams, pages and exports need.
-    pub(super) is_for_finds: bool,
+    pub(super) highlights_only: bool,
     /// The keys whose events reach this recorder, or `None` for all keys.
     pub(super) watched_keys: Option<Vec<KeyId>>,
 }
@@ -77,22 +77,22 @@ impl<'a> Recorder<'a> {
     pub fn new(config: &'a RunConfig) -> Recorder<'a> {
         Recorder {
             config,
-            recording: Recording { tokens: Tokens::new(config), ..Recording::default() },
+            recording: Recording { tokens: TokenHistory::new(config), ..Recording::default() },
             operations: Map::default(),
             next_step: Map::default(),
-            held: BTreeMap::new(),
+            latest_changes: BTreeMap::new(),
             hints: BTreeMap::new(),
-            faults: Vec::new(),
-            down: Map::default(),
-            suspicions: BTreeMap::new(),
+            open_faults: Vec::new(),
+            open_outages: Map::default(),
+            open_suspicions: BTreeMap::new(),
             placement: None,
-            lists: Vec::new(),
-            hints_of: None,
-            asked: Map::default(),
-            stale: Vec::new(),
+            latest_lists: Vec::new(),
+            next_hint_owner: None,
+            replica_requests: Map::default(),
+            stale_reads: Vec::new(),
             overwrites: Overwrites::default(),
-            stranded: Stranded::default(),
-            is_for_finds: false,
+            stranded: StrandedCopies::default(),
+            highlights_only: false,
             watched_keys: None,
         }
     }
@@ -104,34 +104,34 @@ impl<'a> Recorder<'a> {
             span.has_ended = span.to != SimTime::MAX;
             span.to = span.to.min(end);
         }
-        self.recording.collect_finds(self.config, &self.stale, &self.overwrites, &self.stranded);
+        self.recording.collect_highlights(self.config, &self.stale_reads, &self.overwrites, &self.stranded);
         self.recording
     }
 
     /// Records the copies and hints that will never reach an owner.
-    fn on_over(&mut self, ending: &Ending<'_>) {
+    fn on_run_end(&mut self, ending: &Ending<'_>) {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return };
-        for (&(holder, key), &index) in &self.held {
+        for (&(holder, key), &index) in &self.latest_changes {
             if !forecast.will_deliver_copy(holder, key) {
                 self.stranded.copies.insert(index as usize);
-                self.stranded.arriving.extend(forecast.in_flight_versions(key).cloned());
+                self.stranded.in_flight.extend(forecast.in_flight_versions(key).cloned());
             }
         }
         for (&(holder, _, hint), &index) in &self.hints {
             if !forecast.will_deliver_hint(holder, hint.owner, hint.key) {
                 self.stranded.hints.insert(index as usize);
-                self.stranded.arriving.extend(forecast.in_flight_versions(hint.key).cloned());
+                self.stranded.in_flight.extend(forecast.in_flight_versions(hint.key).cloned());
             }
         }
     }
 
-    fn operation(&mut self, op: OpId) -> Option<&mut Operation> {
+    fn operation_mut(&mut self, op: OpId) -> Option<&mut Operation> {
         let index = *self.operations.get(&(op, false))?;
         Some(&mut self.recording.operations[index as usize])
     }
 
-    fn on_started(&mut self, now: SimTime, started: Started, intended_at: SimTime) {
-        let Started { op, kind, part, group, session, key } = started;
+    fn on_started(&mut self, now: SimTime, started: OperationStart, intended_at: SimTime) {
+        let OperationStart { op, kind, part, group, session, key } = started;
         let step = match self.next_step.remove(&session) {
             None if part => self
                 .operations
@@ -148,19 +148,19 @@ impl<'a> Recorder<'a> {
             session,
             kind,
             key,
-            part,
-            intended: intended_at,
-            begins: now,
-            ends: None,
+            is_part: part,
+            intended_at,
+            started_at: now,
+            ended_at: None,
             outcome: None,
             read: Siblings::new(),
             written: None,
-            made: SmallVec::new(),
+            created_versions: SmallVec::new(),
             coordinator: None,
-            counted: SmallVec::new(),
-            missed: 0,
+            quorum_replicas: SmallVec::new(),
+            missed_count: 0,
             missed_versions: SmallVec::new(),
-            missed_for: Span::ZERO,
+            staleness: Span::ZERO,
         });
     }
 
@@ -169,34 +169,34 @@ impl<'a> Recorder<'a> {
         let op = if is_update { parent_op(finished.op) } else { finished.op };
         let Some(&index) = self.operations.get(&(op, is_update)) else { return };
         let operation = &mut self.recording.operations[index as usize];
-        operation.ends = Some(now);
+        operation.ended_at = Some(now);
         operation.outcome = Some(finished.outcome);
         operation.read = finished.read.clone();
         operation.written = finished.written.cloned();
         if let Some(verdict) = finished.verdict.filter(|verdict| verdict.is_stale()) {
-            operation.missed = verdict.missed;
-            operation.missed_for = verdict.age(finished.sent_at);
-            self.stale.push((index, *verdict));
+            operation.missed_count = verdict.missed;
+            operation.staleness = verdict.age(finished.sent_at);
+            self.stale_reads.push((index, *verdict));
         }
         if !is_update && let Some(written) = finished.written {
             self.on_acked(now, written);
         }
         for version in finished.read.iter() {
-            self.overwrites.settle(&self.recording, version);
+            self.overwrites.record_visible(&self.recording, version);
         }
     }
 
     fn on_acked(&mut self, now: SimTime, version: &Version) {
-        let Some(index) = self.recording.index_of(version) else { return };
-        self.recording.versions[index as usize].acked = Some(now);
-        self.overwrites.settle(&self.recording, version);
+        let Some(index) = self.recording.version_index(version) else { return };
+        self.recording.versions[index as usize].acked_at = Some(now);
+        self.overwrites.record_visible(&self.recording, version);
     }
 
-    fn on_made(&mut self, now: SimTime, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
+    fn on_version_created(&mut self, now: SimTime, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
         let index = self.recording.versions.len() as u32;
         let operation = self.operations.get(&(op, false)).copied();
         if let Some(operation) = operation {
-            self.recording.operations[operation as usize].made.push(index);
+            self.recording.operations[operation as usize].created_versions.push(index);
         }
         let parents = context.iter().map(Version::write).collect();
         self.recording.add_version(CreatedVersion {
@@ -205,27 +205,34 @@ impl<'a> Recorder<'a> {
             version: version.clone(),
             operation,
             parents,
-            acked: None,
-            lost: None,
+            acked_at: None,
+            lost_at: None,
         });
     }
 
     /// Records the versions of `key` that a node currently stores, if they have changed.
-    fn poll_key(&mut self, (now, node): At, key: KeyId, applied_by: Option<AppliedBy>, nodes: Inspector<'_>) {
+    fn poll_key(&mut self, (now, node): EventSite, key: KeyId, applied_by: Option<AppliedBy>, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(node) else { return };
         let versions = state.versions(key);
-        let before = self.held.get(&(node, key)).map(|last| &self.recording.stored[*last as usize].versions);
+        let before =
+            self.latest_changes.get(&(node, key)).map(|last| &self.recording.storage_changes[*last as usize].versions);
         // An event that changes a key twice is reported twice, both times with the final state, so duplicates are
         // skipped.
         if before.map_or(versions.is_empty(), |before| before.versions() == versions) {
             return;
         }
-        self.held.insert((node, key), self.recording.stored.len() as u32);
-        self.recording.stored.push(Stored { at: now, node, key, versions: Siblings::from(versions), by: applied_by });
+        self.latest_changes.insert((node, key), self.recording.storage_changes.len() as u32);
+        self.recording.storage_changes.push(StorageChange {
+            at: now,
+            node,
+            key,
+            versions: Siblings::from(versions),
+            applied_by,
+        });
     }
 
     /// Reads a node's hints for one key or for all keys. Hints that have disappeared are recorded as ended by `reason`.
-    fn poll_hints(&mut self, (now, holder): At, key: Option<KeyId>, reason: HintEnd, nodes: Inspector<'_>) {
+    fn poll_hints(&mut self, (now, holder): EventSite, key: Option<KeyId>, reason: HintOutcome, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(holder) else { return };
         let first = HintKey { owner: NodeId(0), key: KeyId(0), seq: 0 };
         let last = HintKey { owner: NodeId(u32::MAX), key: KeyId(u32::MAX), seq: u64::MAX };
@@ -237,7 +244,7 @@ impl<'a> Recorder<'a> {
             .collect();
         for hint_key in removed {
             if let Some(index) = self.hints.remove(&(holder, hint_key.key, hint_key)) {
-                self.recording.hints[index as usize].ends = Some((now, reason));
+                self.recording.hints[index as usize].removal = Some((now, reason));
             }
         }
         for (hint_key, hint) in key.into_iter().flat_map(|key| state.hints().iter_key(key)) {
@@ -249,7 +256,7 @@ impl<'a> Recorder<'a> {
                     owner,
                     key,
                     version: hint.version.clone(),
-                    ends: None,
+                    removal: None,
                 });
                 self.recording.hints.len() as u32 - 1
             });
@@ -257,48 +264,48 @@ impl<'a> Recorder<'a> {
     }
 
     /// Reads which peers a node suspects, and opens or closes suspicion spans accordingly.
-    fn poll_suspects(&mut self, (now, node): At, nodes: Inspector<'_>) {
+    fn poll_suspects(&mut self, (now, node): EventSite, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(node) else { return };
         let suspects: Vec<NodeId> = state.suspects().collect();
-        let known = self.suspicions.range((node, NodeId(0))..=(node, NodeId(u32::MAX)));
+        let known = self.open_suspicions.range((node, NodeId(0))..=(node, NodeId(u32::MAX)));
         let known: Vec<(NodeId, u32)> = known.map(|((_, peer), index)| (*peer, *index)).collect();
         for (peer, index) in &known {
             if suspects.binary_search(peer).is_err() {
                 self.recording.spans[*index as usize].to = now;
-                self.suspicions.remove(&(node, *peer));
+                self.open_suspicions.remove(&(node, *peer));
             }
         }
         for peer in suspects {
-            if !self.suspicions.contains_key(&(node, peer)) {
-                let index = self.begin(now, SpanKind::Suspects(node, peer));
-                self.suspicions.insert((node, peer), index);
+            if !self.open_suspicions.contains_key(&(node, peer)) {
+                let index = self.open_span(now, SpanKind::Suspects(node, peer));
+                self.open_suspicions.insert((node, peer), index);
             }
         }
     }
 
     /// Records the changed preference lists of the keys from index `first` on.
-    fn poll_lists(&mut self, now: SimTime, first: usize, nodes: Inspector<'_>) {
-        if self.is_for_finds {
+    fn poll_preference_lists(&mut self, now: SimTime, first: usize, nodes: Inspector<'_>) {
+        if self.highlights_only {
             return;
         }
         let Some(placement) = &self.placement else { return };
-        if let Some(Tokens { keys, .. }) = &mut self.recording.tokens {
+        if let Some(TokenHistory { key_positions: keys, .. }) = &mut self.recording.tokens {
             keys.extend((keys.len() as u32..nodes.keys.len()).map(|key| nodes.keys.position(KeyId(key))));
         }
         for key in (first as u32..nodes.keys.len()).map(KeyId) {
             let list = placement.ring.list(nodes.keys.segment(key));
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), placement.ring.replicas()).len() as u8;
-            let known = self.lists.get(key.index()).map(|last| &self.recording.lists[*last as usize]);
-            if known.is_some_and(|known| known.nodes[..] == *list && known.owners == owners) {
+            let known = self.latest_lists.get(key.index()).map(|last| &self.recording.preference_lists[*last as usize]);
+            if known.is_some_and(|known| known.nodes[..] == *list && known.owner_count == owners) {
                 continue;
             }
-            let index = self.recording.lists.len() as u32;
-            match self.lists.get_mut(key.index()) {
+            let index = self.recording.preference_lists.len() as u32;
+            match self.latest_lists.get_mut(key.index()) {
                 Some(last) => *last = index,
-                None => self.lists.push(index),
+                None => self.latest_lists.push(index),
             }
             let nodes = SmallVec::from_slice(list);
-            self.recording.lists.push(PreferenceList { at: now, key, nodes, owners });
+            self.recording.preference_lists.push(PreferenceList { at: now, key, nodes, owner_count: owners });
         }
     }
 
@@ -309,10 +316,10 @@ impl<'a> Recorder<'a> {
             return;
         }
         if let Some(tokens) = &mut self.recording.tokens {
-            tokens.on_ring(now, &placement.ring);
+            tokens.record_ring(now, &placement.ring);
         }
         self.placement = Some(Rc::clone(placement));
-        self.poll_lists(now, 0, nodes);
+        self.poll_preference_lists(now, 0, nodes);
         if is_first {
             for node in nodes.iter() {
                 for key in self.watched_keys.clone().unwrap_or_else(|| node.table().keys_sorted()) {
@@ -323,98 +330,101 @@ impl<'a> Recorder<'a> {
     }
 
     /// Opens a span and returns its index.
-    fn begin(&mut self, now: SimTime, kind: SpanKind) -> u32 {
-        self.recording.spans.push(StateSpan { from: now, to: SimTime::MAX, has_ended: false, what: kind });
+    fn open_span(&mut self, now: SimTime, kind: SpanKind) -> u32 {
+        self.recording.spans.push(StateSpan { from: now, to: SimTime::MAX, has_ended: false, kind });
         self.recording.spans.len() as u32 - 1
     }
 
     fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
         if is_start {
-            let index = self.begin(now, SpanKind::Fault(step));
-            self.faults.push((step, index));
-        } else if let Some(position) = self.faults.iter().position(|(open_step, _)| *open_step == step) {
-            let (_, index) = self.faults.remove(position);
+            let index = self.open_span(now, SpanKind::Fault(step));
+            self.open_faults.push((step, index));
+        } else if let Some(position) = self.open_faults.iter().position(|(open_step, _)| *open_step == step) {
+            let (_, index) = self.open_faults.remove(position);
             self.recording.spans[index as usize].to = now;
         }
     }
 
     /// Records that a node crashes or pauses. If the node is already down, a pause is ignored, and a crash ends the
     /// open span and begins a new span.
-    fn on_down(&mut self, (now, node): At, crashed: bool) {
-        if let Some(&index) = self.down.get(&node) {
+    fn on_down(&mut self, (now, node): EventSite, crashed: bool) {
+        if let Some(&index) = self.open_outages.get(&node) {
             if !crashed {
                 return;
             }
             self.recording.spans[index as usize].to = now;
         }
         let kind = if crashed { SpanKind::Crashed(node, None) } else { SpanKind::Paused(node) };
-        let index = self.begin(now, kind);
-        self.down.insert(node, index);
+        let index = self.open_span(now, kind);
+        self.open_outages.insert(node, index);
     }
 
-    fn on_up(&mut self, (now, node): At) {
-        if let Some(index) = self.down.remove(&node) {
+    fn on_up(&mut self, (now, node): EventSite) {
+        if let Some(index) = self.open_outages.remove(&node) {
             self.recording.spans[index as usize].to = now;
         }
     }
 
-    fn on_data_lost(&mut self, site: At, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
+    fn on_data_lost(&mut self, site: EventSite, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
         let (_, node) = site;
-        if let Some(index) = self.down.get(&node)
-            && let SpanKind::Crashed(_, fate) = &mut self.recording.spans[*index as usize].what
+        if let Some(index) = self.open_outages.get(&node)
+            && let SpanKind::Crashed(_, fate) = &mut self.recording.spans[*index as usize].kind
         {
             *fate = crash;
         }
         let keys: Vec<KeyId> =
-            self.held.range((node, KeyId(0))..=(node, KeyId(u32::MAX))).map(|((_, key), _)| *key).collect();
+            self.latest_changes.range((node, KeyId(0))..=(node, KeyId(u32::MAX))).map(|((_, key), _)| *key).collect();
         for key in keys {
             self.poll_key(site, key, None, nodes);
         }
-        self.poll_hints(site, None, HintEnd::Lost, nodes);
+        self.poll_hints(site, None, HintOutcome::Lost, nodes);
         self.poll_suspects(site, nodes);
     }
 
-    fn on_node_event(&mut self, site: At, event: &NodeEvent, nodes: Inspector<'_>) {
+    fn on_node_event(&mut self, site: EventSite, event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
             NodeEvent::Applied { key, by, version } => {
                 if nodes.get(site.1).is_some_and(|node| node.versions(*key).is_empty()) {
-                    self.overwrites.discard(&self.recording, version);
+                    self.overwrites.record_discarded(&self.recording, version);
                 }
                 self.poll_key(site, *key, Some(*by), nodes);
             }
             NodeEvent::Reaped { key } => {
-                let before = self.held.get(&(site.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
+                let before = self
+                    .latest_changes
+                    .get(&(site.1, *key))
+                    .map(|last| &self.recording.storage_changes[*last as usize].versions);
                 for old in before.iter().flat_map(|held| held.iter()) {
-                    self.overwrites.discard(&self.recording, old);
+                    self.overwrites.record_discarded(&self.recording, old);
                 }
                 self.poll_key(site, *key, None, nodes);
             }
             NodeEvent::Removed { key } | NodeEvent::CleanedUp { key } => self.poll_key(site, *key, None, nodes),
-            NodeEvent::HintStored { key, .. } => self.poll_hints(site, Some(*key), HintEnd::Replaced, nodes),
-            NodeEvent::HintDelivered { key, .. } => self.poll_hints(site, Some(*key), HintEnd::Delivered, nodes),
+            NodeEvent::HintStored { key, .. } => self.poll_hints(site, Some(*key), HintOutcome::Replaced, nodes),
+            NodeEvent::HintDelivered { key, .. } => self.poll_hints(site, Some(*key), HintOutcome::Delivered, nodes),
             NodeEvent::HintDropped { key, expired: true, .. } => {
-                self.poll_hints(site, Some(*key), HintEnd::Expired, nodes);
+                self.poll_hints(site, Some(*key), HintOutcome::Expired, nodes);
             }
             NodeEvent::HintDropped { owner, key, expired: false, version } => {
                 let (now, holder) = site;
-                let ends = Some((now, HintEnd::Full));
+                let ends = Some((now, HintOutcome::Full));
                 let owner = *owner;
                 let key = *key;
                 let version = version.clone();
-                self.recording.hints.push(Hint { at: now, holder, owner, key, version, ends });
+                self.recording.hints.push(Hint { at: now, holder, owner, key, version, removal: ends });
             }
-            NodeEvent::Waited { waited } => self.recording.waits.push((site.0, site.1, *waited)),
-            NodeEvent::HintsSent { owner, .. } => self.hints_of = Some(*owner),
+            NodeEvent::Waited { waited } => self.recording.queue_waits.push((site.0, site.1, *waited)),
+            NodeEvent::HintsSent { owner, .. } => self.next_hint_owner = Some(*owner),
             NodeEvent::Suspected { .. } | NodeEvent::NotYetHeard { .. } | NodeEvent::Trusted { .. } => {
                 self.poll_suspects(site, nodes)
             }
             NodeEvent::Coordinated { op, key, version, context } => {
-                self.poll_lists(site.0, self.lists.len(), nodes);
-                self.on_made(site.0, (*op, *key), version, context);
+                self.poll_preference_lists(site.0, self.latest_lists.len(), nodes);
+                self.on_version_created(site.0, (*op, *key), version, context);
             }
             NodeEvent::Counted { op, from, .. } => {
-                if let Some(operation) = self.operation(*op) {
-                    operation.counted = from.clone();
+                if let Some(operation) = self.operation_mut(*op) {
+                    operation.quorum_replicas = from.clone();
                 }
             }
             _ => {}
@@ -425,67 +435,67 @@ impl<'a> Recorder<'a> {
         let Header { from, to, op, attempt, leg, number } = header;
         assert!(number as usize == self.recording.messages.len(), "the run numbers its messages from 0");
         let operation = self.operations.get(&(op, false)).copied();
-        let keys = keys_of(message);
+        let keys = mentioned_keys(message);
         let key = keys.first().copied().or(operation.map(|index| self.recording.operations[index as usize].key));
-        let (payload, extra_entries) = contents(message, key);
+        let (payload, extra_entries) = carried_versions(message, key);
         let recorded = Message {
-            sent: now,
-            arrives: now,
+            sent_at: now,
+            arrives_at: now,
             from,
             to,
             leg,
             attempt,
-            end: MessageEnd::UnderWay,
+            status: MessageStatus::InFlight,
             operation,
             key,
             outcome: match message {
                 Sent::GetReply { outcome, .. } | Sent::PutReply { outcome, .. } => Some(*outcome),
                 _ => None,
             },
-            carries: payload,
-            further: extra_entries,
-            listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
+            payload,
+            extra_entries,
+            listing: listing_purpose(message).map(|purpose| Box::new(KeyListing { purpose, keys: keys.to_vec() })),
             summary: match message {
                 Sent::Exchange(step) if key.is_none() => {
                     Some(TraceFormatter { config: self.config }.exchange(step).into())
                 }
                 _ => None,
             },
-            hint_for: self.hint_for(header, message),
-            role: role(message),
-            cause: self.cause(header, cause),
+            hint_owner: self.hint_owner(header, message),
+            role: message_role(message),
+            cause: self.resolve_cause(header, cause),
         };
         match fate {
-            MessageFate::Deliver(arrives) => self.recording.messages.push(Message { arrives, ..recorded }),
+            MessageFate::Deliver(arrives) => self.recording.messages.push(Message { arrives_at: arrives, ..recorded }),
             MessageFate::Twice(first, second) => {
-                let copy = Message { arrives: second, ..recorded.clone() };
-                self.recording.messages.extend([Message { arrives: first, ..recorded }, copy]);
+                let copy = Message { arrives_at: second, ..recorded.clone() };
+                self.recording.messages.extend([Message { arrives_at: first, ..recorded }, copy]);
             }
             MessageFate::Lost(reason) => {
-                self.recording.messages.push(Message { end: MessageEnd::Lost(reason), ..recorded })
+                self.recording.messages.push(Message { status: MessageStatus::Lost(reason), ..recorded })
             }
         }
     }
 
     /// Returns the intended owner if the message stores or delivers a hint.
-    fn hint_for(&mut self, header: Header, message: &Sent) -> Option<NodeId> {
+    fn hint_owner(&mut self, header: Header, message: &Sent) -> Option<NodeId> {
         match message {
             Sent::Write { owner, .. } | Sent::Repair { owner, .. } => {
                 owner.filter(|&owner| header.to.as_node() != Some(owner))
             }
             Sent::Relay(relay) => relay.recipients.iter().find(|copy| header.to.as_node() == Some(copy.node))?.owner,
-            Sent::Hints { .. } | Sent::HintsOffer { .. } => self.hints_of.take(),
+            Sent::Hints { .. } | Sent::HintsOffer { .. } => self.next_hint_owner.take(),
             _ => None,
         }
     }
 
     /// Returns the index of the message that triggered this message.
-    fn cause(&mut self, header: Header, handled: Option<u32>) -> Option<u32> {
+    fn resolve_cause(&mut self, header: Header, handled: Option<u32>) -> Option<u32> {
         let Header { from, to, op, leg, .. } = header;
         if matches!(leg, Leg::WriteAck | Leg::ReadResponse)
             && let (Some(from), Some(to)) = (from.as_node(), to.as_node())
         {
-            let request = self.asked.remove(&(op, to, from));
+            let request = self.replica_requests.remove(&(op, to, from));
             return handled.or(request);
         }
         // A client may begin its next operation as soon as a response arrives, but that response is not the cause.
@@ -503,19 +513,19 @@ impl<'a> Recorder<'a> {
         let message = &mut self.recording.messages[number as usize];
         // A stalled connection may have delayed the arrival. A message that waited at a paused node keeps its earlier
         // arrival time.
-        if reception != Reception::Stopped && !matches!(message.end, MessageEnd::Arrived(_)) {
-            message.arrives = now;
+        if reception != Reception::Stopped && !matches!(message.status, MessageStatus::Arrived(_)) {
+            message.arrives_at = now;
         }
-        message.end = MessageEnd::Arrived(reception);
+        message.status = MessageStatus::Arrived(reception);
         if reception != Reception::Taken {
             return;
         }
         match (leg, from.as_node(), to.as_node()) {
             (Leg::WriteRequest | Leg::ReadRequest, Some(from), Some(to)) => {
-                _ = self.asked.insert((op, from, to), number)
+                _ = self.replica_requests.insert((op, from, to), number)
             }
             (Leg::ClientResponse, Some(from), _) => {
-                if let Some(operation) = self.operation(op).filter(|operation| operation.ends.is_none()) {
+                if let Some(operation) = self.operation_mut(op).filter(|operation| operation.ended_at.is_none()) {
                     operation.coordinator = Some(from);
                 }
             }
@@ -525,7 +535,7 @@ impl<'a> Recorder<'a> {
 }
 
 /// The attributes of an operation that has just started.
-struct Started {
+struct OperationStart {
     op: OpId,
     kind: OpKind,
     part: bool,
@@ -535,40 +545,40 @@ struct Started {
 }
 
 /// Returns why a message lists keys without their versions, or `None` if it does not.
-fn purpose(message: &Sent) -> Option<Purpose> {
+fn listing_purpose(message: &Sent) -> Option<ListingPurpose> {
     match message {
         Sent::Exchange(exchange) => match **exchange {
-            ExchangeMessage::Leaves { .. } => Some(Purpose::Compare),
-            ExchangeMessage::Want(_) => Some(Purpose::Request),
+            ExchangeMessage::Leaves { .. } => Some(ListingPurpose::Compare),
+            ExchangeMessage::Want(_) => Some(ListingPurpose::Request),
             _ => None,
         },
         Sent::Transfer(transfer) => match **transfer {
-            TransferMessage::Leftover(LeftoverMessage::Show { .. }) => Some(Purpose::Compare),
-            TransferMessage::Leftover(LeftoverMessage::Want { .. }) => Some(Purpose::Request),
+            TransferMessage::Leftover(LeftoverMessage::Show { .. }) => Some(ListingPurpose::Compare),
+            TransferMessage::Leftover(LeftoverMessage::Want { .. }) => Some(ListingPurpose::Request),
             _ => None,
         },
         _ => None,
     }
 }
 
-fn role(message: &Sent) -> Option<Role> {
+fn message_role(message: &Sent) -> Option<MessageRole> {
     match message {
         Sent::Read { part, .. } | Sent::ReadReply { part, .. } => match part {
             ReadPart::Data => None,
-            ReadPart::Digest => Some(Role::Digest),
-            ReadPart::DataAfterMismatch => Some(Role::SecondRound),
+            ReadPart::Digest => Some(MessageRole::Digest),
+            ReadPart::DataAfterMismatch => Some(MessageRole::SecondRound),
         },
-        Sent::Relay(relay) if relay.recipients.len() > 1 => Some(Role::Relay),
-        Sent::Refused(_) => Some(Role::Refusal),
-        Sent::Closed => Some(Role::Closing),
-        Sent::Reap { .. } => Some(Role::Reap),
-        Sent::ShuttingDown { .. } => Some(Role::Shutdown),
+        Sent::Relay(relay) if relay.recipients.len() > 1 => Some(MessageRole::Relay),
+        Sent::Refused(_) => Some(MessageRole::Refusal),
+        Sent::Closed => Some(MessageRole::ConnectionClosed),
+        Sent::Reap { .. } => Some(MessageRole::Reap),
+        Sent::ShuttingDown { .. } => Some(MessageRole::Shutdown),
         _ => None,
     }
 }
 
 /// Returns the versions of `key` that a message carries, and the remaining entries if it is a batch.
-fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
+fn carried_versions(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<KeyBatch>) {
     match message {
         Sent::GetReply { siblings, .. } | Sent::ReadReply { siblings: Some(siblings), .. } => (siblings.clone(), None),
         Sent::Repair { several: Some(versions), .. } => ((**versions).clone(), None),
@@ -599,7 +609,7 @@ fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
     }
 }
 
-fn split_batch(items: &[(KeyId, Siblings)]) -> (Siblings, Option<Batch>) {
+fn split_batch(items: &[(KeyId, Siblings)]) -> (Siblings, Option<KeyBatch>) {
     match items {
         [] => (Siblings::new(), None),
         [(_, versions)] => (versions.clone(), None),
@@ -613,10 +623,10 @@ impl Observer for Recorder<'_> {
             operations: true,
             notes: true,
             changes: true,
-            messages: !self.is_for_finds,
+            messages: !self.highlights_only,
             faults: true,
-            answers: !self.is_for_finds,
-            waits: !self.is_for_finds,
+            answers: !self.highlights_only,
+            waits: !self.highlights_only,
             ..Interest::default()
         }
     }
@@ -627,14 +637,14 @@ impl Observer for Recorder<'_> {
                 let version = version.clone();
                 let parents = SmallVec::new();
                 let initial =
-                    CreatedVersion { at: now, key, version, operation: None, parents, acked: None, lost: None };
+                    CreatedVersion { at: now, key, version, operation: None, parents, acked_at: None, lost_at: None };
                 self.recording.add_version(initial);
             }
             Observation::Started { op, kind, group, session, key, intended_at, part, .. } => {
-                self.on_started(now, Started { op, kind, part, group, session, key }, intended_at);
+                self.on_started(now, OperationStart { op, kind, part, group, session, key }, intended_at);
             }
             Observation::UpdateRestarts { put, get, .. } => {
-                self.recording.restarts.insert(get, self.recording.whole(put));
+                self.recording.restarts.insert(get, self.recording.parent_id(put));
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
@@ -655,7 +665,7 @@ impl Observer for Recorder<'_> {
                 self.poll_suspects((now, node), nodes);
             }
             Observation::DataLost { node, crash, nodes } => self.on_data_lost((now, node), crash, nodes),
-            Observation::Over(ending) => self.on_over(ending),
+            Observation::Over(ending) => self.on_run_end(ending),
             Observation::WindowOpens { .. }
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }

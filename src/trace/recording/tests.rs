@@ -18,16 +18,16 @@ struct Snapshot {
     suspicions: BTreeSet<(NodeId, NodeId)>,
 }
 
-fn names(versions: &[Version]) -> BTreeSet<u64> {
+fn fingerprints(versions: &[Version]) -> BTreeSet<u64> {
     versions.iter().map(|version| version.write().0 ^ version.hash()).collect()
 }
 
 impl Snapshot {
-    fn of_nodes(simulation: &Simulation<'_>) -> Snapshot {
+    fn from_simulation(simulation: &Simulation<'_>) -> Snapshot {
         let mut snapshot = Snapshot::default();
         for node in simulation.nodes() {
             for key in node.table().keys_sorted() {
-                snapshot.stored.insert((node.id(), key), names(node.versions(key)));
+                snapshot.stored.insert((node.id(), key), fingerprints(node.versions(key)));
             }
             let fingerprint = |version: &Version| version.write().0 ^ version.hash();
             let hints = node
@@ -40,23 +40,24 @@ impl Snapshot {
         snapshot
     }
 
-    fn of_recording(recording: &Recording, time: SimTime) -> Snapshot {
+    fn from_recording(recording: &Recording, time: SimTime) -> Snapshot {
         let mut snapshot = Snapshot::default();
-        for stored in recording.stored.iter().take_while(|stored| stored.at <= time) {
+        for stored in recording.storage_changes.iter().take_while(|stored| stored.at <= time) {
             if stored.versions.is_empty() {
                 _ = snapshot.stored.remove(&(stored.node, stored.key))
             } else {
-                _ = snapshot.stored.insert((stored.node, stored.key), names(&stored.versions))
+                _ = snapshot.stored.insert((stored.node, stored.key), fingerprints(&stored.versions))
             }
         }
-        for hint in recording.hints.iter().filter(|hint| hint.at <= time && hint.ends.is_none_or(|(end, _)| end > time))
+        for hint in
+            recording.hints.iter().filter(|hint| hint.at <= time && hint.removal.is_none_or(|(end, _)| end > time))
         {
             snapshot.hints.insert((hint.holder, hint.owner, hint.key, hint.version.write().0 ^ hint.version.hash()));
         }
         for span in
             recording.spans.iter().filter(|span| span.from <= time && (span.to > time || span.to == recording.end))
         {
-            if let SpanKind::Suspects(node, peer) = span.what {
+            if let SpanKind::Suspects(node, peer) = span.kind {
                 snapshot.suspicions.insert((node, peer));
             }
         }
@@ -78,12 +79,12 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
         while simulation.step() {
             if let Some((time, snapshot)) = pending.take() {
                 if time == simulation.now() {
-                    pending = Some((time, Snapshot::of_nodes(&simulation)))
+                    pending = Some((time, Snapshot::from_simulation(&simulation)))
                 } else {
                     snapshots.push((time, snapshot))
                 }
             } else if simulation.events() * count / events > snapshots.len() as u64 {
-                pending = Some((simulation.now(), Snapshot::of_nodes(&simulation)));
+                pending = Some((simulation.now(), Snapshot::from_simulation(&simulation)));
             }
         }
         simulation.finish()
@@ -95,12 +96,12 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
 
 /// Seeds that generate clusters with crashes, joins and siblings. The scenarios and settings below add rare cases:
 /// hints that expire or overflow, removed tombstones, lost buffers, and a node that leaves.
-const DRAWN: [u64; 5] = [3, 4, 28, 33, 45];
+const SWARM_SEEDS: [u64; 5] = [3, 4, 28, 33, 45];
 const SCENARIOS: [(&str, usize); 5] =
     [("hint-limits", 1), ("hint-limits", 2), ("tombstone-forgotten", 0), ("buffer-lost", 0), ("hints-of-a-leaver", 0)];
 
-fn runs() -> impl Iterator<Item = (String, RunConfig)> {
-    let generated = DRAWN.into_iter().map(|seed| {
+fn test_runs() -> impl Iterator<Item = (String, RunConfig)> {
+    let generated = SWARM_SEEDS.into_iter().map(|seed| {
         let (loaded, _) = swarm::load(&swarm::built_in(), &[], Some(seed)).expect("the profile is right");
         (format!("seed {seed}"), loaded, 0, seed)
     });
@@ -117,24 +118,24 @@ fn runs() -> impl Iterator<Item = (String, RunConfig)> {
 
 #[test]
 #[ignore = "slow"]
-fn a_snapshot_is_what_the_nodes_held() {
+fn recorded_state_matches_node_state() {
     let (mut checked, mut with_siblings, mut lost_writes) = (0, 0, 0);
     let mut seen = BTreeSet::new();
-    for (name, config) in runs() {
+    for (name, config) in test_runs() {
         let (recording, snapshots, lost) = record_with_snapshots(&config, 40);
         for (time, actual) in &snapshots {
-            let recorded = Snapshot::of_recording(&recording, *time);
+            let recorded = Snapshot::from_recording(&recording, *time);
             assert!(recorded == *actual, "{name} at {time}: recorded {recorded:#?}, nodes {actual:#?}");
             with_siblings += actual.stored.values().filter(|versions| versions.len() > 1).count();
         }
         checked += snapshots.len();
-        seen.extend(recording.hints.iter().filter_map(|hint| hint.ends).map(|(_, reason)| format!("{reason:?}")));
-        let fates = recording.spans.iter().filter_map(|span| match span.what {
+        seen.extend(recording.hints.iter().filter_map(|hint| hint.removal).map(|(_, reason)| format!("{reason:?}")));
+        let fates = recording.spans.iter().filter_map(|span| match span.kind {
             SpanKind::Crashed(_, fate) => fate,
             _ => None,
         });
         seen.extend(fates.map(|fate| format!("disk {fate:?}")));
-        let found = recording.finds.iter().filter(|find| find.kind == FindKind::LostWrite).count() as u64;
+        let found = recording.highlights.iter().filter(|find| find.kind == HighlightKind::LostWrite).count() as u64;
         assert_eq!(found, lost, "{name}: the judge counts as many lost writes");
         lost_writes += found;
     }

@@ -9,7 +9,7 @@ use crate::kernel::time::SimTime;
 use crate::ring::{Boundary, Config, Layout, Ring, RingKind};
 
 #[derive(Debug)]
-pub struct Tokens {
+pub struct TokenHistory {
     /// The layout of the ring. Each segment ends at a token, which has the segment's number.
     layout: Layout,
     /// The partitions of Dynamo's strategy 2, which do not end at tokens.
@@ -17,7 +17,7 @@ pub struct Tokens {
     owners: Vec<Option<NodeId>>,
     pub changes: Vec<TokenChange>,
     /// The ring position of each key.
-    pub keys: Vec<u128>,
+    pub key_positions: Vec<u128>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -29,9 +29,9 @@ pub struct TokenChange {
     pub owner: Option<NodeId>,
 }
 
-impl Tokens {
+impl TokenHistory {
     /// Returns `None` for modulo placement, which has no tokens.
-    pub fn new(config: &RunConfig) -> Option<Tokens> {
+    pub fn new(config: &RunConfig) -> Option<TokenHistory> {
         let (layout, partitions) = match config.ring.kind {
             RingKind::Modulo => return None,
             // Dynamo's strategy 1 generates the same tokens.
@@ -44,7 +44,7 @@ impl Tokens {
             _ => (config.layout(), None),
         };
         let owners = vec![None; layout.segments() as usize];
-        Some(Tokens { layout, partitions, owners, changes: Vec::new(), keys: Vec::new() })
+        Some(TokenHistory { layout, partitions, owners, changes: Vec::new(), key_positions: Vec::new() })
     }
 
     /// Returns the token positions of all nodes, including non-members.
@@ -53,32 +53,32 @@ impl Tokens {
     }
 
     /// Returns the token at which the ring walk starts for a key at `position`.
-    pub fn first_for(&self, position: u128) -> SegmentId {
+    pub fn first_token(&self, position: u128) -> SegmentId {
         let end = |partitions: &Layout| partitions.segment_bounds(partitions.segment_of(position)).end;
         self.layout.segment_of(self.partitions.as_ref().map_or(position, end))
     }
 
     /// Records the ownership changes that a new ring introduces.
-    pub(super) fn on_ring(&mut self, at: SimTime, ring: &Ring) {
-        let owners = self.owners_in(ring).unwrap_or_else(|| vec![None; self.owners.len()]);
+    pub(super) fn record_ring(&mut self, at: SimTime, ring: &Ring) {
+        let owners = self.token_owners(ring).unwrap_or_else(|| vec![None; self.owners.len()]);
         let changed = (0..).map(SegmentId).zip(&owners).filter(|(token, owner)| self.owners[token.index()] != **owner);
         self.changes.extend(changed.map(|(token, &owner)| TokenChange { at, token, owner }));
         self.owners = owners;
     }
 
-    fn owners_in(&self, ring: &Ring) -> Option<Vec<Option<NodeId>>> {
-        let Some(partitions) = &self.partitions else { return primaries(ring) };
+    fn token_owners(&self, ring: &Ring) -> Option<Vec<Option<NodeId>>> {
+        let Some(partitions) = &self.partitions else { return primary_owners(ring) };
         // A replacement node takes over another node's tokens, so a ring rebuilt from the members' own tokens may
         // differ.
         let rebuilt = self.layout.initial_ring(ring.members());
-        let agrees = |segment| ring.list(segment) == rebuilt.list(self.first_for(partitions.middle_of(segment)));
-        if (0..ring.segments()).map(SegmentId).all(agrees) { primaries(&rebuilt) } else { None }
+        let agrees = |segment| ring.list(segment) == rebuilt.list(self.first_token(partitions.middle_of(segment)));
+        if (0..ring.segments()).map(SegmentId).all(agrees) { primary_owners(&rebuilt) } else { None }
     }
 }
 
 /// Returns the owner of each token, which is the first node in the preference list of the token's range. Returns `None`
 /// if an owner is first in no list, as happens when the owner's region keeps no replicas.
-fn primaries(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
+fn primary_owners(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
     let mut owners = vec![None; ring.segments() as usize];
     for &end in ring.range_ends() {
         owners[end.index()] = Some(ring.primary(end));

@@ -1,47 +1,47 @@
 //! The notes below the table of cases: lost writes, repairs still needed, the legend and the assumptions.
 
-use super::{NamedRow, rough_percent, time, two_digits};
+use super::{NamedRow, format_duration, format_rough_percent, format_two_digits};
 use crate::measure::humanize::{precise_percent, truncated_list, with_commas};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
 use crate::scenario::text::escape_control_chars;
 
 /// The maximum number of rows listed in one sentence.
-const NAMED_MAX: usize = 6;
+const MAX_LISTED_ROWS: usize = 6;
 
 /// Formats a count at the cluster's real size, which is only an estimate if the run was a sample.
-pub(super) fn amount(number: u64, row: &CaseRow) -> String {
-    if row.sample > 1 { format!("≈{}", two_digits(number as f64)) } else { with_commas(number) }
+pub(super) fn format_count(number: u64, row: &CaseRow) -> String {
+    if row.sample > 1 { format!("≈{}", format_two_digits(number as f64)) } else { with_commas(number) }
 }
 
 fn list_sentence(prefix: &str, items: &[String]) -> Option<String> {
     if items.is_empty() {
         return None;
     }
-    Some(format!("{prefix}: {}", truncated_list(items.iter().map(String::as_str), NAMED_MAX)))
+    Some(format!("{prefix}: {}", truncated_list(items.iter().map(String::as_str), MAX_LISTED_ROWS)))
 }
 
-pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
+pub(super) fn lost_writes_note(tables: &[&CaseTable], causes: &str) -> Option<String> {
     let mut items = Vec::new();
     for table in tables {
         for row in table.rows.iter().filter(|row| row.lost_writes > 0) {
             let candidate = if tables.len() > 1 { &table.candidate[..] } else { "" };
             let name = format!("{candidate} {} {}", row.name, if row.tried > 1 { &row.target[..] } else { "" });
-            items.push(format!("{} in {}", amount(row.lost_writes, row), escape_control_chars(name.trim())));
+            items.push(format!("{} in {}", format_count(row.lost_writes, row), escape_control_chars(name.trim())));
         }
     }
     list_sentence(&format!("Acknowledged writes lost{causes}"), &items)
 }
 
-pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
+pub(super) fn finding_notes(rows: &[NamedRow<'_>]) -> Vec<String> {
     let differing = rows.iter().filter(|named| named.row.divergent_keys > 0);
     let is_recovering =
         differing.clone().any(|named| named.row.may_converge || named.row.not_recovered || named.row.still_moving);
     let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
     let differing: Vec<String> = differing
-        .map(|named| format!("{} in {}", amount(named.row.divergent_keys, named.row), unique_name(named, rows)))
+        .map(|named| format!("{} in {}", format_count(named.row.divergent_keys, named.row), unique_name(named, rows)))
         .collect();
     let differing = list_sentence(subject, &differing);
-    rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
+    rows.iter().filter_map(repair_note).chain(differing).chain(remote_writes_note(rows)).collect()
 }
 
 /// Returns the name of a row, followed by its target if other rows have the same name.
@@ -54,13 +54,15 @@ fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
     }
 }
 
-fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
-    let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(time)) {
+fn repair_note(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
+    let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(format_duration)) {
         None => String::new(),
         Some((0.0, grace_period)) => format!("; tombstones last {grace_period}, so deleted data can return"),
-        Some((remaining, grace_period)) => format!(" within {} (tombstones last {grace_period})", time(remaining)),
+        Some((remaining, grace_period)) => {
+            format!(" within {} (tombstones last {grace_period})", format_duration(remaining))
+        }
     };
-    let writes = two_digits(row.unhinted_writes as f64);
+    let writes = format_two_digits(row.unhinted_writes as f64);
     if row.unhinted_writes > 0 {
         Some(format!("{name}: {writes} writes got no hint and need a repair{deadline}"))
     } else {
@@ -69,29 +71,29 @@ fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
 }
 
 /// Reports stale reads that missed writes from another region, which no region-local consistency level prevents.
-fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
-    const WHAT: &str = "missed only writes from another region";
+fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
+    const REMOTE_ONLY: &str = "missed only writes from another region";
     const NEARLY_ALL: f64 = 0.9;
     let stale = rows.iter().filter(|named| named.row.stale_total > 0);
     let fractions: Vec<(&str, f64)> = stale.map(|named| (&named.name[..], named.row.remote_fraction())).collect();
     match fractions.iter().map(|(_, fraction)| *fraction).reduce(f64::min)? {
-        1.0 => Some(format!("All stale reads {WHAT}")),
+        1.0 => Some(format!("All stale reads {REMOTE_ONLY}")),
         only if fractions.len() == 1 && only > 0.0 => {
-            Some(format!("In {}, {} of the stale reads {WHAT}", fractions[0].0, precise_percent(only)))
+            Some(format!("In {}, {} of the stale reads {REMOTE_ONLY}", fractions[0].0, precise_percent(only)))
         }
         min @ NEARLY_ALL.. => {
-            Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * min).floor()))
+            Some(format!("In each row, at least {}% of the stale reads {REMOTE_ONLY}", (100.0 * min).floor()))
         }
         _ => {
             let list_rows = |predicate: fn(f64) -> bool| -> Vec<String> {
                 let matching = fractions.iter().filter(|(_, fraction)| predicate(*fraction));
-                matching.map(|(name, fraction)| format!("{} in {name}", rough_percent(*fraction))).collect()
+                matching.map(|(name, fraction)| format!("{} in {name}", format_rough_percent(*fraction))).collect()
             };
             let exceptions = list_rows(|fraction| fraction < NEARLY_ALL);
             if 2 * exceptions.len() < fractions.len() {
-                list_sentence(&format!("Nearly all stale reads {WHAT}, except"), &exceptions)
+                list_sentence(&format!("Nearly all stale reads {REMOTE_ONLY}, except"), &exceptions)
             } else {
-                list_sentence(&format!("Stale reads that {WHAT}"), &list_rows(|fraction| fraction > 0.0))
+                list_sentence(&format!("Stale reads that {REMOTE_ONLY}"), &list_rows(|fraction| fraction > 0.0))
             }
         }
     }
@@ -99,7 +101,7 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
 
 /// Formats the legend. `noun` is the term for a row, such as `drill`.
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
-    const OF_A_SAMPLE: &str = "counts are rough, latencies unknown and brief failures missed";
+    const SAMPLE_CAVEAT: &str = "counts are rough, latencies unknown and brief failures missed";
     let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
     let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
     let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
@@ -107,23 +109,23 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     let sampled = match sampled {
         0 => String::new(),
         1 if sampled_are_last => {
-            format!(" The last {noun} simulates a sample: {OF_A_SAMPLE}.")
+            format!(" The last {noun} simulates a sample: {SAMPLE_CAVEAT}.")
         }
         _ => {
             let subject =
                 if sampled_are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {subject} simulate a sample: {OF_A_SAMPLE}.")
+            format!(" {subject} simulate a sample: {SAMPLE_CAVEAT}.")
         }
     };
     format!("Shares and times: the worst region {seeds}. P99: answered operations, in the worst phase.{sampled}")
 }
 
-pub(super) fn assumptions(assumptions: &CaseAssumptions) -> String {
+pub(super) fn assumptions_note(assumptions: &CaseAssumptions) -> String {
     let keys = truncated_list(assumptions.keys.iter().map(String::as_str), 2);
     let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
     parts.push(match assumptions.utilization {
         Some(0.0) => "requests take no disk or CPU time".into(),
-        Some(utilization) => format!("busiest node {} in use (decides P99)", rough_percent(utilization)),
+        Some(utilization) => format!("busiest node {} in use (decides P99)", format_rough_percent(utilization)),
         None => "the file's service times (decide P99)".into(),
     });
     if assumptions.failures_known_at_once {

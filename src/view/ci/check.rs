@@ -1,13 +1,13 @@
 //! The CI reports of `check`. Each test case is a property, an expectation or a step. Its failure text lists the seeds
 //! that violated it, each with a replay command.
 
-use crate::campaign::nines::is_about_nines;
+use crate::campaign::nines::refers_to_nines;
 use std::collections::BTreeMap;
 
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
-use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_seeds};
-use crate::campaign::verdicts::ruling::Ruling;
+use crate::campaign::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, is_cross_seed};
+use crate::campaign::verdicts::ruling::ExpectationDecision;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
 use crate::measure::humanize::{capitalize, pluralize};
@@ -15,17 +15,17 @@ use crate::protocol::coverage::CoveragePoint;
 use crate::view::check::{Report, harm_lines};
 
 /// The maximum number of seeds listed for one test case.
-const SHOWN: usize = 20;
+const MAX_LISTED_SEEDS: usize = 20;
 
 /// The outcome of a test case over all seeds.
 #[derive(Default)]
-struct Findings {
+struct CaseOutcome {
     /// One entry for each run that violated the test case.
-    broken: Vec<String>,
+    violations: Vec<String>,
     /// The reason why the test case is inconclusive, if it is.
-    open: Option<String>,
+    inconclusive_reason: Option<String>,
     /// The verdict, if the test case passed with a caveat or without being tested.
-    qualified: Option<Ruling>,
+    qualified_pass: Option<ExpectationDecision>,
 }
 
 /// Returns the JUnit report of a check. `replay` returns the command that reproduces a seed.
@@ -36,12 +36,12 @@ pub fn junit(
     outcome: &Outcome,
     replay: impl Fn(u64) -> String,
 ) -> String {
-    Suite::new(scenario, cases(seeds, expectations, outcome, replay)).xml()
+    Suite::new(scenario, test_cases(seeds, expectations, outcome, replay)).to_xml()
 }
 
 /// Builds the JUnit suite of a check, including the harms found in a user's scenario.
 pub(crate) fn suite(report: &Report<'_>) -> Suite {
-    let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
+    let mut cases = test_cases(report.seeds, report.expectations, report.outcome, report.replay);
     for (name, command) in report.test_commands() {
         if let Some(case) = cases.iter_mut().find(|case| case.name == name) {
             case.text += &format!("{TEST_ADVICE}\n  {command}\n");
@@ -57,14 +57,14 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
     };
     let mut properties: Vec<_> = report.harms.iter().map(property).collect();
     if report.has_added_faults {
-        properties.push(("faults_added".into(), ADDED_FAULTS.into()));
+        properties.push(("faults_added".into(), ADDED_FAULTS_NOTICE.into()));
     }
     let suite = Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) };
     suite.with_omissions(report.outcome.omissions(), report.outcome.verdict)
 }
 
 pub(crate) fn markdown(report: &Report<'_>) -> String {
-    let heading = format!("{}: {}", report.name, report.answer());
+    let heading = format!("{}: {}", report.name, report.verdict_sentence());
     let mut page = if report.is_untested() {
         Markdown::without_verdict(&heading)
     } else {
@@ -74,78 +74,80 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
         page.paragraph(text);
     }
     if report.has_added_faults {
-        page.paragraph(&format!("{}.", capitalize(ADDED_FAULTS)));
+        page.paragraph(&format!("{}.", capitalize(ADDED_FAULTS_NOTICE)));
     }
-    page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
+    page.problem_table(&test_cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {
-        page.code(&(report.survey_text() + &crate::view::check_wording::last_line(report.seeds)))
+        page.code(&(report.survey_text() + &crate::view::check_wording::totals_line(report.seeds)))
     });
     page.finish()
 }
 
-impl Findings {
-    fn case(mut self, name: &str) -> TestCase {
-        if let more @ 1.. = self.broken.len().saturating_sub(SHOWN) {
-            self.broken.splice(SHOWN.., [format!("and {more} more")]);
+impl CaseOutcome {
+    fn into_test_case(mut self, name: &str) -> TestCase {
+        if let more @ 1.. = self.violations.len().saturating_sub(MAX_LISTED_SEEDS) {
+            self.violations.splice(MAX_LISTED_SEEDS.., [format!("and {more} more")]);
         }
-        match self.open {
-            _ if !self.broken.is_empty() => TestCase::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
+        match self.inconclusive_reason {
+            _ if !self.violations.is_empty() => {
+                TestCase::new(name, Status::Violated, &(self.violations.join("\n") + "\n"))
+            }
             Some(reason) => TestCase::new(name, Status::Inconclusive, &reason),
-            None => match self.qualified {
-                Some(ruling) => TestCase::judged(name, Some(ruling.decision), &ruling.because),
+            None => match self.qualified_pass {
+                Some(ruling) => TestCase::from_decision(name, Some(ruling.decision), &ruling.reason),
                 None => TestCase::new(name, Status::Passed, ""),
             },
         }
     }
 }
 
-fn cases(
+fn test_cases(
     seeds: &Seeds,
     expectations: &[Expectation],
     outcome: &Outcome,
     replay: impl Fn(u64) -> String,
 ) -> Vec<TestCase> {
-    let mut cases: BTreeMap<String, Findings> = BTreeMap::new();
+    let mut cases: BTreeMap<String, CaseOutcome> = BTreeMap::new();
     for (property, _) in seeds.rows.iter().filter(|(_, row)| row.asserted > 0) {
         cases.entry(property.name().into()).or_default();
     }
     let metric_expectations =
         expectations.iter().filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }));
     for expectation in
-        metric_expectations.filter(|expectation| !is_over_seeds(expectation) && !is_about_nines(expectation))
+        metric_expectations.filter(|expectation| !is_cross_seed(expectation) && !refers_to_nines(expectation))
     {
         (0..expectation.settings.len()).for_each(|index| _ = cases.entry(expectation.text(index)).or_default());
     }
-    for (name, (runs, reason)) in &seeds.unjudged {
-        let seed = seeds.first_unjudged_seeds[name];
-        cases.entry(name.clone()).or_default().open =
+    for (name, (runs, reason)) in &seeds.inconclusive {
+        let seed = seeds.first_inconclusive_seeds[name];
+        cases.entry(name.clone()).or_default().inconclusive_reason =
             Some(format!("inconclusive in {}: {reason} (first in seed {seed})", pluralize(*runs, "run")));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
-        for violation in &failure.broken {
+        for violation in &failure.violations {
             let line = format!("seed {}{setting}: {}\n  {}", failure.seed, violation.example, replay(failure.seed));
-            cases.entry(violation.what.clone()).or_default().broken.push(line);
+            cases.entry(violation.what.clone()).or_default().violations.push(line);
         }
     }
-    for ruling in &outcome.rulings {
+    for ruling in &outcome.decisions {
         let case = cases.entry(ruling.text.clone()).or_default();
         match ruling.decision.verdict() {
-            Verdict::Held if ruling.because.is_empty() => {}
-            Verdict::Held => case.qualified = Some(ruling.clone()),
-            Verdict::Broken => case.broken.push(format!("setting {}: {}", ruling.setting, ruling.because)),
-            Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", ruling.because)),
+            Verdict::Held if ruling.reason.is_empty() => {}
+            Verdict::Held => case.qualified_pass = Some(ruling.clone()),
+            Verdict::Broken => case.violations.push(format!("setting {}: {}", ruling.setting, ruling.reason)),
+            Verdict::NotJudged => case.inconclusive_reason = Some(format!("inconclusive: {}", ruling.reason)),
         }
     }
     let describe_missed =
         |point: &CoveragePoint| format!("coverage point {} was not reached: {}", point.name(), point.about());
     if !outcome.coverage_broken().is_empty() {
-        cases.entry("marks".into()).or_default().broken =
+        cases.entry("marks".into()).or_default().violations =
             outcome.coverage_broken().iter().map(describe_missed).collect();
     }
-    cases.into_iter().map(|(name, findings)| findings.case(&name)).collect()
+    cases.into_iter().map(|(name, findings)| findings.into_test_case(&name)).collect()
 }

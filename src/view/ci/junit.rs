@@ -4,7 +4,7 @@
 //! therefore an error, because CI systems show skipped cases as green. Reporters require the `time` attribute, which is
 //! always 0 so that identical runs produce identical reports.
 
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::fmt::Write;
 
 use crate::campaign::Status;
@@ -42,7 +42,7 @@ impl TestCase {
     }
 
     /// Creates a test case from a verdict. An untested verdict becomes a skipped case.
-    pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
+    pub fn from_decision(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
         let status = decision.and_then(Decision::status);
         TestCase { name: name.into(), subject: None, status, text: text.into() }
     }
@@ -53,9 +53,9 @@ impl TestCase {
     }
 
     /// Creates a skipped case for an omission, or an error if the omission makes the result inconclusive.
-    pub fn omitted(omission: &Omission) -> TestCase {
-        let status = if omission.excuse == Excuse::None { Some(Status::Inconclusive) } else { None };
-        TestCase { name: format!("not judged: {}", omission.what), subject: None, status, text: omission.predicate() }
+    pub fn from_omission(omission: &Omission) -> TestCase {
+        let status = if omission.excuse == OmissionKind::Unexcused { Some(Status::Inconclusive) } else { None };
+        TestCase { name: format!("not judged: {}", omission.what), subject: None, status, text: omission.explanation() }
     }
 
     /// Returns the name to display next to the verdict.
@@ -63,7 +63,7 @@ impl TestCase {
         self.subject.as_ref().unwrap_or(&self.name)
     }
 
-    fn element(&self) -> Option<&'static str> {
+    fn element_name(&self) -> Option<&'static str> {
         match self.status {
             None => Some("skipped"),
             Some(Status::Passed) => None,
@@ -82,23 +82,25 @@ impl Suite {
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
         let are_sole_cause = status == Status::Inconclusive && self.count("error") == 0;
         self.cases.extend(omissions.iter().map(|omission| match omission.excuse {
-            Excuse::Design if are_sole_cause => TestCase { status: Some(status), ..TestCase::omitted(omission) },
-            _ => TestCase::omitted(omission),
+            OmissionKind::Unsupported if are_sole_cause => {
+                TestCase { status: Some(status), ..TestCase::from_omission(omission) }
+            }
+            _ => TestCase::from_omission(omission),
         }));
         self
     }
 
-    pub fn xml(&self) -> String {
-        document(&[self])
+    pub fn to_xml(&self) -> String {
+        render_document(&[self])
     }
 
     fn count(&self, element: &str) -> usize {
-        self.cases.iter().filter(|case| case.element() == Some(element)).count()
+        self.cases.iter().filter(|case| case.element_name() == Some(element)).count()
     }
 
-    fn element(&self) -> String {
+    fn render_element(&self) -> String {
         let suite = escaped(&self.name);
-        let totals = totals(&[self]);
+        let totals = total_attributes(&[self]);
         let skipped = self.count("skipped");
         let mut out = String::new();
         // The schema of Jenkins' xUnit allows `skipped` only on a single suite.
@@ -111,7 +113,7 @@ impl Suite {
             let _ = write!(out, r#"    <testcase classname="{suite}" name="{}" time="0""#, escaped(&case.name));
             let message = escaped(case.text.lines().next().unwrap_or(""));
             let text = escaped(&case.text);
-            let body = match case.element() {
+            let body = match case.element_name() {
                 None if text.is_empty() => None,
                 None => Some(format!("<system-out>{text}</system-out>")),
                 Some("skipped") => Some(format!(r#"<skipped message="{message}"/><system-out>{text}</system-out>"#)),
@@ -126,13 +128,13 @@ impl Suite {
     }
 }
 
-pub(super) fn document(suites: &[&Suite]) -> String {
-    let root = format!(r#"<testsuites {} name="{}">"#, totals(suites), program());
-    let elements: String = suites.iter().map(|suite| suite.element()).collect();
+pub(super) fn render_document(suites: &[&Suite]) -> String {
+    let root = format!(r#"<testsuites {} name="{}">"#, total_attributes(suites), program());
+    let elements: String = suites.iter().map(|suite| suite.render_element()).collect();
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{root}\n{elements}</testsuites>\n")
 }
 
-fn totals(suites: &[&Suite]) -> String {
+fn total_attributes(suites: &[&Suite]) -> String {
     let case_count: usize = suites.iter().map(|suite| suite.cases.len()).sum();
     let [failures, errors] =
         ["failure", "error"].map(|kind| suites.iter().map(|suite| suite.count(kind)).sum::<usize>());

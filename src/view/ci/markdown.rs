@@ -8,58 +8,62 @@ use crate::scenario::text::escape_control_chars;
 
 /// The size limit of one table, list or code block, in bytes. A report has at most six blocks, and GitHub allows 65,536
 /// characters in a comment.
-const BLOCK_MAX: usize = 9_000;
+const MAX_BLOCK_BYTES: usize = 9_000;
 /// The maximum number of characters in one cell or paragraph.
-const TEXT_MAX: usize = 600;
+const MAX_TEXT_CHARS: usize = 600;
 
 /// A builder for a Markdown report.
 pub(super) struct Markdown(String);
 
 impl Markdown {
     pub fn new(status: Status, verdict: &str) -> Markdown {
-        Markdown(format!("### {} {}\n\n", sign(status), literal(verdict, "|")))
+        Markdown(format!("### {} {}\n\n", status_emoji(status), escape_inline(verdict, "|")))
     }
 
     /// Starts a report that has no verdict, and therefore no status symbol.
     pub fn without_verdict(heading: &str) -> Markdown {
-        Markdown(format!("### {}\n\n", literal(heading, "|")))
+        Markdown(format!("### {}\n\n", escape_inline(heading, "|")))
     }
 
     pub fn paragraph(&mut self, text: &str) {
-        self.0 += &format!("{}\n\n", line(text));
+        self.0 += &format!("{}\n\n", escape_line(text));
     }
 
     pub fn list(&mut self, items: impl IntoIterator<Item: AsRef<str>>) {
-        self.block("", items.into_iter().map(|item| format!("- {}", line(item.as_ref()))).collect(), "");
+        self.block("", items.into_iter().map(|item| format!("- {}", escape_line(item.as_ref()))).collect(), "");
     }
 
     pub fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
-        let row = |cells: [String; N]| format!("| {} |", cells.map(|cell| literal(&cell, "\\|")).join(" | "));
+        let row = |cells: [String; N]| format!("| {} |", cells.map(|cell| escape_inline(&cell, "\\|")).join(" | "));
         let header_lines = format!("{}\n|{}\n", row(header.map(String::from)), "---|".repeat(N));
         self.block(&header_lines, rows.into_iter().map(row).collect(), "");
     }
 
     /// Adds a table of numbers, followed by a paragraph that explains its intervals.
     #[cfg(feature = "cli")]
-    pub fn numbers(&mut self, table: &crate::plot::table::Table) {
+    pub fn number_table(&mut self, table: &crate::plot::table::Table) {
         let (header_lines, rows) = crate::view::table_files::markdown_lines(table);
         self.block(&header_lines, rows, "");
         self.paragraph(&[std::slice::from_ref(&table.subtitle), &table.notes].concat().join(" "));
     }
 
     /// Adds a table of the test cases that did not pass, violations first.
-    pub fn problems(&mut self, cases: &[TestCase]) {
+    pub fn problem_table(&mut self, cases: &[TestCase]) {
         let mut problems: Vec<_> = cases.iter().filter_map(|case| Some((case.status?, case))).collect();
         problems.retain(|(status, _)| *status != Status::Passed);
         problems.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
         let row = |(status, case): (Status, &TestCase)| {
-            [format!("{} {status}", sign(status)), case.label().into(), case.text.lines().next().unwrap_or("").into()]
+            [
+                format!("{} {status}", status_emoji(status)),
+                case.label().into(),
+                case.text.lines().next().unwrap_or("").into(),
+            ]
         };
         self.table(["verdict", "of", "why"], problems.into_iter().map(row));
     }
 
     pub fn code(&mut self, text: &str) {
-        let fence = fence(text, 3);
+        let fence = code_fence(text, 3);
         let lines = text.lines().map(|line| escape_control_chars(line).into()).collect();
         self.block(&format!("{fence}text\n"), lines, &format!("{fence}\n"));
     }
@@ -89,7 +93,7 @@ impl Markdown {
         let mut size = header.len() + footer.len();
         let fits = |line: &&String| {
             size += line.len() + 1;
-            size <= BLOCK_MAX
+            size <= MAX_BLOCK_BYTES
         };
         let shown = lines.iter().take_while(fits).count();
         if shown > 0 {
@@ -102,7 +106,7 @@ impl Markdown {
     }
 }
 
-pub(super) fn sign(status: Status) -> &'static str {
+pub(super) fn status_emoji(status: Status) -> &'static str {
     match status {
         Status::Passed => "✅",
         Status::Inconclusive => "⚠️",
@@ -111,13 +115,13 @@ pub(super) fn sign(status: Status) -> &'static str {
 }
 
 /// Returns a code fence that is longer than any run of backticks in `text`.
-fn fence(text: &str, min_length: usize) -> String {
+fn code_fence(text: &str, min_length: usize) -> String {
     "`".repeat(text.split(|c| c != '`').map(|run| run.len() + 1).fold(min_length, usize::max))
 }
 
 /// Escapes text for the start of a line, where it could begin a list, a rule or a GitLab quick action.
-pub(in crate::view) fn line(text: &str) -> String {
-    let mut text = literal(text, "|");
+pub(in crate::view) fn escape_line(text: &str) -> String {
+    let mut text = escape_inline(text, "|");
     let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
     if rest.starts_with(['-', '+', '/']) || rest.starts_with(". ") || rest.starts_with(") ") {
         text.insert(text.len() - rest.len(), '\\');
@@ -126,19 +130,19 @@ pub(in crate::view) fn line(text: &str) -> String {
 }
 
 /// Escapes all markup in `text`. `pipe` replaces `|` within code spans, since tables need it escaped.
-pub(in crate::view) fn literal(text: &str, pipe: &str) -> String {
+pub(in crate::view) fn escape_inline(text: &str, pipe: &str) -> String {
     let text = escape_control_chars(text);
-    let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));
-    kept.split_whitespace().map(|word| literal_word(pipe, word)).collect::<Vec<_>>().join(" ")
+    let (kept, rest) = text.split_at(text.char_indices().nth(MAX_TEXT_CHARS).map_or(text.len(), |(end, _)| end));
+    kept.split_whitespace().map(|word| escape_word(pipe, word)).collect::<Vec<_>>().join(" ")
         + if rest.is_empty() { "" } else { " …" }
 }
 
-fn literal_word(pipe: &str, word: &str) -> String {
+fn escape_word(pipe: &str, word: &str) -> String {
     // GitHub recognizes mentions, references, URLs, emoji and formulas even if they are escaped, but never in code
     // spans.
     let bare = word.trim_end_matches([':', '!']);
     if bare.contains(['@', '#', '$', ':', '!']) || bare.to_lowercase().contains("www.") {
-        let fence = fence(bare, 1);
+        let fence = code_fence(bare, 1);
         return format!("{fence} {} {fence}{}", bare.replace('|', pipe), &word[bare.len()..]);
     }
     word.chars().flat_map(|c| "\\`*_[]<>&~|{".contains(c).then_some('\\').into_iter().chain([c])).collect()
@@ -149,17 +153,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn markup_stays_text() {
-        assert_eq!(literal("<b>*a*|[b](c)\nd", "\\|"), r"\<b\>\*a\*\|\[b\](c)\\nd");
-        assert_eq!(literal("@all: #1 a|`:x", "\\|"), r"` @all `: ` #1 ` `` a\|`:x ``");
-        assert_eq!(["1. a", "/close", "1.5 ms"].map(line), [r"1\. a", r"\/close", "1.5 ms"]);
+    fn escapes_markup() {
+        assert_eq!(escape_inline("<b>*a*|[b](c)\nd", "\\|"), r"\<b\>\*a\*\|\[b\](c)\\nd");
+        assert_eq!(escape_inline("@all: #1 a|`:x", "\\|"), r"` @all `: ` #1 ` `` a\|`:x ``");
+        assert_eq!(["1. a", "/close", "1.5 ms"].map(escape_line), [r"1\. a", r"\/close", "1.5 ms"]);
         let mut page = Markdown(String::new());
         page.code("```\n# a");
         assert_eq!(page.0, "````text\n```\n# a\n````\n\n");
     }
 
     #[test]
-    fn a_long_table_is_cut_and_says_so() {
+    fn truncates_long_table_with_note() {
         let mut page = Markdown(String::new());
         // The header has 12 bytes, and each row 10.
         page.table(["a"], vec![["12345".to_string()]; 1_000]);

@@ -18,13 +18,13 @@ use markdown::Markdown;
 const TEST_ADVICE: &str = "To write a regression test:";
 
 /// Returns the JUnit report of a command that ended with an error.
-pub(crate) fn junit_of_error(name: &str, command: &str, message: &str) -> String {
-    Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, message)]).xml()
+pub(crate) fn junit_error_report(name: &str, command: &str, message: &str) -> String {
+    Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, message)]).to_xml()
 }
 
 /// Returns the Markdown report of a command that ended with an error.
 #[cfg(feature = "cli")]
-pub(crate) fn markdown_of_error(name: &str, command: &str, message: &str) -> String {
+pub(crate) fn markdown_error_report(name: &str, command: &str, message: &str) -> String {
     let mut page = Markdown::new(Status::Failed, &format!("{name}: {command} ended with an error"));
     page.code(message);
     page.finish()

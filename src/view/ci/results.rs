@@ -6,12 +6,12 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::plot::table::Table;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
-use crate::view::cases::{self, CaseSheet, Selection};
+use crate::results::summary::{SingleRunSummary, Summary, SweepSummary};
+use crate::view::cases::{self, CaseSelection, CaseSheet};
 use crate::view::caveats::Caveats;
 use crate::view::form::setup;
 use crate::view::omissions;
-use crate::view::terminal::{seen_in_run, seen_in_sweep};
+use crate::view::terminal::{render_run_outcomes, render_sweep_outcomes};
 
 /// The width of the table of client outcomes, in columns.
 const WIDTH: usize = 100;
@@ -25,9 +25,9 @@ pub(crate) struct Report<'a> {
     /// violate bounds.
     pub is_choice: bool,
     /// The terminal output, without ANSI styles.
-    pub screen: String,
+    pub terminal_output: String,
     /// The commands that reproduce the first violating runs of a sweep.
-    pub repeats: Vec<String>,
+    pub replay_commands: Vec<String>,
     /// Builds the table that the terminal shows for a sweep, with intervals. This reads all runs again.
     pub table: Box<dyn Fn() -> Option<Table> + 'a>,
     /// Returns the command that reproduces the run of a setting and a seed, if the results are stored.
@@ -36,17 +36,17 @@ pub(crate) struct Report<'a> {
 
 impl Report<'_> {
     pub fn suite(&self) -> Suite {
-        let mut cases = self.cases();
-        if cases.is_empty() && self.open_omissions().is_none() {
+        let mut cases = self.test_cases();
+        if cases.is_empty() && self.omission_reason().is_none() {
             cases.push(TestCase::new("runs", self.status, &self.verdict(&[])));
         }
         cases.extend(self.harms().iter().map(|(name, text)| TestCase::harm(name, text)));
-        Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }
+        Suite { output: self.terminal_output.clone(), ..Suite::new(self.name, cases) }
             .with_omissions(&self.summary.omissions(), self.status)
     }
 
     pub fn markdown(&self) -> String {
-        let cases = self.cases();
+        let cases = self.test_cases();
         let has_verdict = !cases.is_empty() || self.status != Status::Passed;
         let heading = if has_verdict { format!("{}: {}", self.name, self.verdict(&cases)) } else { self.name.into() };
         let mut page = if self.is_untested(&cases) {
@@ -69,21 +69,21 @@ impl Report<'_> {
         }
 
         let (setup_lines, outcome_table) = match self.summary {
-            Summary::Run(run) => (setup::run_lines(run), seen_in_run(run, WIDTH)),
-            Summary::Sweep(sweep) => (setup::sweep_lines(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
+            Summary::Run(run) => (setup::run_lines(run), render_run_outcomes(run, WIDTH)),
+            Summary::Sweep(sweep) => (setup::sweep_lines(sweep), render_sweep_outcomes(sweep, self.is_choice, WIDTH)),
         };
         page.paragraph(&setup_lines.join("; "));
-        let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
+        let selection = if self.is_choice { CaseSelection::WorstOfRecommended } else { CaseSelection::Worst };
         if let Some(sheet) = sweep.and_then(|sweep| CaseSheet::from_sweep(sweep, selection, usize::MAX)) {
-            add_cases(&mut page, sheet);
+            add_case_table(&mut page, sheet);
         }
         page.code(outcome_table.trim_end());
         if !self.is_choice || self.status == Status::Failed {
-            page.problems(&cases);
-            page.code(&self.repeats.join("\n"));
+            page.problem_table(&cases);
+            page.code(&self.replay_commands.join("\n"));
         }
-        let caveats = Caveats { left_out: omissions::sentences(&self.summary.omissions()), ..self.caveats() };
-        let mut notes: Vec<_> = caveats.affecting_answer().cloned().collect();
+        let caveats = Caveats { omissions: omissions::describe_omissions(&self.summary.omissions()), ..self.caveats() };
+        let mut notes: Vec<_> = caveats.significant().cloned().collect();
         if !has_verdict {
             notes.push(self.verdict(&cases));
         }
@@ -93,9 +93,9 @@ impl Report<'_> {
             && sweep.is_some_and(|sweep| sweep.settings.len() > 1 && !sweep.has_cases())
             && let Some(table) = &(self.table)()
         {
-            page.numbers(table);
+            page.number_table(table);
         }
-        page.collapsible("Numbers and notes", |page| page.code(&self.screen));
+        page.collapsible("Numbers and notes", |page| page.code(&self.terminal_output));
         page.finish()
     }
 
@@ -106,31 +106,31 @@ impl Report<'_> {
 
     pub(super) fn caveats(&self) -> Caveats {
         match self.summary {
-            Summary::Run(run) => Caveats::of_run(run),
-            Summary::Sweep(sweep) => Caveats::of_sweep(&sweep.as_shown()),
+            Summary::Run(run) => Caveats::from_run(run),
+            Summary::Sweep(sweep) => Caveats::from_sweep(&sweep.for_display()),
         }
     }
 
     /// Returns the reason if the result is inconclusive and omissions may be the cause.
-    fn open_omissions(&self) -> Option<&'static str> {
+    fn omission_reason(&self) -> Option<&'static str> {
         if self.status != Status::Inconclusive {
             return None;
         }
-        omissions::inconclusive(&self.summary.omissions())
+        omissions::inconclusive_reason(&self.summary.omissions())
     }
 
     pub(super) fn verdict(&self, cases: &[TestCase]) -> String {
         let is_explained_by_a_case = cases.iter().any(|case| case.status == Some(self.status));
-        match self.open_omissions() {
+        match self.omission_reason() {
             Some(reason) if !is_explained_by_a_case => reason.into(),
             _ if self.status == Status::Passed => {
-                self.of_cases(cases) + &omissions::reservation(&self.summary.omissions())
+                self.summarize_cases(cases) + &omissions::pass_qualifier(&self.summary.omissions())
             }
-            _ => self.of_cases(cases),
+            _ => self.summarize_cases(cases),
         }
     }
 
-    fn of_cases(&self, cases: &[TestCase]) -> String {
+    fn summarize_cases(&self, cases: &[TestCase]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
             Status::Failed => "the program or a policy failed in a run".into(),
@@ -158,13 +158,13 @@ impl Report<'_> {
         }
     }
 
-    pub(super) fn cases(&self) -> Vec<TestCase> {
+    pub(super) fn test_cases(&self) -> Vec<TestCase> {
         let mut cases = match self.summary {
-            Summary::Run(run) => of_run(run),
-            Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice, &self.replay),
+            Summary::Run(run) => run_test_cases(run),
+            Summary::Sweep(sweep) => sweep_test_cases(sweep, self.is_choice, &self.replay),
         };
         // Earlier result formats do not name the violated steps of a sweep, so a generic case carries the status.
-        let is_explained = self.status == Status::Passed || self.open_omissions().is_some();
+        let is_explained = self.status == Status::Passed || self.omission_reason().is_some();
         if !is_explained && cases.iter().all(|case| case.status != Some(self.status)) {
             cases.push(TestCase::new("runs", self.status, &self.status.to_string()));
         }
@@ -176,22 +176,22 @@ impl Report<'_> {
     fn harms(&self) -> Vec<(String, String)> {
         match self.summary {
             Summary::Run(run) => {
-                let harm = |kind: CheckHarmKind| Some((kind.words().into(), kind.counted(run.harm(kind)?)));
+                let harm = |kind: CheckHarmKind| Some((kind.words().into(), kind.format_count(run.harm_count(kind)?)));
                 CheckHarmKind::ALL.into_iter().filter_map(harm).collect()
             }
             Summary::Sweep(sweep) => {
                 let headline = sweep.harms.iter().filter(|harm| harm.total > 0).map(|harm| {
-                    let total = harm.kind.counted(harm.total);
+                    let total = harm.kind.format_count(harm.total);
                     let runs = pluralize(harm.runs, "run");
                     (
-                        harm.kind.in_catalogue(),
+                        harm.kind.to_check_kind(),
                         harm.setting,
                         format!("{total} in {} of {runs}", with_commas(harm.runs_with as u64)),
                     )
                 });
                 let others = sweep.settings.iter();
                 let others = others.flat_map(|setting| {
-                    setting.other_damage().map(|(kind, total)| (kind, setting.setting, kind.sentence(total)))
+                    setting.other_harm_totals().map(|(kind, total)| (kind, setting.setting, kind.sentence(total)))
                 });
                 let is_shown =
                     |setting| !self.is_choice || sweep.answer.iter().any(|answer| answer.best.contains(&setting));
@@ -199,7 +199,7 @@ impl Report<'_> {
                 seen.sort();
                 seen.iter()
                     .map(|(kind, index, text)| {
-                        (in_setting(kind.words(), sweep, *index), in_setting(text, sweep, *index))
+                        (with_setting_name(kind.words(), sweep, *index), with_setting_name(text, sweep, *index))
                     })
                     .collect()
             }
@@ -207,14 +207,14 @@ impl Report<'_> {
     }
 }
 
-fn of_run(run: &SummaryOfRun) -> Vec<TestCase> {
+fn run_test_cases(run: &SingleRunSummary) -> Vec<TestCase> {
     let steps = run.steps.iter().filter_map(|step| {
         let status = if step.held? { Status::Passed } else { Status::Violated };
         Some(TestCase::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
     });
     let expectations = run.expect.iter().map(|verdict| TestCase {
         subject: property_label(verdict.subject.as_ref()),
-        ..TestCase::judged(&verdict.text, verdict.decision, &verdict.because)
+        ..TestCase::from_decision(&verdict.text, verdict.decision, &verdict.because)
     });
     steps.chain(expectations).collect()
 }
@@ -227,9 +227,13 @@ fn property_label(subject: Option<&ExpectationSubject>) -> Option<String> {
     }
 }
 
-fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<TestCase> {
+fn sweep_test_cases(
+    sweep: &SweepSummary,
+    is_choice: bool,
+    replay: &dyn Fn(usize, u64) -> Option<String>,
+) -> Vec<TestCase> {
     let failed = sweep.failed.iter().map(|run| {
-        let name = in_setting(&format!("seed {}", run.seed), sweep, run.setting as usize);
+        let name = with_setting_name(&format!("seed {}", run.seed), sweep, run.setting as usize);
         TestCase::new(&name, Status::Failed, &format!("{}\n{}", run.because, run.replay))
     });
     let mut cases: Vec<TestCase> = failed.collect();
@@ -249,15 +253,16 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
             }
             None => verdict.because.clone(),
         };
-        let name = in_setting(&verdict.text, sweep, verdict.setting);
-        let subject = property_label(verdict.subject.as_ref()).map(|label| in_setting(&label, sweep, verdict.setting));
-        cases.push(TestCase { subject, ..TestCase::judged(&name, verdict.decision, text.trim_end()) });
+        let name = with_setting_name(&verdict.text, sweep, verdict.setting);
+        let subject =
+            property_label(verdict.subject.as_ref()).map(|label| with_setting_name(&label, sweep, verdict.setting));
+        cases.push(TestCase { subject, ..TestCase::from_decision(&name, verdict.decision, text.trim_end()) });
     }
     if sweep.has_step_expectations {
         let lines = sweep.violated_steps.iter().map(|violation| {
             let command =
                 replay(violation.setting as usize, violation.seed).map_or(String::new(), |command| command + "\n");
-            in_setting(
+            with_setting_name(
                 &format!("step {} with seed {}", violation.step, violation.seed),
                 sweep,
                 violation.setting as usize,
@@ -270,11 +275,11 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
     cases
 }
 
-fn in_setting(text: &str, sweep: &SummaryOfSweep, setting: usize) -> String {
-    if sweep.settings.len() > 1 { format!("{text} ({})", sweep.name_of(setting)) } else { text.into() }
+fn with_setting_name(text: &str, sweep: &SweepSummary, setting: usize) -> String {
+    if sweep.settings.len() > 1 { format!("{text} ({})", sweep.setting_name(setting)) } else { text.into() }
 }
 
-fn add_cases(page: &mut Markdown, sheet: CaseSheet) {
+fn add_case_table(page: &mut Markdown, sheet: CaseSheet) {
     let header = [
         "case",
         "target",

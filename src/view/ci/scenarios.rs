@@ -1,15 +1,15 @@
 //! The combined report of a command that was given several scenarios.
 
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
-use crate::view::omissions::sentences;
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
+use crate::view::omissions::describe_omissions;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use super::markdown::sign;
-use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_of_error, results, stories};
+use super::markdown::status_emoji;
+use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_error_report, results, stories};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
@@ -17,14 +17,14 @@ use crate::measure::humanize::{pluralize, truncated_list};
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;
-use crate::view::compare_wording::{answer, in_setting};
+use crate::view::compare_wording::{comparison_verdict, prefix_with_setting};
 
 /// The Markdown size in bytes beyond which no more per-scenario reports are appended. GitHub allows 65,536 characters
 /// in a comment.
-const MARKDOWN_MAX: usize = 60_000;
+const MAX_MARKDOWN_BYTES: usize = 60_000;
 
 const WITHOUT_EXPECTATIONS: &str = "without expectations";
-const PASSED_IN_PART: &str = "passed as far as judged";
+const PARTIALLY_PASSED: &str = "passed as far as judged";
 const WITH_ERROR: &str = "ended with an error";
 const NOT_TESTED: &str = "with a property that was not tested";
 
@@ -67,40 +67,43 @@ record! {
 }
 
 impl ScenarioMessage {
-    pub fn line(&self) -> String {
+    pub fn to_line(&self) -> String {
         self.encode().to_string()
     }
 
-    pub fn of_line(line: &str) -> Option<ScenarioMessage> {
+    pub fn from_line(line: &str) -> Option<ScenarioMessage> {
         ScenarioMessage::decode(&serde_json::from_str(line).ok()?).ok()
     }
 }
 
 impl ScenarioReport {
-    pub fn of_results(file: &str, report: &results::Report<'_>, directory: Option<&Path>) -> ScenarioReport {
-        let cases = report.cases();
+    pub fn from_results(file: &str, report: &results::Report<'_>, directory: Option<&Path>) -> ScenarioReport {
+        let cases = report.test_cases();
         let first = cases.iter().find(|case| case.status == Some(report.status) && report.status != Status::Passed);
         let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.label()));
-        let verdict = verdict + &report.caveats().voiding.first().map_or(String::new(), |text| format!("; but {text}"));
+        let verdict =
+            verdict + &report.caveats().critical.first().map_or(String::new(), |text| format!("; but {text}"));
         let directory = directory.map(|path| path.display().to_string());
         let untested =
             report.is_untested(&cases).then_some(if cases.is_empty() { WITHOUT_EXPECTATIONS } else { NOT_TESTED });
         ScenarioReport { directory, ..Self::new(file, report.status, &verdict, report.suite(), report.markdown()) }
             .with_omissions(&report.summary.omissions())
-            .untested(untested)
+            .with_untested_category(untested)
     }
 
-    pub fn of_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
+    pub fn from_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
         let seed =
             report.seeds.failures.first().map_or(String::new(), |failure| format!("; see seed {}", failure.seed));
         let added = if report.has_added_faults { " (random faults were added)" } else { "" };
-        let verdict = format!("{}{added}{seed}", report.answer().trim_end_matches('.'));
+        let verdict = format!("{}{added}{seed}", report.verdict_sentence().trim_end_matches('.'));
         let combined = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
-        combined.with_omissions(report.outcome.omissions()).untested(report.is_untested().then_some(NOT_TESTED))
+        combined
+            .with_omissions(report.outcome.omissions())
+            .with_untested_category(report.is_untested().then_some(NOT_TESTED))
     }
 
-    pub fn of_stories(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
-        let answer = report.answer();
+    pub fn from_exhaustive_check(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
+        let answer = report.verdict_sentence();
         Self::new(
             file,
             report.status(),
@@ -112,25 +115,25 @@ impl ScenarioReport {
     }
 
     /// Creates the report of a scenario that has no expectation that an exhaustive check can evaluate.
-    pub fn beyond_stories(file: &str) -> ScenarioReport {
+    pub fn skipped_unsupported(file: &str) -> ScenarioReport {
         let reason = "stories judge only properties and harms that must be 0; `run` judges its expectations";
         Self::skipped(file, reason)
     }
 
     /// Creates the report of a regression test, which is skipped because searching it would only repeat the search of
     /// its base.
-    pub fn of_regression_test(file: &str) -> ScenarioReport {
+    pub fn skipped_regression_test(file: &str) -> ScenarioReport {
         Self::skipped(file, "it is a regression test, which `run` judges")
     }
 
     fn skipped(file: &str, reason: &str) -> ScenarioReport {
-        let report = Self::of_omission(&Omission::new(file, reason, Excuse::Design));
+        let report = Self::from_omission(&Omission::new(file, reason, OmissionKind::Unsupported));
         ScenarioReport { counted_as: "skipped".into(), is_skipped: true, ..report }
     }
 
-    pub fn of_changes(name: &str, comparison: &Changes) -> ScenarioReport {
+    pub fn from_comparison(name: &str, comparison: &Changes) -> ScenarioReport {
         let status = comparison.status();
-        let answer = answer(comparison);
+        let answer = comparison_verdict(comparison);
         let counted_as = match status {
             Status::Passed => "with nothing seen to be worse",
             Status::Inconclusive => "undecided",
@@ -149,16 +152,20 @@ impl ScenarioReport {
         if status == Status::Passed {
             report.left_out.extend(comparison.warnings.clone());
             for row in comparison.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
-                report.left_out.push(format!("{}: too rare to tell; {}", in_setting(row, &row.measure), row.reason));
+                report.left_out.push(format!(
+                    "{}: too rare to tell; {}",
+                    prefix_with_setting(row, &row.measure),
+                    row.reason
+                ));
             }
         }
         report
     }
 
     /// Creates the report of a result directory that has no verdict.
-    pub fn of_omission(omission: &Omission) -> ScenarioReport {
-        let case = TestCase::omitted(omission);
-        let is_unexcused = omission.excuse == Excuse::None;
+    pub fn from_omission(omission: &Omission) -> ScenarioReport {
+        let case = TestCase::from_omission(omission);
+        let is_unexcused = omission.excuse == OmissionKind::Unexcused;
         let status = case.status.unwrap_or(Status::Passed);
         let verdict = case.text.clone();
         let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
@@ -169,7 +176,7 @@ impl ScenarioReport {
 
     /// Creates the report of a scenario that is in only one of the compared suites. A missing one may hide a
     /// regression.
-    pub fn of_one_side(name: &str, is_missing: bool) -> ScenarioReport {
+    pub fn unpaired(name: &str, is_missing: bool) -> ScenarioReport {
         let (status, counted_as, verdict) = if is_missing {
             (Status::Inconclusive, "missing in new", "missing in new: it was removed, renamed, or ended with an error")
         } else {
@@ -193,7 +200,7 @@ impl ScenarioReport {
         page.code(&advice.join("\n"));
         let suite = Suite::new(name, vec![TestCase::new("compare", status, &explanation)]);
         let reason = format!("it has {explanation}");
-        let omission = Omission::new(name, &reason, Excuse::None);
+        let omission = Omission::new(name, &reason, OmissionKind::Unexcused);
         ScenarioReport {
             counted_as: "undecided".into(),
             json: json!({ "left_out": [omission.encode()] }).to_string(),
@@ -203,18 +210,18 @@ impl ScenarioReport {
     }
 
     /// Keeps the verdict of a scenario whose files could not be written, and counts it as an error.
-    pub fn ended_with_error(self, exit_status: u8) -> ScenarioReport {
+    pub fn with_error(self, exit_status: u8) -> ScenarioReport {
         ScenarioReport { status: Status::Failed, exit_status, counted_as: WITH_ERROR.into(), ..self }
     }
 
     fn with_omissions(self, omissions: &[Omission]) -> ScenarioReport {
-        let is_partial =
-            self.status == Status::Passed && omissions.iter().any(|omission| omission.excuse == Excuse::Design);
-        let counted_as = if is_partial { PASSED_IN_PART.into() } else { self.counted_as };
-        ScenarioReport { left_out: sentences(omissions), counted_as, ..self }
+        let is_partial = self.status == Status::Passed
+            && omissions.iter().any(|omission| omission.excuse == OmissionKind::Unsupported);
+        let counted_as = if is_partial { PARTIALLY_PASSED.into() } else { self.counted_as };
+        ScenarioReport { left_out: describe_omissions(omissions), counted_as, ..self }
     }
 
-    fn untested(self, category: Option<&str>) -> ScenarioReport {
+    fn with_untested_category(self, category: Option<&str>) -> ScenarioReport {
         ScenarioReport {
             counted_as: category.map_or(self.counted_as, String::from),
             is_untested: category.is_some(),
@@ -222,15 +229,15 @@ impl ScenarioReport {
         }
     }
 
-    pub fn of_error(file: &str, command: &str, exit_status: u8, message: &str) -> ScenarioReport {
+    pub fn from_error(file: &str, command: &str, exit_status: u8, message: &str) -> ScenarioReport {
         let suite = Suite::new(file, vec![TestCase::new(command, Status::Inconclusive, message)]);
         let verdict = message.lines().next().unwrap_or("");
-        let markdown = markdown_of_error(file, command, message);
+        let markdown = markdown_error_report(file, command, message);
         let verdict = verdict.strip_prefix(&format!("{file}: ")).unwrap_or(verdict);
         ScenarioReport { exit_status, ..Self::new(file, Status::Failed, verdict, suite, markdown) }
     }
 
-    fn marked<M: ToString>(&self, status_symbol: fn(Status) -> M) -> String {
+    fn symbol<M: ToString>(&self, status_symbol: fn(Status) -> M) -> String {
         if self.is_untested { "–".into() } else { status_symbol(self.status).to_string() }
     }
 
@@ -303,14 +310,14 @@ impl SuiteReport {
     }
 
     pub fn text(&self, has_details: bool) -> String {
-        let mark = crate::view::check::mark;
+        let mark = crate::view::check::status_symbol;
         let width = self.0.iter().map(|report| report.junit.name.chars().count()).max().unwrap_or(0);
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for report in &self.0 {
             let destination = report.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
             text += &escape_control_chars(&format!(
                 "  {} {:width$}  {}{destination}",
-                report.marked(mark),
+                report.symbol(mark),
                 report.junit.name,
                 report.verdict
             ));
@@ -335,7 +342,7 @@ impl SuiteReport {
     }
 
     pub fn junit(&self) -> String {
-        junit::document(&self.0.iter().map(|report| &report.junit).collect::<Vec<_>>())
+        junit::render_document(&self.0.iter().map(|report| &report.junit).collect::<Vec<_>>())
     }
 
     /// Formats a summary table, followed by the reports of the scenarios that did not pass. The worst come first, since
@@ -346,7 +353,7 @@ impl SuiteReport {
         let mut page = Markdown::new(self.status(), &self.verdict());
         let rows = reports
             .iter()
-            .map(|report| [format!("{} {}", report.marked(sign), report.junit.name), report.verdict.clone()]);
+            .map(|report| [format!("{} {}", report.symbol(status_emoji), report.junit.name), report.verdict.clone()]);
         page.table(["scenario", "verdict"], rows);
         let passed = reports.iter().filter(|report| report.status == Status::Passed);
         page.list(
@@ -355,7 +362,7 @@ impl SuiteReport {
         );
         let mut text = page.finish();
         for report in reports.iter().filter(|report| report.status != Status::Passed) {
-            if text.len() + report.markdown.len() > MARKDOWN_MAX {
+            if text.len() + report.markdown.len() > MAX_MARKDOWN_BYTES {
                 return text + "… and more; `--format json` has all numbers.\n\n";
             }
             text += &report.markdown;

@@ -1,6 +1,6 @@
 //! Plots the success rate of each setting during its worst fault.
 
-use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
+use super::common::{OPERATIONS, axis, describe_window, distinct, pluralize_op, series};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::{Metric, MetricOp};
@@ -15,9 +15,9 @@ fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cel
 }
 
 /// The failure rate of operations during one fault.
-pub struct Failures<'a> {
+pub struct FaultFailures<'a> {
     window: &'a str,
-    pub share: f64,
+    pub rate: f64,
     pub interval: Option<(f64, f64)>,
     /// Whether the rate is pooled over all runs, rather than taken from the median run.
     pub is_pooled: bool,
@@ -33,18 +33,19 @@ pub(super) fn success_during_single_fault(setting: &Setting) -> Option<Cell> {
 }
 
 /// Returns the failure rate during the worst fault.
-pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
+pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<FaultFailures<'a>> {
     let (window, success) = match success_during_single_fault(setting) {
         Some(success) => ("during", success),
         None => worst_window(setting, "ops.success")?,
     };
     let (share, interval) = success.complement().estimate()?;
-    Some(Failures { window, share, interval, is_pooled: success.statistic == Statistic::Pooled })
+    Some(FaultFailures { window, rate: share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }
 
 /// Says "window" instead of "fault" if the scenario names windows but has no fault.
-fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
-    if settings.into_iter().any(|setting| setting.windows.contains(&"during") || setting.numbers.parts.is_disturbed) {
+fn worst_window_label<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
+    if settings.into_iter().any(|setting| setting.windows.contains(&"during") || setting.numbers.parts.has_disruptions)
+    {
         "during the worst fault"
     } else {
         "in the worst window"
@@ -52,17 +53,17 @@ fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'sta
 }
 
 /// Returns a phrase for when the [`worst_failures`] of `settings` occur.
-pub fn fault_words(settings: &[&Setting]) -> String {
-    let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.share > 0.0);
+pub fn failure_window_label(settings: &[&Setting]) -> String {
+    let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.rate > 0.0);
     match &distinct(failing.map(|worst| worst.window))[..] {
-        [only] => window_words(only),
-        _ => worst_words(settings.iter().copied()).into(),
+        [only] => describe_window(only),
+        _ => worst_window_label(settings.iter().copied()).into(),
     }
 }
 
 /// Plots each setting's success rate in its worst window.
-pub fn availability(settings: &Settings) -> Option<Figure> {
-    let y = settings.as_axis()?;
+pub fn figure(settings: &Settings) -> Option<Figure> {
+    let y = settings.name_axis()?;
     let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
     let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
     let only_fault = if let [only] = faults[..] { Some(only.as_str()) } else { None };
@@ -93,7 +94,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         // An update is a get followed by a put, so its points may duplicate a series that is already drawn.
         let is_duplicate = all_series.iter().any(|series| coordinates(&series.points) == coordinates(&points));
         if !is_duplicate {
-            all_series.push(series(plural(op), color, SeriesStyle::Dots, points));
+            all_series.push(series(pluralize_op(op), color, SeriesStyle::Dots, points));
         }
     }
     if all_series.is_empty() {
@@ -102,10 +103,10 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
 
     let title = match only_fault {
         Some(fault) if has_recovery => {
-            format!("Success rate {}, or in the recovery if that is worse", window_words(fault))
+            format!("Success rate {}, or in the recovery if that is worse", describe_window(fault))
         }
-        Some(fault) => format!("Success rate {}", window_words(fault)),
-        None => format!("Success rate {}", worst_words(&settings.list)),
+        Some(fault) => format!("Success rate {}", describe_window(fault)),
+        None => format!("Success rate {}", worst_window_label(&settings.list)),
     };
     const RARE: &str = "Over whole runs, some settings fail in fewer than half of the seeds, which a median hides; \
                         see the figure `failures`.";
@@ -116,7 +117,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     if only_fault.is_none()
         && let Some(window) = take_shared_label(&mut all_series)
     {
-        notes.push(format!("All marks below 99.9% are of the time {}.", window_words(&window)));
+        notes.push(format!("All marks below 99.9% are of the time {}.", describe_window(&window)));
     }
     if has_rare_failures {
         notes.push(RARE.into());
@@ -126,7 +127,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     Some(Figure {
         name: "availability".into(),
         title,
-        about: settings.subtitle_with_keys(&settings.description(&rates)),
+        about: settings.subtitle_with_keys(&settings.describe_statistic(&rates)),
         x: Axis { most: Some(1.0), ..x },
         panels: vec![Panel { title: String::new(), y, series: all_series }],
         shades: Vec::new(),

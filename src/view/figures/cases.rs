@@ -4,24 +4,26 @@ use crate::measure::humanize::truncated_list;
 use crate::plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
 use crate::results::reader::SweepFiles;
 use crate::results::region_timelines::{Phase, WorstBucket, worst_buckets};
-use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::results::summary::{SettingSummary, SweepSummary};
 
 /// Cases that last longer than this many seconds get a separate time axis in hours.
-const SHORT: f64 = 3_600.0;
-const MOST_STRIPS: usize = 30;
+const SHORT_CASE_MAX_SECS: f64 = 3_600.0;
+const STRIPS_MAX: usize = 30;
 
 /// Plots the cases of the recommended setting, or else of the first setting. Of cases with the same name, only the
 /// worst is drawn.
-pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
+pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
-    let first = best.chain(&values.settings).find(|setting| request.chooses(setting))?;
+    let first = best.chain(&values.settings).find(|setting| request.selects(setting))?;
     let has_case_filter =
-        values.axes.iter().any(|axis| axis.cases && request.only.iter().any(|filter| filter.0 == axis.name));
-    let choice = labels(values, first, false);
+        values.axes.iter().any(|axis| axis.cases && request.filters.iter().any(|filter| filter.0 == axis.name));
+    let choice = axis_labels(values, first, false);
     let mut worst_buckets = worst_buckets(&sweep.timelines).ok()?;
-    let selected =
-        values.settings.iter().filter(|setting| labels(values, setting, false) == choice && request.chooses(setting));
+    let selected = values
+        .settings
+        .iter()
+        .filter(|setting| axis_labels(values, setting, false) == choice && request.selects(setting));
 
     let mut strips = Vec::new();
     let mut empty = Vec::new();
@@ -29,10 +31,10 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
         let label = match values.cases.iter().flat_map(|table| &table.rows).find(|row| row.setting == setting.setting) {
             Some(row) if !row.worst && !has_case_filter => continue,
             Some(row) if row.tried > 1 => format!("{} {}", row.name, row.target),
-            _ => labels(values, setting, true),
+            _ => axis_labels(values, setting, true),
         };
         let Some(buckets) = worst_buckets.remove(&setting.setting) else { continue };
-        let strip = Strip { label, setting: setting.setting as u64, slices: buckets.iter().map(slice).collect() };
+        let strip = Strip { label, setting: setting.setting as u64, slices: buckets.iter().map(time_slice).collect() };
         let has_data = strip.slices.iter().any(|slice| slice.fractions != [0.0; 2] || slice.latency.is_some());
         if has_data {
             strips.push(strip);
@@ -48,7 +50,7 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
         return None;
     }
 
-    let omitted_count = strips.split_off(strips.len().min(MOST_STRIPS)).len();
+    let omitted_count = strips.split_off(strips.len().min(STRIPS_MAX)).len();
     let mut notes = vec![
         "Shares use a square-root scale, and P99 a logarithmic one. Each P99 pools enough time to cover 1,000 answered reads."
             .to_string(),
@@ -73,20 +75,20 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
             values.seeds.first()?
         ),
         legend: ["fault or change", "recovery", "failed", "stale reads", "P99 of reads"].map(String::from),
-        groups: groups(strips),
+        groups: group_by_time_unit(strips),
         notes,
     })
 }
 
 /// Joins a setting's labels on the case axes if `case_axes` is set, otherwise on the other axes.
-fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, case_axes: bool) -> String {
+fn axis_labels(sweep: &SweepSummary, setting: &SettingSummary, case_axes: bool) -> String {
     let values = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == case_axes);
     let labels =
         values.map(|(axis, (_, value))| if case_axes { value.clone() } else { format!("{}={value}", axis.name) });
     labels.collect::<Vec<_>>().join(" ")
 }
 
-fn slice(bucket: &WorstBucket) -> TimeSlice {
+fn time_slice(bucket: &WorstBucket) -> TimeSlice {
     TimeSlice {
         from: bucket.from_ms / 1e3,
         to: bucket.to_ms / 1e3,
@@ -97,9 +99,9 @@ fn slice(bucket: &WorstBucket) -> TimeSlice {
 }
 
 /// Splits the strips into a group measured in seconds and a group measured in hours.
-fn groups(strips: Vec<Strip>) -> Vec<StripGroup> {
+fn group_by_time_unit(strips: Vec<Strip>) -> Vec<StripGroup> {
     let (short, mut long): (Vec<_>, Vec<_>) =
-        strips.into_iter().partition(|strip| strip.slices.iter().all(|slice| slice.to <= SHORT));
+        strips.into_iter().partition(|strip| strip.slices.iter().all(|slice| slice.to <= SHORT_CASE_MAX_SECS));
     for slice in long.iter_mut().flat_map(|strip| &mut strip.slices) {
         (slice.from, slice.to) = (slice.from / 3_600.0, slice.to / 3_600.0);
     }

@@ -1,10 +1,10 @@
 //! Builds figures as plain charts for [`all`], whose return type cannot hold facets or scorecards.
 
 use super::availability::worst_failures;
-use super::common::{Estimate, axis, series};
-use super::levels::{Latencies, Measures, Parameter};
+use super::common::{ValueWithInterval, axis, series};
+use super::levels::{Latencies, Parameter, TradeOffMetrics};
 use super::settings::{Setting, Settings};
-use super::{HALVES, Request, drawings, metric, visibility};
+use super::{Request, SINGLE_SIDE_CURVES, drawings, metric, visibility};
 use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
@@ -19,12 +19,12 @@ pub fn all(results: &Results) -> Vec<Figure> {
     {
         let request = Request::default();
         let settings = Settings::new(sweep, &request);
-        charts.extend(trade_off(&settings, Parameter::R, HALVES[0]));
-        charts.extend(trade_off(&settings, Parameter::W, HALVES[1]));
+        charts.extend(trade_off(&settings, Parameter::R, SINGLE_SIDE_CURVES[0]));
+        charts.extend(trade_off(&settings, Parameter::W, SINGLE_SIDE_CURVES[1]));
         if has_harm(&settings, HarmKind::LostWrites) {
-            charts.extend(metric::by_setting(&settings, "lost.writes"));
+            charts.extend(metric::figure_by_setting(&settings, "lost.writes"));
         }
-        visibility = visibility::as_chart(&settings);
+        visibility = visibility::sweep_chart(&settings);
     }
     for drawing in drawings(results) {
         if let Drawing::Chart(chart) = drawing {
@@ -51,7 +51,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
         setting.harm_cell(HarmKind::StaleReads)?.estimate()
     })?;
     let failed = harm_panel(settings, &latencies, side, "Failures during the worst fault", |setting| {
-        Some((worst_failures(setting)?.share, None))
+        Some((worst_failures(setting)?.rate, None))
     });
 
     let operation = if side == Parameter::R { "Read" } else { "Write" };
@@ -72,7 +72,7 @@ fn harm_panel(
     latencies: &Latencies,
     side: Parameter,
     label: &str,
-    harm: fn(&Setting) -> Option<Estimate>,
+    harm: fn(&Setting) -> Option<ValueWithInterval>,
 ) -> Option<Panel> {
     let mut frontier = series("", 0, SeriesStyle::Dots, Vec::new());
     let mut dominated = Series { pale: true, ..frontier.clone() };

@@ -8,14 +8,14 @@ use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
-pub(crate) use crate::results::numbers::Estimate;
-use crate::results::numbers::{Cell, Gap};
+pub(crate) use crate::results::numbers::ValueWithInterval;
+use crate::results::numbers::{Cell, MissingReason};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::setup::Setup;
-use crate::results::tables::POOLED;
-use crate::scenario::sweep::written_name;
+use crate::results::tables::POOLED_PREFIX;
+use crate::scenario::sweep::original_axis_name;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
-pub use crate::view::place::window_words;
+pub use crate::view::place::describe_window;
 
 /// The maximum number of dot series per panel, which is the size of the colour palette.
 pub const SERIES_MAX: usize = 7;
@@ -31,14 +31,14 @@ pub const OPERATIONS: [&str; 4] = ["get", "put", "update", "multi_get"];
 /// Formats an axis value. Bare numbers and booleans are prefixed with the axis name.
 pub fn value_label(axis: &str, value: &str) -> String {
     if value.parse::<f64>().is_ok() || ["true", "false", "on", "off"].contains(&value) {
-        shortened(&format!("{}={value}", written_name(axis)))
+        truncate_label(&format!("{}={value}", original_axis_name(axis)))
     } else {
-        shortened(value)
+        truncate_label(value)
     }
 }
 
 /// Truncates `text` to fit in a label.
-pub fn shortened(text: &str) -> String {
+pub fn truncate_label(text: &str) -> String {
     const LENGTH: usize = 28;
     match text.char_indices().nth(LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -68,20 +68,26 @@ pub fn run_subtitle(run: &RunFiles, description: &str) -> String {
 }
 
 /// Returns the value in `column` if it is a finite number.
-pub fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
+pub fn finite_value(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
 /// Returns the requested latency percentile of `op`, or else the highest one available for the most settings. It covers
 /// only successes, unless `with_failures` is set or the results store no such percentile.
-pub(super) fn tail<'a>(settings: &Settings, op: &'a str, window: &str, with_failures: bool) -> Option<Percentile<'a>> {
-    let has_value = |setting: &Setting, column: &str| setting.column(column, window).size().is_some();
+pub(super) fn tail_percentile<'a>(
+    settings: &Settings,
+    op: &'a str,
+    window: &str,
+    with_failures: bool,
+) -> Option<Percentile<'a>> {
+    let has_value = |setting: &Setting, column: &str| setting.column_cell(column, window).magnitude().is_some();
     let quantiles = ["p50", "p99", "p999"].map(|quantile| settings.request.percentile.unwrap_or(quantile));
-    let mut kinds = Percentile::by_preference(op, "").into_iter().filter(|kind| kind.has_failures || !with_failures);
+    let mut kinds =
+        Percentile::with_fallbacks(op, "").into_iter().filter(|kind| kind.includes_failures || !with_failures);
     kinds.find_map(|kind| {
         let candidates = quantiles.map(|quantile| Percentile { digits: &quantile[1..], ..kind });
         let counts = candidates.map(|percentile| {
-            (settings.list.iter().filter(|setting| has_value(setting, &percentile.column())).count(), percentile)
+            (settings.list.iter().filter(|setting| has_value(setting, &percentile.column_name())).count(), percentile)
         });
         counts
             .into_iter()
@@ -92,14 +98,18 @@ pub(super) fn tail<'a>(settings: &Settings, op: &'a str, window: &str, with_fail
 }
 
 /// Returns the column of the [`tail_percentile`] including failures. Under overload, successes alone would look fast.
-pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
-    tail(settings, op, window, true).map(Percentile::column)
+pub fn tail_latency_column(settings: &Settings, op: &str, window: &str) -> Option<String> {
+    tail_percentile(settings, op, window, true).map(Percentile::column_name)
 }
 
 /// Lists the settings that cannot be plotted because their percentile falls among failed operations.
 pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
     let failing = settings.list.iter().filter_map(|setting| {
-        Some(format!("{} ({})", settings.label(setting), precise_percent(setting.column(column, window).failures()?)))
+        Some(format!(
+            "{} ({})",
+            settings.label(setting),
+            precise_percent(setting.column_cell(column, window).dominant_failure_rate()?)
+        ))
     });
     let failing: Vec<String> = failing.collect();
     if failing.is_empty() {
@@ -107,8 +117,8 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
     }
     Some(format!(
         "Not drawn, because failures reach the {}: {}.",
-        metric_words(column).replace(&format!(" {WITH_FAILURES}"), ""),
-        listed(&failing)
+        metric_phrase(column).replace(&format!(" {WITH_FAILURES}"), ""),
+        format_list(&failing)
     ))
 }
 
@@ -123,22 +133,22 @@ pub fn series(name: impl Into<String>, color: usize, mark: SeriesStyle, points: 
 
 /// Creates the axis for the metric in `column`.
 pub fn metric_axis(column: &str, scale: Scale) -> Axis {
-    axis(metric_label(column), scale, metric_form(column))
+    axis(metric_label(column), scale, metric_format(column))
 }
 
 /// Pluralizes one of the [`OPERATIONS`], as in `gets` or `multi-gets`.
-pub fn plural(op: &str) -> String {
+pub fn pluralize_op(op: &str) -> String {
     format!("{}s", op.replace('_', "-"))
 }
 
-fn metric_of(column: &str) -> Option<Metric> {
-    let column = column.strip_prefix(POOLED).unwrap_or(column);
+fn parse_metric(column: &str) -> Option<Metric> {
+    let column = column.strip_prefix(POOLED_PREFIX).unwrap_or(column);
     Metric::from_column(column).or_else(|| Metric::from_path(column))
 }
 
 /// Returns whether a metric is formatted as a percentage or a plain number.
-fn metric_form(column: &str) -> Form {
-    let is_fraction = match metric_of(column) {
+fn metric_format(column: &str) -> Form {
+    let is_fraction = match parse_metric(column) {
         Some(metric) => metric.unit() == Unit::Fraction,
         None => column.ends_with(".fraction"),
     };
@@ -147,22 +157,22 @@ fn metric_form(column: &str) -> Form {
 
 /// Returns a column's label, including its unit.
 pub fn metric_label(column: &str) -> String {
-    with_unit(metric_name(column))
+    append_unit(metric_name(column))
 }
 
-pub fn with_unit((label, unit): (String, &str)) -> String {
+pub fn append_unit((label, unit): (String, &str)) -> String {
     if unit.is_empty() { label } else { format!("{label} ({unit})") }
 }
 
 /// Returns a column's display name and unit.
 pub fn metric_name(column: &str) -> (String, &'static str) {
-    let (name, unit) = split_unit(column.strip_prefix(POOLED).unwrap_or(column));
-    if let Some(percentile) = Percentile::in_file(column)
+    let (name, unit) = split_unit(column.strip_prefix(POOLED_PREFIX).unwrap_or(column));
+    if let Some(percentile) = Percentile::from_csv_column(column)
         && unit == "ms"
     {
         return (percentile.label(&format!(" of {}", operations_name(percentile.op))), unit);
     }
-    let metric = metric_of(column);
+    let metric = parse_metric(column);
     let label = metric.as_ref().map_or(name.into(), |metric| metric.figure_label());
     // The names of these columns need not end in a unit suffix.
     let unit = match metric.as_ref().map(Metric::unit) {
@@ -171,24 +181,24 @@ pub fn metric_name(column: &str) -> (String, &'static str) {
         _ => unit,
     };
     // An unknown column, as a later version may write, keeps its raw name.
-    (if label == name { label } else { capital(&label) }, unit)
+    (if label == name { label } else { uppercase_first(&label) }, unit)
 }
 
 fn operations_name(op: &str) -> String {
     match op {
         "ops" => "all operations".to_string(),
-        op if OPERATIONS.contains(&op) => plural(op),
+        op if OPERATIONS.contains(&op) => pluralize_op(op),
         other => other.to_string(),
     }
 }
 
 /// Returns a metric's name for use mid-sentence, without its unit.
-pub fn metric_words(column: &str) -> String {
-    lower(&metric_name(column).0)
+pub fn metric_phrase(column: &str) -> String {
+    lowercase_first(&metric_name(column).0)
 }
 
 /// Lowercases the first letter for use within a sentence, except in names such as `P99`.
-pub fn lower(text: &str) -> String {
+pub fn lowercase_first(text: &str) -> String {
     let mut chars = text.chars();
     match (chars.next(), chars.next()) {
         (Some(first), Some(second)) if second.is_lowercase() => {
@@ -198,7 +208,7 @@ pub fn lower(text: &str) -> String {
     }
 }
 
-pub fn capital(text: &str) -> String {
+pub fn uppercase_first(text: &str) -> String {
     text.get(..1).map_or_else(|| text.to_string(), |first| first.to_uppercase() + &text[1..])
 }
 
@@ -212,7 +222,7 @@ fn split_unit(column: &str) -> (&str, &'static str) {
 }
 
 /// Formats `items` as a list for a sentence, truncating it if long.
-pub fn listed(items: &[String]) -> String {
+pub fn format_list(items: &[String]) -> String {
     const SHOWN: usize = 8;
     let omitted_count = items.len().saturating_sub(SHOWN);
     let separator = if items.iter().any(|item| item.contains(',')) { "; " } else { ", " };
@@ -225,20 +235,20 @@ pub fn not_drawn_note(items: &[String], limit: usize) -> Option<String> {
     if items.len() <= limit {
         return None;
     }
-    Some(format!("Not drawn: {}.", listed(&items[limit..])))
+    Some(format!("Not drawn: {}.", format_list(&items[limit..])))
 }
 
 /// Returns the coordinate of an unfinished duration: infinity, with an interval from its lower bound if known.
-pub(super) fn unfinished_estimate(cell: &Cell) -> Option<Estimate> {
-    if cell.value != Err(Gap::Never) {
+pub(super) fn unfinished_estimate(cell: &Cell) -> Option<ValueWithInterval> {
+    if cell.value != Err(MissingReason::NeverEnded) {
         return None;
     }
-    let lower_bound = cell.least.or(cell.unfinished.map(|time| time.lasted_ms));
+    let lower_bound = cell.lower_bound.or(cell.unfinished.map(|time| time.lasted_ms));
     Some((f64::INFINITY, lower_bound.map(|low| (low, f64::INFINITY))))
 }
 
 /// Returns the start of a note about unfinished values of `metric`.
-pub fn open_ended(metric: Option<&Metric>) -> String {
+pub fn unfinished_note_prefix(metric: Option<&Metric>) -> String {
     match metric.and_then(Metric::cause_of_lower_bound) {
         Some(cause) => format!("Only a lower bound, because {cause}"),
         None => "Not reached by the end of the run".into(),
@@ -252,7 +262,7 @@ pub fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {
 }
 
 /// Converts `text` to a file name that is valid on every file system.
-pub fn file_name(text: &str) -> String {
+pub fn sanitize_file_name(text: &str) -> String {
     let sanitize = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
     let name: String = text.chars().map(sanitize).collect();
     name.split('-').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("-")

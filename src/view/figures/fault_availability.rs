@@ -2,17 +2,17 @@
 
 use std::f64::consts::LN_10;
 
-use super::common::{axis, capital, distinct, listed, series};
-use super::levels::{Measures, Parameter};
-use super::phases::{self, Stage, Stages};
+use super::common::{axis, distinct, format_list, series, uppercase_first};
+use super::levels::{Parameter, TradeOffMetrics};
+use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
-use super::trade_off::operation;
+use super::trade_off::operation_name;
 use crate::campaign::harms::HarmKind::FailedOperations;
 use crate::kernel::math::ln;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::outcomes::Window;
 use crate::results::summary::Levels;
-use crate::view::cell::limit_of_zeros;
+use crate::view::cell::unseen_zeros_note;
 
 pub const NAME: &str = "fault-availability";
 
@@ -21,10 +21,10 @@ const LEVEL_LENGTH_MAX: usize = 5;
 
 /// Returns a figure for each combination of the axes other than N, R, W and the fault.
 pub fn figures(settings: &Settings) -> Vec<Figure> {
-    phases::files(settings, NAME).into_iter().filter_map(|file| figure(settings, file)).collect()
+    phases::phase_figures(settings, NAME).into_iter().filter_map(|file| figure(settings, file)).collect()
 }
 
-fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
+fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|phase| phase.window == Window::During);
     let healthy = others.into_iter().find(|phase| phase.window == Window::Before)?.with_own_percentiles(settings);
 
@@ -32,7 +32,7 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     if let Some(setup) = &settings.files.values.setup
         && let [fault] = &setup.steps[..]
     {
-        notes.push(capital(fault).replace('`', "\"") + ".");
+        notes.push(uppercase_first(fault).replace('`', "\"") + ".");
     }
     notes.extend(abbreviation_note(&file.settings));
     let sides = [Parameter::R, Parameter::W];
@@ -49,20 +49,20 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
             max_operations = max_operations.max(fault.outcome(setting).map_or(0, |outcome| outcome.count));
         }
     }
-    if failure_rates.iter().any(|rate| rate.zero().is_some()) {
+    if failure_rates.iter().any(|rate| rate.zero_meaning().is_some()) {
         notes.push("An arrow means that no operation failed.".into());
-        notes.extend(limit_of_zeros(&failure_rates).map(|limit| limit + "."));
+        notes.extend(unseen_zeros_note(&failure_rates).map(|limit| limit + "."));
     }
 
     // The axis ends just beyond a single failure, since the runs cannot measure more nines.
-    let x_max = 1.1 * nines(1.0 / max_operations as f64);
+    let x_max = 1.1 * to_nines(1.0 / max_operations as f64);
     let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, Form::Plain);
-    let interval_note = if settings.seeds.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
+    let interval_note = if settings.seed_count_range.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
     let fault = if settings.numbers.has_single_fault() { "the fault" } else { "faults" };
     Some(Figure {
         name: file.name,
-        title: format!("Healthy latency against availability during {fault}{}", file.with),
-        about: settings.about(&format!("Labels are N/R/W; lower right is better.{interval_note}")),
+        title: format!("Healthy latency against availability during {fault}{}", file.title_suffix),
+        about: settings.subtitle(&format!("Labels are N/R/W; lower right is better.{interval_note}")),
         x: Axis { least: Some(0.0), most: Some(x_max), ..x },
         panels,
         shades: Vec::new(),
@@ -85,12 +85,12 @@ fn abbreviation_note(settings: &[&Setting]) -> Option<String> {
     if meanings.is_empty() { None } else { Some(meanings.join(", ") + ".") }
 }
 
-fn label(setting: &Setting) -> String {
+fn quorum_label(setting: &Setting) -> String {
     setting.levels.clone().map(|level| abbreviation(&level).unwrap_or(level)).join("/")
 }
 
 /// Builds the read or write panel, with one colour per fault. Adds a note listing the settings that it cannot show.
-fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
+fn panel(healthy: &PhaseRow, faults: &[PhaseRow], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
     let mut all_series: Vec<Series> = Vec::new();
     let mut missing = Vec::new();
     for (color, fault) in faults.iter().enumerate() {
@@ -98,7 +98,7 @@ fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<Str
         for setting in &fault.settings {
             match point(healthy, fault, setting, side) {
                 Some(point) => points.push(point),
-                None => missing.push(label(setting)),
+                None => missing.push(quorum_label(setting)),
             }
         }
         if !points.is_empty() {
@@ -109,9 +109,9 @@ fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<Str
         return None;
     }
 
-    let latency = format!("{} latency without the fault, {}", operation(side), healthy.percentile(side));
+    let latency = format!("{} latency without the fault, {}", operation_name(side), healthy.percentile_name(side));
     if !missing.is_empty() {
-        let missing = listed(&distinct(missing.iter().map(String::as_str)));
+        let missing = format_list(&distinct(missing.iter().map(String::as_str)));
         notes.push(format!("{latency}: too few samples or too many failures to draw {missing}."));
     }
     // The best settings crowd at the bottom, so their labels get room below them.
@@ -121,16 +121,23 @@ fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<Str
     Some(Panel { title: String::new(), y, series: all_series })
 }
 
-fn point(healthy: &Stage, fault: &Stage, setting: &Setting, side: Parameter) -> Option<Point> {
+fn point(healthy: &PhaseRow, fault: &PhaseRow, setting: &Setting, side: Parameter) -> Option<Point> {
     // If an axis enables the fault, the fault-free latency comes from another setting.
     let healthy_setting = healthy.settings.iter().find(|other| other.levels == setting.levels)?;
     let (y, y_interval) = healthy.tail(healthy_setting, side)?.estimate()?;
     let (failed, interval) = fault.harm(setting, FailedOperations)?.estimate()?;
-    let x_interval = interval.map(|(low, high)| (nines(high), nines(low)));
-    Some(Point { x: nines(failed), y, x_interval, y_interval, label: Some(label(setting)), ..setting.point() })
+    let x_interval = interval.map(|(low, high)| (to_nines(high), to_nines(low)));
+    Some(Point {
+        x: to_nines(failed),
+        y,
+        x_interval,
+        y_interval,
+        label: Some(quorum_label(setting)),
+        ..setting.point()
+    })
 }
 
 /// Converts a failure rate to nines of availability: 0.001 gives 3.
-fn nines(failure_rate: f64) -> f64 {
+fn to_nines(failure_rate: f64) -> f64 {
     if failure_rate > 0.0 { ln(1.0 / failure_rate) / LN_10 } else { f64::INFINITY }
 }

@@ -1,14 +1,14 @@
 //! Plots lost writes, stale reads and failures by setting, as totals over all runs because a median hides rare harms.
 
-use super::common::{NAMES_MAX, capital, listed};
+use super::common::{NAMES_MAX, format_list, uppercase_first};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
-use crate::results::numbers::{Cell, Zero};
-use crate::view::cell::{limit_of_zeros, text};
+use crate::results::numbers::{Cell, ZeroMeaning};
+use crate::view::cell::{cell_text, unseen_zeros_note};
 use crate::view::harm_words;
 
 /// Names the operations that a harm's rate is relative to.
@@ -21,58 +21,58 @@ fn denominator_name(kind: HarmKind) -> &'static str {
 }
 
 /// Returns the harm that a `summary.csv` column measures, as a rate or a count.
-pub fn kind_of(column: &str) -> Option<HarmKind> {
+pub fn harm_kind_for_column(column: &str) -> Option<HarmKind> {
     match column {
         "lost.writes" | "lost.fraction" => Some(HarmKind::LostWrites),
         "stale.reads" | "stale.fraction" => Some(HarmKind::StaleReads),
-        _ => HarmKind::ALL.into_iter().find(|kind| column == share_column(*kind)),
+        _ => HarmKind::ALL.into_iter().find(|kind| column == rate_column(*kind)),
     }
 }
 
 /// Returns the `summary.csv` column that holds a harm's pooled rate.
-pub fn share_column(kind: HarmKind) -> String {
+pub fn rate_column(kind: HarmKind) -> String {
     format!("harms.{}.fraction", kind.key())
 }
 
 /// Returns the whole-run cells of these harms for `settings`.
-fn cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
+fn harm_cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
     settings.iter().flat_map(|setting| kinds.iter().filter_map(|kind| setting.harm_cell(*kind))).collect()
 }
 
 /// Returns a note that an unobserved harm is not ruled out.
-pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
-    limit_of_zeros(&cells(settings, kinds)).map(|limit| limit + ".")
+pub fn unseen_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+    unseen_zeros_note(&harm_cells(settings, kinds)).map(|limit| limit + ".")
 }
 
 /// Returns the assumptions behind guaranteed zeros, if there are any.
-pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
-    cells(settings, kinds)
+pub fn guaranteed_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+    harm_cells(settings, kinds)
         .iter()
-        .find(|cell| cell.zero() == Some(Zero::Guaranteed))
-        .map(|_| assumptions(settings, kinds))
+        .find(|cell| cell.zero_meaning() == Some(ZeroMeaning::Guaranteed))
+        .map(|_| guarantee_assumptions(settings, kinds))
 }
 
 /// Describes what the guaranteed zeros of these harms assume, and what they do not cover.
-pub fn assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
+pub fn guarantee_assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     let note = "Never: the configuration rules it out, with the faults of this scenario";
     let caveat =
-        settings.iter().find_map(|setting| kinds.iter().find_map(|kind| setting.stored.caveat(kind.in_catalogue())));
+        settings.iter().find_map(|setting| kinds.iter().find_map(|kind| setting.stored.caveat(kind.to_check_kind())));
     caveat.map_or(format!("{note}."), |caveat| format!("{note}; {caveat}."))
 }
 
 /// Converts a cell to a scorecard bar. Unbounded values get the longest bar.
 pub(super) fn bar(cell: &Cell, format_value: &dyn Fn(f64) -> String) -> Bar {
     Bar {
-        value: cell.size(),
+        value: cell.magnitude(),
         interval: cell.estimate().and_then(|(_, interval)| interval),
-        text: text(cell, format_value),
+        text: cell_text(cell, format_value),
         ..Bar::default()
     }
 }
 
 /// Returns the notes that explain guaranteed and unobserved zeros.
 pub fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
-    never_note(settings, kinds).into_iter().chain(zero_note(settings, kinds)).collect()
+    guaranteed_zero_note(settings, kinds).into_iter().chain(unseen_zero_note(settings, kinds)).collect()
 }
 
 /// Builds the figure for one harm. Returns `None` if no setting has it.
@@ -82,7 +82,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     sort::by(&mut harms, |a, b| b.1.fraction.total_cmp(&a.1.fraction));
     let (worst, worst_harm) = *harms.first().filter(|(_, harm)| harm.total > 0 && harms.len() > 1)?;
     let harmed_count = harms.iter().filter(|(_, harm)| harm.total > 0).count();
-    let tied_count = harm_words::worst(harms.iter().map(|(_, harm)| *harm)).len();
+    let tied_count = harm_words::worst_harms(harms.iter().map(|(_, harm)| *harm)).len();
     let worst = match tied_count {
         1 => format!(
             "worst: {}, with {} in {} of {}",
@@ -91,16 +91,16 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
             with_commas(worst_harm.runs_with as u64),
             pluralize(worst_harm.runs, "run")
         ),
-        _ => format!("{tied_count} are tied for worst, with {}", share_text(worst_harm.fraction)),
+        _ => format!("{tied_count} are tied for worst, with {}", format_rate(worst_harm.fraction)),
     };
     let title = format!(
         "{} in {} of {}; {worst}",
-        capital(kind.words()),
+        uppercase_first(kind.words()),
         with_commas(harmed_count as u64),
         pluralize(harms.len(), "setting")
     );
 
-    let causes = harm_words::loss_causes(|metric| settings.files.values.total(metric));
+    let causes = harm_words::describe_loss_causes(|metric| settings.files.values.total(metric));
     let mut notes = Vec::new();
     if kind == HarmKind::LostWrites && !causes.is_empty() {
         notes.push(format!("Writes were lost{causes}."));
@@ -111,8 +111,8 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     }
     sort::by_key(&mut harms, |(setting, _)| setting.number);
     let visible: Vec<&Setting> = harms.iter().map(|(setting, _)| *setting).collect();
-    notes.extend(never_note(&visible, &[kind]));
-    if zero_note(&visible, &[kind]).is_some() {
+    notes.extend(guaranteed_zero_note(&visible, &[kind]));
+    if unseen_zero_note(&visible, &[kind]).is_some() {
         notes.push("In brackets: up to this share of runs may have some, although none was seen.".into());
     }
     let rough: Vec<String> =
@@ -122,7 +122,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         count if count == harmed_count => {
             notes.push("The intervals are rough, because fewer than 10 runs had any.".into())
         }
-        _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", listed(&rough))),
+        _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", format_list(&rough))),
     }
 
     let mut longest = 0.0_f64;
@@ -134,8 +134,8 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     Some(Scorecard {
         name: name.into(),
         title,
-        subtitle: settings.about("Shares are pooled over all runs, with 95 % confidence intervals."),
-        label_headings: settings.keys(),
+        subtitle: settings.subtitle("Shares are pooled over all runs, with 95 % confidence intervals."),
+        label_headings: settings.label_headings(),
         columns: vec![
             column(format!("Share of {}", denominator_name(kind)), Some(longest)),
             column("Runs with any".into(), Some(1.0)),
@@ -148,16 +148,16 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
 
 fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
     let cell = setting.stored.harm_cell(harm);
-    let is_unseen = matches!(cell.zero(), Some(Zero::Unseen { .. }));
+    let is_unseen = matches!(cell.zero_meaning(), Some(ZeroMeaning::NotObserved { .. }));
     let bound = if is_unseen { format!(" (≤ {})", precise_percent(harm.high)) } else { String::new() };
     let runs = format!("{} of {}{bound}", with_commas(harm.runs_with as u64), with_commas(harm.runs as u64));
     let cells = vec![
-        bar(&cell, &share_text),
+        bar(&cell, &format_rate),
         Bar { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Bar::default() },
         Bar { value: Some(harm.total as f64), text: with_commas(harm.total), ..Bar::default() },
     ];
     ScorecardRow {
-        labels: settings.parts(setting),
+        labels: settings.label_parts(setting),
         cells,
         setting: Some(setting.number as u64),
         ..ScorecardRow::default()
@@ -165,7 +165,7 @@ fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
 }
 
 /// Formats a rate below 10% with two digits, since its confidence interval supports no more.
-pub fn share_text(fraction: f64) -> String {
+pub fn format_rate(fraction: f64) -> String {
     match fraction {
         0.0 => "0".into(),
         ..0.1 => precise_percent(round_significant(fraction, 2)),

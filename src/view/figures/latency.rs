@@ -1,16 +1,16 @@
 //! Plots latency as the fraction of operations that are slower (a complementary CDF), which shows the tail.
 
-use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, plural, run_subtitle};
-use super::common::{listed, not_drawn_note, series, value_label};
+use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, pluralize_op, run_subtitle};
+use super::common::{format_list, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::numbers::FAILED_MIN;
+use crate::results::numbers::MIN_REPORTED_FAILURE_RATE;
 use crate::results::reader::RunFiles;
 
-const ENDS: &str = "a line ends where fewer than ten are slower";
+const LINE_END_NOTE: &str = "a line ends where fewer than ten are slower";
 
 fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
     Figure {
@@ -25,13 +25,14 @@ fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes
 }
 
 /// Builds a run's latency figure, with all operation kinds.
-pub fn of_run(run: &RunFiles) -> Option<Figure> {
+pub fn run_figure(run: &RunFiles) -> Option<Figure> {
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
-        let points: Vec<_> = run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }).collect();
+        let points: Vec<_> =
+            run.latency_ccdf(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }).collect();
         if points.is_empty() {
             return None;
         }
-        Some(series(plural(op), color, SeriesStyle::Line, points))
+        Some(series(pluralize_op(op), color, SeriesStyle::Line, points))
     });
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() {
@@ -39,21 +40,21 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     }
     let y = axis("Share of operations that are slower", Scale::Log, Form::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
-    let subtitle = run_subtitle(run, &format!("Successful operations only; {ENDS}."));
+    let subtitle = run_subtitle(run, &format!("Successful operations only; {LINE_END_NOTE}."));
     Some(figure("latency", "Latency distribution".into(), subtitle, vec![panel], Vec::new()))
 }
 
 /// Builds a sweep's latency figure. Up to five settings share one panel. With more, one axis selects the panel and
 /// another the colour, which is `by` if that names an axis. With a single axis, consecutive settings share a panel.
-pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
-    let tails = settings.numbers.tails(op);
+pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
+    let tails = settings.numbers.latency_ccdfs(op);
     let mut curves = Vec::new();
     let mut has_failures = false;
     let mut failing = Vec::new();
     for setting in &settings.list {
         let failed = failure_rate(setting, op);
         has_failures |= failed > 0.0;
-        if failed >= FAILED_MIN {
+        if failed >= MIN_REPORTED_FAILURE_RATE {
             failing.push(format!("{} ({})", settings.label(setting), precise_percent(failed)));
         }
         // Failures rank last. Otherwise a setting whose slow requests fail would look fastest.
@@ -68,24 +69,24 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     }
 
     let mut notes = Vec::new();
-    if settings.numbers.are_tails_coarse() {
+    if settings.numbers.has_coarse_ccdfs() {
         notes.push("These results have no histograms, so lines join a few quantiles.".into());
     }
     if !failing.is_empty() {
-        notes.push(format!("A line levels off at the share that fails: {}.", listed(&failing)));
+        notes.push(format!("A line levels off at the share that fails: {}.", format_list(&failing)));
     }
-    let y = axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
+    let y = axis(format!("Share of {} that are slower", pluralize_op(op)), Scale::Log, Form::Percent);
     let subtitle = if has_failures {
         "Pooled over all seeds; a failed request counts as slower than any other.".into()
     } else {
-        format!("Successful operations, pooled over all seeds; {ENDS}.")
+        format!("Successful operations, pooled over all seeds; {LINE_END_NOTE}.")
     };
     let (subtitle, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
         (settings.subtitle_with_keys(&subtitle), panels_in_order(settings, &curves, &y, &mut notes))
     } else {
-        (settings.about(&subtitle), panels_by_axis(settings, &curves, by, &y, &mut notes))
+        (settings.subtitle(&subtitle), panels_by_axis(settings, &curves, by, &y, &mut notes))
     };
-    let title = format!("Latency distribution of {}", plural(op));
+    let title = format!("Latency distribution of {}", pluralize_op(op));
     Some(figure(&format!("latency-{}", op.replace('_', "-")), title, subtitle, panels, notes))
 }
 
@@ -126,13 +127,13 @@ fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, not
     let n = super::levels::Parameter::N.axis(settings);
     let panel_axis = if axes.contains(&n) { n } else { axes.first().copied().unwrap_or_default() };
     let groups = distinct(curves.iter().map(|curve| curve.setting.value(panel_axis)));
-    let colors = thinned(distinct(curves.iter().map(|curve| curve.setting.value(color_axis))), notes);
+    let colors = subsample(distinct(curves.iter().map(|curve| curve.setting.value(color_axis))), notes);
 
     let mut panels = Vec::new();
     for group in groups.iter().take(PANELS_MAX) {
         let mut lines = Vec::new();
         for value in &colors {
-            let color = settings.styles.of(&[(color_axis, value)]);
+            let color = settings.styles.style_for(&[(color_axis, value)]);
             for Curve { setting, points } in curves {
                 if setting.value(panel_axis) == group && setting.value(color_axis) == value {
                     lines.push(series(value_label(color_axis, value), color, SeriesStyle::Line, points.clone()));
@@ -151,13 +152,13 @@ fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, not
 }
 
 /// Picks at most [`LINES_MAX`] values, evenly spaced and including the first and the last.
-fn thinned(values: Vec<String>, notes: &mut Vec<String>) -> Vec<String> {
+fn subsample(values: Vec<String>, notes: &mut Vec<String>) -> Vec<String> {
     if values.len() <= LINES_MAX {
         return values;
     }
     let last = values.len() - 1;
     let kept: Vec<String> = (0..LINES_MAX).map(|index| values[index * last / (LINES_MAX - 1)].clone()).collect();
     let omitted: Vec<String> = values.into_iter().filter(|value| !kept.contains(value)).collect();
-    notes.push(format!("Not drawn: {}.", listed(&omitted)));
+    notes.push(format!("Not drawn: {}.", format_list(&omitted)));
     kept
 }

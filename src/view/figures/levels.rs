@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::common::{Estimate, distinct, file_name, listed, metric_words, not_drawn_note, window_words};
+use super::common::{
+    ValueWithInterval, describe_window, distinct, format_list, metric_phrase, not_drawn_note, sanitize_file_name,
+};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::axes::CANDIDATES;
+use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
 use crate::results::numbers::Cell;
 use crate::results::summary::Levels;
-use crate::scenario::sweep::written_name;
+use crate::scenario::sweep::original_axis_name;
 use crate::view::percentile::Percentile;
 
 /// The stored percentiles, highest first.
@@ -49,7 +51,7 @@ impl Parameter {
     }
 
     /// Groups the settings by this parameter's value.
-    pub fn split<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
+    pub fn group_settings<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
         let with_value =
             |value: &str| settings.iter().copied().filter(|setting| self.value_in(setting) == value).collect();
         self.values(settings).into_iter().map(|value| (value.clone(), with_value(&value))).collect()
@@ -57,7 +59,7 @@ impl Parameter {
 
     /// Returns whether `axis` varies this parameter. The axis must have one label per value, and must either be
     /// labelled with the clients' levels or have the parameter's name or path.
-    fn is_axis(self, settings: &Settings, axis: &str) -> bool {
+    fn is_varied_by(self, settings: &Settings, axis: &str) -> bool {
         let pairs: BTreeSet<_> =
             settings.list.iter().map(|setting| (setting.value(axis), self.value_in(setting))).collect();
         let values: BTreeSet<_> = pairs.iter().map(|(_, value)| value).collect();
@@ -72,7 +74,7 @@ impl Parameter {
 
     /// Returns the name of the axis that varies this parameter; empty if there is none.
     pub fn axis<'a>(self, settings: &'a Settings) -> &'a str {
-        settings.axes.iter().find(|axis| self.is_axis(settings, axis)).map_or("", String::as_str)
+        settings.axes.iter().find(|axis| self.is_varied_by(settings, axis)).map_or("", String::as_str)
     }
 }
 
@@ -91,7 +93,7 @@ pub fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
 /// Like [`groups`], but a group's settings may also differ on the axis `across`.
 pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<'a>> {
     let varies = |axis: &str, parameters: &[Parameter]| {
-        axis == CANDIDATES || parameters.iter().any(|parameter| parameter.is_axis(settings, axis))
+        axis == CANDIDATES_AXIS || parameters.iter().any(|parameter| parameter.is_varied_by(settings, axis))
     };
     if !settings.axes.iter().any(|axis| varies(axis, &[Parameter::R, Parameter::W])) {
         return Vec::new();
@@ -100,7 +102,7 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
     let other_axes: Vec<&String> = settings.axes.iter().filter(is_other).collect();
     let mut groups: BTreeMap<String, Vec<&Setting>> = BTreeMap::new();
     for setting in &settings.list {
-        let values = other_axes.iter().map(|axis| format!("{}={}", written_name(axis), setting.value(axis)));
+        let values = other_axes.iter().map(|axis| format!("{}={}", original_axis_name(axis), setting.value(axis)));
         groups.entry(values.collect::<Vec<_>>().join(", ")).or_default().push(setting);
     }
     let mut groups: Vec<Group> = groups.into_iter().map(|(label, settings)| Group { label, settings }).collect();
@@ -109,19 +111,22 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
 }
 
 /// Lists the groups after the first `limit` as not drawn.
-pub fn groups_not_drawn(groups: &[Group], limit: usize) -> Option<String> {
+pub fn omitted_groups_note(groups: &[Group], limit: usize) -> Option<String> {
     let labels: Vec<String> = groups.iter().map(|group| group.label.clone()).collect();
     not_drawn_note(&labels, limit).map(|note| note + " --where chooses them.")
 }
 
 /// Returns the groups that get a file, each with its file name and a note on the omitted groups.
-pub fn files<'g, 'a>(figure: &str, groups: &'g [Group<'a>]) -> Vec<(&'g Group<'a>, String, Option<String>)> {
+pub fn assign_file_names<'g, 'a>(
+    figure: &str,
+    groups: &'g [Group<'a>],
+) -> Vec<(&'g Group<'a>, String, Option<String>)> {
     let visible = &groups[..groups.len().min(FILES_MAX)];
-    let name = |group: &Group| file_name(&format!("{figure}-{}", group.label));
+    let name = |group: &Group| sanitize_file_name(&format!("{figure}-{}", group.label));
     // Different labels may give the same file name, since some characters are replaced.
     let are_distinct =
         visible.iter().map(|group| name(group).to_lowercase()).collect::<BTreeSet<_>>().len() == visible.len();
-    let note = groups_not_drawn(groups, FILES_MAX);
+    let note = omitted_groups_note(groups, FILES_MAX);
     let file = |(number, group)| if are_distinct { name(group) } else { format!("{}-{number}", name(group)) };
     (1..).zip(visible).map(|numbered| (numbered.1, file(numbered), note.clone())).collect()
 }
@@ -132,23 +137,26 @@ pub fn has_named_levels(settings: &[&Setting]) -> bool {
 }
 
 /// Explains a label such as `1&3`, if any setting has one.
-pub fn mixed_note(settings: &Settings) -> Option<String> {
+pub fn mixed_levels_note(settings: &Settings) -> Option<String> {
     let mixed =
         settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
     Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
 }
 
 /// Supplies the values that curves and grids plot.
-pub(super) trait Measures {
+pub(super) trait TradeOffMetrics {
     /// Returns the read latency if `side` is R, or the write latency if it is W.
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell>;
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell>;
 }
 
-impl Measures for Latencies {
+impl TradeOffMetrics for Latencies {
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
-        let with_failures = setting.column(&Percentile { has_failures: true, ..self.of(side) }.column(), &self.window);
-        Some(if with_failures.failures().is_some() { with_failures } else { self.cell(setting, side) })
+        let with_failures = setting.column_cell(
+            &Percentile { includes_failures: true, ..self.percentile_for(side) }.column_name(),
+            &self.window,
+        );
+        Some(if with_failures.dominant_failure_rate().is_some() { with_failures } else { self.cell(setting, side) })
     }
 
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
@@ -166,7 +174,7 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the requested percentile, or else the highest whose intervals all span less than a factor of 2.
     pub fn from_settings(settings: &Settings) -> Latencies {
-        let kinds = Percentile::by_preference("", "50");
+        let kinds = Percentile::with_fallbacks("", "50");
         let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);
         let window = settings.latency_window();
         if let Some(percentile) = settings.request.percentile {
@@ -181,7 +189,7 @@ impl Latencies {
         for (candidate, estimates) in PERCENTILES.into_iter().zip(estimates) {
             if estimates.len() == max_count {
                 percentile = candidate;
-                if estimates.iter().all(is_narrow) {
+                if estimates.iter().all(has_narrow_interval) {
                     break;
                 }
             }
@@ -189,18 +197,18 @@ impl Latencies {
         Latencies { percentile, window: window.into(), kind }
     }
 
-    fn estimates(&self, settings: &Settings) -> Vec<Estimate> {
+    fn estimates(&self, settings: &Settings) -> Vec<ValueWithInterval> {
         let cells =
             settings.list.iter().flat_map(|setting| [Parameter::R, Parameter::W].map(|side| self.cell(setting, side)));
         cells.filter_map(|cell| cell.estimate()).collect()
     }
 
-    fn of(&self, side: Parameter) -> Percentile<'static> {
+    fn percentile_for(&self, side: Parameter) -> Percentile<'static> {
         Percentile { op: if side == Parameter::R { "get" } else { "put" }, digits: &self.percentile[1..], ..self.kind }
     }
 
     fn cell(&self, setting: &Setting, side: Parameter) -> Cell {
-        setting.column(&self.of(side).column(), &self.window)
+        setting.column_cell(&self.percentile_for(side).column_name(), &self.window)
     }
 
     /// Returns the percentile's name, such as `P99.9`.
@@ -212,17 +220,18 @@ impl Latencies {
     pub fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
         let pooled_suffix = if self.kind.is_median_of_runs { "" } else { ", pooled" };
         let name = self.name();
-        let window = window_words(&self.window);
+        let window = describe_window(&self.window);
         let harm_scope = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
         let mut notes =
             vec![format!("Latency is the {name}{pooled_suffix}, {window}. Stale reads are pooled over {harm_scope}.")];
         for &side in sides {
-            let column = self.of(side).column();
-            let lacks_latency = |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.size().is_none());
+            let column = self.percentile_for(side).column_name();
+            let lacks_latency =
+                |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.magnitude().is_none());
             let labels: Vec<_> = visible.iter().filter(lacks_latency).map(|setting| settings.label(setting)).collect();
-            let subjects = if labels.len() == visible.len() { "all settings".into() } else { listed(&labels) };
+            let subjects = if labels.len() == visible.len() { "all settings".into() } else { format_list(&labels) };
             notes.extend(labels.first().map(|_| {
-                format!("No latency, because there are too few samples for the {}: {subjects}.", metric_words(&column))
+                format!("No latency, because there are too few samples for the {}: {subjects}.", metric_phrase(&column))
             }));
         }
         notes
@@ -232,11 +241,14 @@ impl Latencies {
 /// Returns whether any setting has this kind of percentile for reads or writes.
 fn is_stored(settings: &Settings, kind: Percentile<'static>) -> bool {
     ["get", "put"].into_iter().any(|op| {
-        let column = Percentile { op, ..kind }.column();
-        settings.list.iter().any(|setting| setting.column(&column, settings.latency_window()).size().is_some())
+        let column = Percentile { op, ..kind }.column_name();
+        settings
+            .list
+            .iter()
+            .any(|setting| setting.column_cell(&column, settings.latency_window()).magnitude().is_some())
     })
 }
 
-fn is_narrow((_, interval): &Estimate) -> bool {
+fn has_narrow_interval((_, interval): &ValueWithInterval) -> bool {
     interval.is_none_or(|(low, high)| high < 2.0 * low || high == low)
 }

@@ -4,19 +4,19 @@ use super::common::{axis, run_subtitle, series};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::reader::RunFiles;
 
-const SHARES: [(&str, &str); 3] = [
+const LOAD_METRICS: [(&str, &str); 3] = [
     ("load.share", "Share of requests served"),
     ("coordinator.share", "Share of requests coordinated"),
     ("stored.share", "Share of stored data"),
 ];
 
 /// Draws one bar per node, and a line at the fraction that perfect balance would give.
-pub fn load(run: &RunFiles) -> Option<Figure> {
+pub fn figure(run: &RunFiles) -> Option<Figure> {
     let nodes = &run.values.nodes;
     let names: Vec<String> = nodes.names().map(String::from).collect();
     let mut panels = Vec::new();
-    for (metric, label) in SHARES {
-        let fraction = |index: usize| nodes.0[index].1.get(metric)?.number();
+    for (metric, label) in LOAD_METRICS {
+        let fraction = |index: usize| nodes.0[index].1.get(metric)?.as_f64();
         let points: Vec<Point> = (0..names.len())
             .filter_map(|index| Some(Point { x: index as f64, y: fraction(index)?, ..Point::default() }))
             .collect();

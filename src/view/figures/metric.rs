@@ -1,8 +1,8 @@
 //! Builds the standard single-metric figures: convergence, balance, and metrics with expectations.
 
-use super::common::{self, distinct, file_name, metric_axis, series, unfinished_estimate};
+use super::common::{self, distinct, metric_axis, sanitize_file_name, series, unfinished_estimate};
 use super::criteria::metric_bar;
-use super::harms::{kind_of, zero_note};
+use super::harms::{harm_kind_for_column, unseen_zero_note};
 use super::levels::Parameter;
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
@@ -11,9 +11,9 @@ use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::numbers::{Cell, Gap, Unanswered};
+use crate::results::numbers::{Cell, LookupError, MissingReason};
 use crate::results::reader::SweepFiles;
-use crate::scenario::show::custom::Plotted;
+use crate::scenario::show::custom::PlottedQuantity;
 
 /// The maximum number of figures for metrics that the settings affect.
 const LEADING_FIGURES_MAX: usize = 2;
@@ -26,8 +26,8 @@ const EXPECTATION_FIGURES_MAX: usize = 6;
 /// Fails if a metric or axis is unknown, suggesting the nearest name.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
     sliced::chart(&Settings::new(sweep, &Request::default()), y, x, by).map_err(|error| match error {
-        Unanswered::Input(error) => error.into(),
-        Unanswered::Unreadable(error) => error.into(),
+        LookupError::InvalidQuery(error) => error.into(),
+        LookupError::Unreadable(error) => error.into(),
     })
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> S
     let request = Request::default();
     let settings = Settings::new(sweep, &request);
     let differs = |metric: &String| {
-        let mut values = settings.list.iter().filter_map(|setting| setting.column(metric, "all").value.ok());
+        let mut values = settings.list.iter().filter_map(|setting| setting.column_cell(metric, "all").value.ok());
         values.next().is_some_and(|first| values.any(|value| value != first))
     };
     let options =
@@ -49,40 +49,40 @@ pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> S
     }
 }
 
-fn number(text: &str) -> Option<f64> {
+fn parse_finite(text: &str) -> Option<f64> {
     text.parse().ok().filter(|value: &f64| value.is_finite())
 }
 
 /// Chooses a logarithmic scale if the values span more than a decade.
-pub fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
+pub fn choose_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let min = values.clone().fold(f64::INFINITY, f64::min);
     let max = values.fold(0.0, f64::max);
     if min > 0.0 && max / min >= 10.0 { Scale::Log } else { Scale::Linear }
 }
 
 /// Chooses the scale for a sweep axis: logarithmic only if that also narrows the widest gap between its values.
-pub fn scale_of_steps(values: impl Iterator<Item = f64> + Clone) -> Scale {
+pub fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let mut sorted = Vec::from_iter(values.clone());
     crate::kernel::sort::by(&mut sorted, f64::total_cmp);
     let widest_gap = |transform: fn(f64) -> f64| {
         let gaps = sorted.windows(2).map(|pair| transform(pair[1]) - transform(pair[0]));
         gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()
     };
-    match scale_of(values) {
+    match choose_scale(values) {
         Scale::Log if widest_gap(crate::kernel::math::ln) < widest_gap(|value| value) => Scale::Log,
         _ => Scale::Linear,
     }
 }
 
 /// Plots one metric, with one row per setting.
-pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
+pub fn figure_by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     dot_plot(settings, column, |_, _| true)
 }
 
 /// Plots one row and dot per setting. Only settings for which `is_explained` holds may get a note or an arrow.
 fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
-    let y = settings.as_axis()?;
-    let quantity = Plotted::named(column, &[]).ok()?;
+    let y = settings.name_axis()?;
+    let quantity = PlottedQuantity::from_name(column, &[]).ok()?;
     let metric = quantity.metric()?;
     let cells: Vec<_> = settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))).collect();
     let mut points = Vec::new();
@@ -97,28 +97,28 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
         }
     }
     let dots: Vec<_> = points.iter().filter(|point| point.x.is_finite()).collect();
-    if dots.is_empty() && !cells.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
+    if dots.is_empty() && !cells.iter().any(|(_, cell)| cell.value == Err(MissingReason::TooManyFailures)) {
         return None;
     }
     let marks = cells
         .iter()
         .filter(|(setting, cell)| is_explained(setting, cell))
         .map(|(setting, cell)| (settings.label(setting), *cell));
-    let mut notes = sliced::notes::of_marks(&quantity, &Vec::from_iter(marks));
+    let mut notes = sliced::notes::point_notes(&quantity, &Vec::from_iter(marks));
     if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes
             .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
     }
-    notes.extend(zero_note(&Vec::from_iter(&settings.list), kind_of(column).as_slice()));
-    let mut x = Axis { scale: scale_of_steps(dots.iter().map(|point| point.x)), ..quantity.axis() };
+    notes.extend(unseen_zero_note(&Vec::from_iter(&settings.list), harm_kind_for_column(column).as_slice()));
+    let mut x = Axis { scale: choose_sweep_axis_scale(dots.iter().map(|point| point.x)), ..quantity.axis() };
     // On an axis that spans only the dots, an arrow would seem close to them.
     if dots.len() < points.len() && x.scale == Scale::Linear {
         x.least = Some(0.0);
     }
     Some(Figure {
-        name: file_name(column),
-        title: format!("{} by {}", quantity.axis().label, settings.varied()),
-        about: settings.subtitle_with_keys(&settings.description(cells.iter().map(|(_, cell)| cell))),
+        name: sanitize_file_name(column),
+        title: format!("{} by {}", quantity.axis().label, settings.varied_axes_label()),
+        about: settings.subtitle_with_keys(&settings.describe_statistic(cells.iter().map(|(_, cell)| cell))),
         x,
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),
@@ -127,15 +127,15 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
 }
 
 /// Plots each setting's time from the last write or the end of a fault until all replicas agree.
-pub fn convergence(settings: &Settings) -> Option<Figure> {
+pub fn convergence_figure(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
-    settings.numbers.column(TIME, "all").iter().find(|time| time.size() > Some(0.0))?;
-    fn is_cut_short(setting: &Setting, time: &Cell) -> bool {
-        setting.stored.lacks_settle && time.value == Err(Gap::Never)
+    settings.numbers.column(TIME, "all").iter().find(|time| time.magnitude() > Some(0.0))?;
+    fn is_truncated(setting: &Setting, time: &Cell) -> bool {
+        setting.stored.lacks_settle && time.value == Err(MissingReason::NeverEnded)
     }
-    let mut figure = dot_plot(settings, TIME, |setting, time| !is_cut_short(setting, time))?;
-    if settings.list.iter().any(|setting| is_cut_short(setting, &setting.cell(Metric::ConvergenceTime, "all"))) {
+    let mut figure = dot_plot(settings, TIME, |setting, time| !is_truncated(setting, time))?;
+    if settings.list.iter().any(|setting| is_truncated(setting, &setting.cell(Metric::ConvergenceTime, "all"))) {
         if !settings.request.includes_sparse {
             return None;
         }
@@ -159,7 +159,9 @@ fn recovery_column(settings: &Settings) -> Option<String> {
 /// Adds the recovery time to the convergence figure. If writes continue after a fault, convergence only measures how
 /// fast the last write spreads, however long the recovery took.
 fn add_recovery(settings: &Settings, figure: &mut Figure) {
-    let Some(mut recovery) = recovery_column(settings).and_then(|column| by_setting(settings, &column)) else { return };
+    let Some(mut recovery) = recovery_column(settings).and_then(|column| figure_by_setting(settings, &column)) else {
+        return;
+    };
     let panel_series = &mut figure.panels[0].series;
     panel_series[0].name = "after writes".into();
     panel_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
@@ -167,17 +169,19 @@ fn add_recovery(settings: &Settings, figure: &mut Figure) {
     figure.title = "Time until replicas catch up after the fault, and agree after the last write".into();
     figure.x = Axis { scale: Scale::Log, least: None, ..figure.x.clone() };
     recovery.notes.retain(|note| !figure.notes.contains(note));
-    figure.notes.extend(recovery.notes.iter().map(|note| format!("After the fault: {}", common::lower(note))));
+    figure
+        .notes
+        .extend(recovery.notes.iter().map(|note| format!("After the fault: {}", common::lowercase_first(note))));
 }
 
 /// Plots ring balance against metadata size (Dynamo, Figure 8).
-pub fn balance(settings: &Settings) -> Option<Figure> {
+pub fn balance_figure(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
     const FIELD: &str = "per_node";
     let sweep = settings.files;
     let axis = settings.axes.iter().find(|axis| *axis == FIELD || sweep.axis_varies(axis, FIELD))?;
-    let is_numeric = |setting: &Setting| number(setting.value(axis)).is_some();
-    if !settings.has(BALANCE) || !settings.list.iter().all(is_numeric) {
+    let is_numeric = |setting: &Setting| parse_finite(setting.value(axis)).is_some();
+    if !settings.has_column(BALANCE) || !settings.list.iter().all(is_numeric) {
         return None;
     }
     let mut figure = sliced::chart(settings, BALANCE, axis, None).ok()?;
@@ -185,11 +189,12 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     for panel in &mut figure.panels {
         panel.y = Axis { most: Some(1.0), ..metric_axis(BALANCE, Scale::Linear) };
         for point in panel.series.iter_mut().flat_map(|series| &mut series.points) {
-            point.x *= settings.numbered(point.setting? as usize)?.stored.nodes as f64;
+            point.x *= settings.find(point.setting? as usize)?.stored.nodes as f64;
             sizes.push(point.x);
         }
     }
-    figure.x = common::axis(format!("Size of the metadata: nodes × {axis}"), scale_of(sizes.into_iter()), Form::Plain);
+    figure.x =
+        common::axis(format!("Size of the metadata: nodes × {axis}"), choose_scale(sizes.into_iter()), Form::Plain);
     let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
@@ -203,10 +208,10 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     let wanted = columns
         .iter()
         .map(String::as_str)
-        .filter(|column| !is_shown(column, others) && is_ever_above_zero(settings, column));
+        .filter(|column| !is_already_shown(column, others) && is_ever_above_zero(settings, column));
     let columns = distinct(wanted);
     let longest = longest_numeric_axis(settings);
-    let build_figure = |column: &String| of_column(settings, column, longest.as_deref());
+    let build_figure = |column: &String| column_figure(settings, column, longest.as_deref());
     let mut figures: Vec<Figure> = columns.iter().filter_map(build_figure).take(EXPECTATION_FIGURES_MAX).collect();
 
     // A user who sweeps over a number wants to see that number on an axis.
@@ -214,21 +219,22 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     if figures.is_empty() && longest.is_some() && !has_axis {
         let harms = HarmKind::ALL
             .into_iter()
-            .map(super::harms::share_column)
+            .map(super::harms::rate_column)
             .filter(|column| is_ever_above_zero(settings, column));
-        let tails =
-            ["get", "put"].into_iter().filter_map(|op| Some(common::tail(settings, op, "all", false)?.column()));
+        let tails = ["get", "put"]
+            .into_iter()
+            .filter_map(|op| Some(common::tail_percentile(settings, op, "all", false)?.column_name()));
         figures.extend(harms.chain(tails).filter_map(|column| build_figure(&column)));
     }
     figures
 }
 
-fn is_shown(metric: &str, others: &[Drawing]) -> bool {
+fn is_already_shown(metric: &str, others: &[Drawing]) -> bool {
     let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
     (is_drawn("trade-off")
         && (metric.starts_with("stale.") || metric.contains("latency.p999") && !metric.starts_with("multi_get")))
         || (is_drawn("throughput-latency") && metric.contains(".latency."))
-        || (is_drawn("stale-reads") && kind_of(metric).is_some() && metric.starts_with("stale."))
+        || (is_drawn("stale-reads") && harm_kind_for_column(metric).is_some() && metric.starts_with("stale."))
         || (is_drawn("availability") && metric.ends_with(".success"))
         || (is_drawn("lost-writes") && metric == "lost.writes")
         || (is_drawn("balance") && metric == "ring.efficiency")
@@ -237,17 +243,17 @@ fn is_shown(metric: &str, others: &[Drawing]) -> bool {
 
 fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
     let totals = settings.numbers.totals(|name| name == column);
-    let kind = kind_of(column);
+    let kind = harm_kind_for_column(column);
     settings.list.iter().any(|setting| {
         let is_harmed = kind.and_then(|kind| setting.harm(kind)).is_some_and(|harm| harm.total > 0);
         let has_total = totals.get(&setting.number).is_some_and(|sums| sums.values().any(|sum| *sum != 0.0));
-        is_harmed || has_total || setting.column(column, "all").size() > Some(0.0)
+        is_harmed || has_total || setting.column_cell(column, "all").magnitude() > Some(0.0)
     })
 }
 
 /// Adds figures for the first metrics that the settings affect, and for fault recovery. Sweeps with R/W or load curves
 /// need none, since those already show their axis's effect.
-pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
+pub fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
     {
@@ -256,11 +262,11 @@ pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let leading = settings.files.values.columns.iter().filter(|column| column.leads && !column.is_hidden);
     let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
     let longest = longest_numeric_axis(settings);
-    let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
+    let figures = queries.filter_map(|query| column_figure(settings, &query.metric.column(), longest.as_deref()));
     let mut figures: Vec<_> = figures.take(LEADING_FIGURES_MAX).collect();
     // Don't lead with the cost of repair without also showing its benefit.
     if let Some(column) = recovery_column(settings)
-        && let Some(recovery) = of_column(settings, &column, longest.as_deref())
+        && let Some(recovery) = column_figure(settings, &column, longest.as_deref())
         && figures.iter().all(|figure| figure.name != recovery.name)
     {
         figures.insert(figures.len().min(LEADING_FIGURES_MAX - 1), recovery);
@@ -283,9 +289,9 @@ fn longest_numeric_axis(settings: &Settings) -> Option<String> {
 }
 
 /// Plots one metric against a numeric axis, or else by setting.
-fn of_column(settings: &Settings, column: &str, axis: Option<&str>) -> Option<Figure> {
+fn column_figure(settings: &Settings, column: &str, axis: Option<&str>) -> Option<Figure> {
     match axis {
         Some(axis) => sliced::chart(settings, column, axis, None).ok(),
-        None => by_setting(settings, column),
+        None => figure_by_setting(settings, column),
     }
 }

@@ -39,39 +39,39 @@ use levels::Parameter::{self, R, W};
 use settings::Settings;
 
 pub use charts::all;
-pub(crate) use common::file_name;
+pub(crate) use common::sanitize_file_name;
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use metric::custom_figure_hint;
-pub(crate) use request::{Request, value_on};
-pub(super) use settings::in_window;
-pub(super) use settings::overlaps;
-pub(crate) use sliced::sliced;
+pub(crate) use request::{Request, axis_value};
+pub(super) use settings::quorums_overlap;
+pub(super) use settings::window_query;
+pub(crate) use sliced::custom_figure;
 pub(crate) use units::unit_size_on_axis;
 pub(crate) use visibility::add_predictions;
 
 type RunFigureBuilder = fn(&RunFiles) -> Option<Figure>;
 type SweepFigureBuilder = fn(&Settings<'_>) -> Vec<Drawing>;
 
-const OF_RUNS: &[(&str, RunFigureBuilder)] = &[
-    ("timeline", timeline::timeline),
-    ("latency", latency::of_run),
-    ("visibility", visibility::of_run),
-    ("load", load::load),
+const RUN_FIGURES: &[(&str, RunFigureBuilder)] = &[
+    ("timeline", timeline::figure),
+    ("latency", latency::run_figure),
+    ("visibility", visibility::run_figure),
+    ("load", load::figure),
 ];
 
 /// The figures for a sweep over cases. The other figures compare whole runs, whose rates would depend on each case's
 /// length.
 const CASE_FIGURES: &[(&str, SweepFigureBuilder)] = &[
-    ("drills", |sweep| each(cases::cases(sweep.files, sweep.request), Drawing::Strips)),
+    ("drills", |sweep| into_drawings(cases::figure(sweep.files, sweep.request), Drawing::Strips)),
     CURVES_BY_PHASE,
     GRIDS_BY_PHASE,
 ];
 
 const CURVES_BY_PHASE: (&str, SweepFigureBuilder) =
-    (FAULT_CURVES, |sweep| each(trade_off::under_faults(sweep, FAULT_CURVES), Drawing::Facets));
+    (FAULT_CURVES, |sweep| into_drawings(trade_off::fault_figures(sweep, FAULT_CURVES), Drawing::Facets));
 const GRIDS_BY_PHASE: (&str, SweepFigureBuilder) =
-    (FAULT_GRIDS, |sweep| each(quorums::under_faults(sweep, FAULT_GRIDS), Drawing::Grids));
+    (FAULT_GRIDS, |sweep| into_drawings(quorums::fault_figures(sweep, FAULT_GRIDS), Drawing::Grids));
 
 /// The figures that have one file per combination of the axes other than N, R and W.
 const CURVES: &str = "trade-off";
@@ -79,45 +79,54 @@ const GRIDS: &str = "quorums";
 const FAULT_CURVES: &str = "fault-trade-off";
 const FAULT_GRIDS: &str = "fault-quorums";
 /// The read-only and write-only variants of the curves.
-pub(crate) const HALVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
+pub(crate) const SINGLE_SIDE_CURVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
-const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
-    ("throughput-latency", |sweep| each(curve::curve(sweep), Drawing::Chart)),
+const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
+    ("throughput-latency", |sweep| into_drawings(curve::figure(sweep), Drawing::Chart)),
     CURVES_BY_PHASE,
     GRIDS_BY_PHASE,
-    ("scorecard", |sweep| each(scorecard::scorecard(sweep), Drawing::Scorecard)),
-    (fault_availability::NAME, |sweep| each(fault_availability::figures(sweep), Drawing::Chart)),
-    (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
-    (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
-    ("visibility", |sweep| each(visibility::of_sweep(sweep), Drawing::Facets)),
-    (HALVES[0], |sweep| half(sweep, R, HALVES[0])),
-    (HALVES[1], |sweep| half(sweep, W, HALVES[1])),
-    ("lost-writes", |sweep| each(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)),
-    ("stale-reads", |sweep| each(harms::figure(sweep, HarmKind::StaleReads, "stale-reads"), Drawing::Scorecard)),
-    ("failures", |sweep| each(harms::figure(sweep, HarmKind::FailedOperations, "failures"), Drawing::Scorecard)),
-    ("availability", |sweep| each(availability::availability(sweep), Drawing::Chart)),
-    ("latency-get", |sweep| each(latency::of_sweep(sweep, "get", R.axis(sweep)), Drawing::Chart)),
-    ("latency-put", |sweep| each(latency::of_sweep(sweep, "put", W.axis(sweep)), Drawing::Chart)),
-    ("latency-update", |sweep| each(latency::of_sweep(sweep, "update", W.axis(sweep)), Drawing::Chart)),
-    ("latency-multi-get", |sweep| each(latency::of_sweep(sweep, "multi_get", R.axis(sweep)), Drawing::Chart)),
-    ("convergence", |sweep| each(metric::convergence(sweep), Drawing::Chart)),
-    ("balance", |sweep| each(metric::balance(sweep), Drawing::Chart)),
+    ("scorecard", |sweep| into_drawings(scorecard::figure(sweep), Drawing::Scorecard)),
+    (fault_availability::NAME, |sweep| into_drawings(fault_availability::figures(sweep), Drawing::Chart)),
+    (CURVES, |sweep| into_drawings(trade_off::figures(sweep), Drawing::Facets)),
+    (GRIDS, |sweep| into_drawings(quorums::figures(sweep), Drawing::Grids)),
+    ("visibility", |sweep| into_drawings(visibility::sweep_figure(sweep), Drawing::Facets)),
+    (SINGLE_SIDE_CURVES[0], |sweep| single_side_drawings(sweep, R, SINGLE_SIDE_CURVES[0])),
+    (SINGLE_SIDE_CURVES[1], |sweep| single_side_drawings(sweep, W, SINGLE_SIDE_CURVES[1])),
+    ("lost-writes", |sweep| {
+        into_drawings(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)
+    }),
+    ("stale-reads", |sweep| {
+        into_drawings(harms::figure(sweep, HarmKind::StaleReads, "stale-reads"), Drawing::Scorecard)
+    }),
+    ("failures", |sweep| {
+        into_drawings(harms::figure(sweep, HarmKind::FailedOperations, "failures"), Drawing::Scorecard)
+    }),
+    ("availability", |sweep| into_drawings(availability::figure(sweep), Drawing::Chart)),
+    ("latency-get", |sweep| into_drawings(latency::sweep_figure(sweep, "get", R.axis(sweep)), Drawing::Chart)),
+    ("latency-put", |sweep| into_drawings(latency::sweep_figure(sweep, "put", W.axis(sweep)), Drawing::Chart)),
+    ("latency-update", |sweep| into_drawings(latency::sweep_figure(sweep, "update", W.axis(sweep)), Drawing::Chart)),
+    ("latency-multi-get", |sweep| {
+        into_drawings(latency::sweep_figure(sweep, "multi_get", R.axis(sweep)), Drawing::Chart)
+    }),
+    ("convergence", |sweep| into_drawings(metric::convergence_figure(sweep), Drawing::Chart)),
+    ("balance", |sweep| into_drawings(metric::balance_figure(sweep), Drawing::Chart)),
 ];
 
-fn each<T>(figures: impl IntoIterator<Item = T>, wrap: fn(T) -> Drawing) -> Vec<Drawing> {
+fn into_drawings<T>(figures: impl IntoIterator<Item = T>, wrap: fn(T) -> Drawing) -> Vec<Drawing> {
     figures.into_iter().map(wrap).collect()
 }
 
-fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
-    match trade_off::half(settings, side, name) {
+fn single_side_drawings(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
+    match trade_off::single_side_figure(settings, side, name) {
         Some(curves) => vec![Drawing::Facets(curves)],
-        None => each(scorecard::scorecard_named(settings, name), Drawing::Scorecard),
+        None => into_drawings(scorecard::fallback_figure(settings, name), Drawing::Scorecard),
     }
 }
 
 /// Returns whether `name` refers to the figure with the file stem `stem`.
 pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
-    let has_group_suffix = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
+    let has_group_suffix =
+        stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !SINGLE_SIDE_CURVES.contains(&stem);
     stem == name
         || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS, fault_availability::NAME, tail::NAME].contains(&name)
             && has_group_suffix
@@ -132,7 +141,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
         FAULT_CURVES | FAULT_GRIDS | fault_availability::NAME => Some(
             "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later, or 0.13 with cases",
         ),
-        "visibility" => Some(visibility::ADVICE),
+        "visibility" => Some(visibility::SPARSE_DATA_HINT),
         tail::NAME => Some("it needs runs with `--show tail`"),
         _ => None,
     }
@@ -140,9 +149,9 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
 
 /// Explains why a sweep over cases lacks a figure that other sweeps have.
 #[cfg(not(target_family = "wasm"))]
-pub(crate) fn obstacle_of_cases(results: &Results, name: &str) -> Option<&'static str> {
+pub(crate) fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'static str> {
     let Results::Sweep(sweep) = results else { return None };
-    if !sweep.values.has_cases() || OF_SWEEPS.iter().all(|(other, _)| *other != name) {
+    if !sweep.values.has_cases() || SWEEP_FIGURES.iter().all(|(other, _)| *other != name) {
         None
     } else if name == fault_availability::NAME {
         Some("it is not drawn for cases; `fault-quorums` has their failures")
@@ -153,23 +162,23 @@ pub(crate) fn obstacle_of_cases(results: &Results, name: &str) -> Option<&'stati
     }
 }
 
-fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, SweepFigureBuilder)] {
-    if sweep.values.has_cases() { CASE_FIGURES } else { OF_SWEEPS }
+fn sweep_builders(sweep: &SweepFiles) -> &'static [(&'static str, SweepFigureBuilder)] {
+    if sweep.values.has_cases() { CASE_FIGURES } else { SWEEP_FIGURES }
 }
 
 /// Builds all figures that the results have data for, in reading order.
 pub fn drawings(results: &Results) -> Vec<Drawing> {
-    requested(results, &Request::default())
+    build_drawings(results, &Request::default())
 }
 
 /// Builds the figures that the results have data for, limited to the requested settings and percentile.
-pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
+pub(crate) fn build_drawings(results: &Results, request: &Request) -> Vec<Drawing> {
     match results {
-        Results::Run(run) => OF_RUNS.iter().filter_map(|(_, build)| build(run)).map(Drawing::Chart).collect(),
+        Results::Run(run) => RUN_FIGURES.iter().filter_map(|(_, build)| build(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
-            settings.numbers.prepare_success_rates();
-            let mut builders = of_sweep(sweep).to_vec();
+            settings.numbers.preload_success_rates();
+            let mut builders = sweep_builders(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let has_named_levels = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
             if has_named_levels {
@@ -182,9 +191,9 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
             let mut drawings: Vec<Drawing> = builders.iter().flat_map(|(_, build)| build(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
-                metric::add_what_varies(&settings, &mut drawings);
+                metric::add_varying_metrics(&settings, &mut drawings);
             }
-            if let Some(note) = levels::mixed_note(&settings)
+            if let Some(note) = levels::mixed_levels_note(&settings)
                 && !levels::groups(&settings).is_empty()
             {
                 for drawing in &mut drawings {
@@ -199,14 +208,14 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
 /// Returns the figure names that apply to this kind of results, excluding single-metric figures.
 pub fn names(results: &Results) -> Vec<&'static str> {
     match results {
-        Results::Run(_) => OF_RUNS.iter().map(|(name, _)| *name).collect(),
-        Results::Sweep(sweep) => of_sweep(sweep).iter().map(|(name, _)| *name).collect(),
+        Results::Run(_) => RUN_FIGURES.iter().map(|(name, _)| *name).collect(),
+        Results::Sweep(sweep) => sweep_builders(sweep).iter().map(|(name, _)| *name).collect(),
     }
 }
 
 /// Returns the figure names for any kind of results, excluding single-metric figures.
 pub fn known() -> impl Iterator<Item = &'static str> {
-    let sweep_names = OF_SWEEPS.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
+    let sweep_names = SWEEP_FIGURES.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
     let mut seen = std::collections::BTreeSet::new();
-    sweep_names.chain(OF_RUNS.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
+    sweep_names.chain(RUN_FIGURES.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
 }

@@ -1,14 +1,14 @@
 //! Plots durability and availability in nines against a sweep axis.
 
-use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, shortened, value_label};
+use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate_label, value_label};
 use super::units::NumericAxis;
-use crate::campaign::nines::{Bias, Finding, SettingRisks};
+use crate::campaign::nines::{Bias, RiskOutcome, SettingRisks};
 use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 
 /// Builds one figure per axis that has several values.
-pub fn all(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {
+pub fn figures(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {
     let labels = |axis: usize| distinct(rows.iter().map(|row| row.values[axis].1.as_str()));
     let varied: Vec<usize> = (0..rows[0].values.len()).filter(|&axis| labels(axis).len() > 1).collect();
     let figures = varied.iter().map(|&axis| {
@@ -27,12 +27,12 @@ fn risk_figure(
     other_axes: &[usize],
 ) -> Figure {
     let name = &rows[0].values[axis_index].0;
-    let swept = SweptAxis { index: axis_index, labels, numeric: NumericAxis::of_labels(name, labels) };
+    let swept = SweptAxis { index: axis_index, labels, numeric: NumericAxis::from_labels(name, labels) };
     let row_lines: Vec<String> = rows.iter().map(|row| line_name(row, other_axes)).collect();
     let names = distinct(row_lines.iter().map(String::as_str));
 
     let mut panels = Vec::new();
-    for (kind, title) in drawn_risks(rows) {
+    for (kind, title) in panel_risks(rows) {
         let mut lines = Vec::new();
         for (color, name) in names.iter().take(SERIES_MAX).enumerate() {
             let members = rows.iter().zip(&row_lines).filter(|(_, line)| *line == name);
@@ -65,7 +65,7 @@ fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
 }
 
 /// Returns each panel's risk and title. Risks that are equal in all rows share a panel.
-fn drawn_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
+fn panel_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
     let reads_match_writes = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
     let mut risks = vec![
         (RiskKind::AnyLoss, "Chance of any loss in a year"),
@@ -113,7 +113,11 @@ impl SweptAxis<'_> {
 
     fn axis(&self, name: &str) -> Axis {
         let Some(numeric) = &self.numeric else {
-            return axis(name, Scale::Names(self.labels.iter().map(|label| shortened(label)).collect()), Form::Plain);
+            return axis(
+                name,
+                Scale::Names(self.labels.iter().map(|label| truncate_label(label)).collect()),
+                Form::Plain,
+            );
         };
         let positions = self.labels.iter().map(|label| self.position(label));
         let min = positions.clone().fold(f64::INFINITY, f64::min);
@@ -129,9 +133,9 @@ fn notes(rows: &[SettingRisks]) -> Vec<String> {
     let mut biases = Vec::new();
     for kind in RiskKind::ALL.iter().filter(|kind| !kind.is_count()) {
         for row in rows {
-            let finding = &row.findings[*kind as usize];
-            has_inconclusive |= *finding == Finding::Inconclusive;
-            if let Finding::Known(risk) = finding {
+            let finding = &row.outcomes[*kind as usize];
+            has_inconclusive |= *finding == RiskOutcome::Inconclusive;
+            if let RiskOutcome::Estimated(risk) = finding {
                 biases.extend(risk.bias);
             }
         }
@@ -147,7 +151,7 @@ fn notes(rows: &[SettingRisks]) -> Vec<String> {
     if biases.contains(&Bias::UpperBound) {
         notes.push("Some nines are lower bounds; nines.json says which.".into());
     }
-    if rows.iter().any(|row| row.check.is_some()) {
+    if rows.iter().any(|row| row.cross_check.is_some()) {
         notes.push("Intervals reach over the sum and the 95 % interval of the episodes.".into());
     }
     notes

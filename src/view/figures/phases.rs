@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::common::{capital, value_label};
-use super::levels::{self, Group, Measures, Parameter};
+use super::common::{uppercase_first, value_label};
+use super::levels::{self, Group, Parameter, TradeOffMetrics};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::Stat;
 use crate::results::numbers::Cell;
-use crate::results::outcomes::evidence::Counted;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence};
-use crate::view::percentile::{WRITE_FAILS_WITH_READ, name_of, p999_hint};
+use crate::results::outcomes::evidence::PercentileBasis;
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, evidence};
+use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint, stat_label};
 
 /// A figure row: a set of settings in one phase.
-pub struct Stage<'a> {
+pub struct PhaseRow<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
     table: &'a [Outcome],
@@ -23,26 +23,26 @@ pub struct Stage<'a> {
 }
 
 /// The contents of one figure file.
-pub struct Stages<'a> {
+pub struct PhaseFigure<'a> {
     pub name: String,
     /// The values on the other axes, with a leading comma; empty if there are none.
-    pub with: String,
+    pub title_suffix: String,
     pub settings: Vec<&'a Setting<'a>>,
-    pub rows: Vec<Stage<'a>>,
+    pub rows: Vec<PhaseRow<'a>>,
     pub notes: Vec<String>,
 }
 
 /// Returns one figure per combination of the axes other than N, R, W and the fault; empty if the results have no
 /// phases.
-pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
+pub fn phase_figures<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<PhaseFigure<'a>> {
     if settings.files.values.phases.is_empty() || settings.files.window.is_some() {
         return Vec::new();
     }
     let axis = fault_axis(settings);
     let groups = levels::groups_across(settings, axis.unwrap_or(""));
     let mut files = Vec::new();
-    for (group, name, note) in levels::files(figure, &groups) {
-        let mut file = file(settings, group, axis, name);
+    for (group, name, note) in levels::assign_file_names(figure, &groups) {
+        let mut file = phase_figure(settings, group, axis, name);
         file.notes.extend(note);
         if file.rows.iter().any(|row| row.window != Window::Before) {
             files.push(file);
@@ -51,36 +51,45 @@ pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
     files
 }
 
-fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&str>, name: String) -> Stages<'a> {
+fn phase_figure<'a>(
+    settings: &'a Settings<'a>,
+    group: &Group<'a>,
+    fault_axis: Option<&str>,
+    name: String,
+) -> PhaseFigure<'a> {
     let sweep = &settings.files.values;
-    let mut rows = rows(&sweep.outcomes, group, fault_axis);
-    let row_outcomes: Vec<_> = rows.iter().flat_map(Stage::outcomes).collect();
-    let stats = percentiles(settings, &row_outcomes);
+    let mut rows = phase_rows(&sweep.outcomes, group, fault_axis);
+    let row_outcomes: Vec<_> = rows.iter().flat_map(PhaseRow::outcomes).collect();
+    let stats = select_percentiles(settings, &row_outcomes);
     for row in &mut rows {
         row.stats = stats;
     }
 
     let mut notes =
         vec!["All numbers are pooled over the seeds. A failed request counts as slower than any other.".into()];
-    if row_outcomes.iter().any(|outcome| fails_writes_with_reads(outcome)) {
-        notes.push(capital(WRITE_FAILS_WITH_READ) + ".");
+    if row_outcomes.iter().any(|outcome| updates_may_fail_on_read(outcome)) {
+        notes.push(uppercase_first(WRITE_FAILS_WITH_READ) + ".");
     }
     if matches!(settings.request.percentile, None | Some("p999")) {
-        notes.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All).map(|hint| capital(&hint) + "."));
+        notes.extend(
+            p999_hint(sweep, &sweep.outcomes, &QUORUM_OPS, PercentileBasis::All)
+                .map(|hint| uppercase_first(&hint) + "."),
+        );
     }
     let title_suffix = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
-    Stages { name, with: title_suffix, settings: group.settings.clone(), rows, notes }
+    PhaseFigure { name, title_suffix, settings: group.settings.clone(), rows, notes }
 }
 
 /// Selects the read and write percentiles: the requested one, or else the highest that `outcomes` have samples for.
-fn percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
+fn select_percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
     let requested = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
-    SIDES.map(|class| requested.or(evidence::common_percentile(outcomes, class)))
+    QUORUM_OPS.map(|class| requested.or(evidence::common_percentile(outcomes, class)))
 }
 
 /// Returns whether writes fail in the tail although their own consistency level may not be the cause.
-fn fails_writes_with_reads(outcome: &Outcome) -> bool {
-    outcome.has_updates && SIDES.into_iter().all(|class| outcome.tail(class, Stat::P999).failures().is_some())
+fn updates_may_fail_on_read(outcome: &Outcome) -> bool {
+    outcome.has_updates
+        && QUORUM_OPS.into_iter().all(|class| outcome.tail_latency(class, Stat::P999).dominant_failure_rate().is_some())
 }
 
 /// Returns the axis that determines whether a setting has a fault.
@@ -88,7 +97,7 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     let determines_fault = |axis: &&String| {
         let mut by_value = BTreeMap::new();
         let is_consistent = settings.list.iter().all(|setting| {
-            let healthy = is_healthy(&settings.files.values.outcomes, setting);
+            let healthy = is_fault_free(&settings.files.values.outcomes, setting);
             *by_value.entry(setting.value(axis)).or_insert(healthy) == healthy
         });
         is_consistent && [true, false].iter().all(|kind| by_value.values().any(|healthy| healthy == kind))
@@ -96,22 +105,28 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     settings.axes.iter().find(determines_fault).map(String::as_str)
 }
 
-fn is_healthy(table: &[Outcome], setting: &Setting) -> bool {
-    let outcomes = outcomes::of_setting(table, setting.number);
+fn is_fault_free(table: &[Outcome], setting: &Setting) -> bool {
+    let outcomes = outcomes::for_setting(table, setting.number);
     !outcomes.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After))
 }
 
-fn rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -> Vec<Stage<'a>> {
+fn phase_rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -> Vec<PhaseRow<'a>> {
     let mut rows = Vec::new();
     let mut add = |title: String, settings: &[&'a Setting<'a>], window| {
-        rows.push(Stage { title: capital(&title), settings: settings.to_vec(), table, window, stats: [None; 2] });
+        rows.push(PhaseRow {
+            title: uppercase_first(&title),
+            settings: settings.to_vec(),
+            table,
+            window,
+            stats: [None; 2],
+        });
     };
     if let Some(axis) = fault_axis {
         for value in super::common::distinct(group.settings.iter().map(|setting| setting.value(axis))) {
             let settings: Vec<_> =
                 group.settings.iter().copied().filter(|setting| setting.value(axis) == value).collect();
             let label = value_label(axis, &value);
-            if is_healthy(table, settings[0]) {
+            if is_fault_free(table, settings[0]) {
                 add(label, &settings, Window::Before);
                 continue;
             }
@@ -128,7 +143,7 @@ fn rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -
     rows
 }
 
-impl<'a> Stage<'a> {
+impl<'a> PhaseRow<'a> {
     pub(super) fn outcome(&self, setting: &Setting) -> Option<&'a Outcome> {
         outcomes::find(self.table, setting.number, self.window, ALL_CLIENTS)
     }
@@ -138,23 +153,23 @@ impl<'a> Stage<'a> {
     }
 
     /// Selects percentiles for this row alone, so that a short fault does not lower those of the fault-free phase.
-    pub fn with_own_percentiles(self, settings: &Settings) -> Stage<'a> {
-        Stage { stats: percentiles(settings, &self.outcomes()), ..self }
+    pub fn with_own_percentiles(self, settings: &Settings) -> PhaseRow<'a> {
+        PhaseRow { stats: select_percentiles(settings, &self.outcomes()), ..self }
     }
 
     /// Returns the name of the read or write percentile, such as `P99.9`.
-    pub fn percentile(&self, side: Parameter) -> String {
-        name_of(self.stats[usize::from(side == Parameter::W)].unwrap_or(Stat::P50))
+    pub fn percentile_name(&self, side: Parameter) -> String {
+        stat_label(self.stats[usize::from(side == Parameter::W)].unwrap_or(Stat::P50))
     }
 }
 
-impl Measures for Stage<'_> {
+impl TradeOffMetrics for PhaseRow<'_> {
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
         let side = usize::from(side == Parameter::W);
-        Some(self.outcome(setting)?.tail(SIDES[side], self.stats[side]?))
+        Some(self.outcome(setting)?.tail_latency(QUORUM_OPS[side], self.stats[side]?))
     }
 
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
-        Some(setting.stored.with_zero_of(kind, self.outcome(setting)?.harm(kind)))
+        Some(setting.stored.annotate_harm_zero(kind, self.outcome(setting)?.harm(kind)))
     }
 }

@@ -1,47 +1,47 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
-use super::common::{axis, capital, metric_name, plural, with_unit};
+use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
 use crate::plot::figure::{Axis, Form, Scale};
-use crate::scenario::show::custom::{POOLED, Plotted, Source};
+use crate::scenario::show::custom::{DataSource, POOLED_PREFIX, PlottedQuantity};
 use crate::view::percentile::Percentile;
-use crate::view::place::narrow_words;
+use crate::view::place::describe_filters;
 
 /// The separator between a metric's label and its baseline's label.
-pub(super) const RELATIVE: &str = ", relative to ";
+pub(super) const RELATIVE_TO: &str = ", relative to ";
 
-impl Plotted {
+impl PlottedQuantity {
     pub(super) fn unit(&self) -> Unit {
         match &self.source {
-            Source::Metric(metric) => metric.unit(),
-            Source::Failures(_) => Unit::Fraction,
-            Source::Samples(distribution) => distribution.p99().unit(),
-            Source::Column if self.column.ends_with("_ms") => Unit::Ms,
-            Source::Column => Unit::Count,
+            DataSource::Metric(metric) => metric.unit(),
+            DataSource::Failures(_) => Unit::Fraction,
+            DataSource::Samples(distribution) => distribution.p99().unit(),
+            DataSource::Column if self.column.ends_with("_ms") => Unit::Ms,
+            DataSource::Column => Unit::Count,
         }
     }
 
-    fn name(&self) -> (String, &'static str) {
+    fn name_and_unit(&self) -> (String, &'static str) {
         match &self.source {
-            Source::Metric(metric) => metric_name(&format!("{POOLED}{}", metric.column())),
-            Source::Failures(class) if class.single_op() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
-            Source::Failures(class) => (format!("Failed {}", plural(class.as_str())), ""),
-            Source::Samples(distribution) => (
-                capital(distribution.p99().label().trim_start_matches("P99 ")),
+            DataSource::Metric(metric) => metric_name(&format!("{POOLED_PREFIX}{}", metric.column())),
+            DataSource::Failures(class) if class.single_op() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
+            DataSource::Failures(class) => (format!("Failed {}", pluralize_op(class.as_str())), ""),
+            DataSource::Samples(distribution) => (
+                uppercase_first(distribution.p99().label().trim_start_matches("P99 ")),
                 metric_name(&distribution.p99().column()).1,
             ),
-            Source::Column => metric_name(&self.column),
+            DataSource::Column => metric_name(&self.column),
         }
     }
 
-    fn narrowed(&self, name: String) -> String {
-        [vec![name], narrow_words(&self.narrow)].concat().join(", ")
+    fn with_scope(&self, name: String) -> String {
+        [vec![name], describe_filters(&self.narrow)].concat().join(", ")
     }
 
     pub(super) fn label(&self) -> String {
-        self.narrowed(self.name().0)
+        self.with_scope(self.name_and_unit().0)
     }
 
     /// Returns a short line label, such as `get P99.9`.
@@ -50,23 +50,24 @@ impl Plotted {
         let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return self.label();
         };
-        let stat = Percentile::of_metric(&path).map_or(stat.concat(), |percentile| percentile.lines("").remove(0));
-        let name = if stat.is_empty() { plural(op) } else { format!("{op} {stat}") };
-        self.narrowed(if kind == "latency" { name } else { format!("successful {name}") })
+        let stat = Percentile::from_metric_path(&path)
+            .map_or(stat.concat(), |percentile| percentile.label_lines("").remove(0));
+        let name = if stat.is_empty() { pluralize_op(op) } else { format!("{op} {stat}") };
+        self.with_scope(if kind == "latency" { name } else { format!("successful {name}") })
     }
 
     pub(super) fn axis(&self) -> Axis {
         let form = if self.unit() == Unit::Fraction { Form::Percent } else { Form::Plain };
-        axis(self.narrowed(with_unit(self.name())), Scale::Linear, form)
+        axis(self.with_scope(append_unit(self.name_and_unit())), Scale::Linear, form)
     }
 }
 
 /// Returns the label for an axis shared by metrics with the same unit.
-pub fn shared_label(metrics: &[&Plotted]) -> String {
+pub fn shared_label(metrics: &[&PlottedQuantity]) -> String {
     let are_latencies = metrics.iter().all(|metric| metric.column.contains(".latency"));
     match metrics[0].unit() {
         _ if metrics.len() == 1 => metrics[0].axis().label,
-        _ if metrics.iter().all(|metric| metric.column == metrics[0].column) => with_unit(metrics[0].name()),
+        _ if metrics.iter().all(|metric| metric.column == metrics[0].column) => append_unit(metrics[0].name_and_unit()),
         Unit::Ms if are_latencies => "Latency (ms)".into(),
         Unit::Ms => "Time (ms)".into(),
         Unit::Count => "Count".into(),
@@ -79,10 +80,10 @@ pub fn shared_label(metrics: &[&Plotted]) -> String {
 }
 
 /// Returns every label that a figure may give the metric named `text`.
-pub fn labels_of(text: &str) -> Vec<String> {
+pub fn possible_labels(text: &str) -> Vec<String> {
     let median_label = text.parse::<Query>().ok().filter(|query| query.narrow == Narrow::default());
-    let median_label = median_label.map(|query| with_unit(metric_name(&query.metric.column())));
-    let labels = Plotted::named(text, &[])
+    let median_label = median_label.map(|query| append_unit(metric_name(&query.metric.column())));
+    let labels = PlottedQuantity::from_name(text, &[])
         .into_iter()
         .flat_map(|plotted| [plotted.axis().label, plotted.line_label(), plotted.label()]);
     median_label.into_iter().chain(labels).collect()

@@ -1,10 +1,10 @@
 //! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
-use super::availability::{fault_words, worst_failures};
-use super::common::{Estimate, capital, distinct};
-use super::harms::zero_note;
-use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
-use super::phases::{self, Stage, Stages};
+use super::availability::{failure_window_label, worst_failures};
+use super::common::{ValueWithInterval, distinct, uppercase_first};
+use super::harms::unseen_zero_note;
+use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
+use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
@@ -12,74 +12,76 @@ use crate::measure::humanize::round_significant;
 use crate::plot::apart;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::results::numbers::{Cell, Zero};
-use crate::view::numbers::failed_range;
+use crate::results::numbers::{Cell, ZeroMeaning};
+use crate::view::numbers::format_failure_range;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
-const SIMILAR: f64 = 1.5;
+const MARGIN_RANGE_FACTOR: f64 = 1.5;
 const GUARANTEED: &str = "✓";
 const NONE_SEEN: &str = "0";
 const MEDIAN_ZERO: &str = "0*";
 
 /// Builds one figure per combination of the axes other than N, R and W.
-pub fn grids(settings: &Settings) -> Vec<Grids> {
+pub fn figures(settings: &Settings) -> Vec<Grids> {
     let groups = levels::groups(settings);
     if groups.is_empty() {
         return Vec::new();
     }
     let latencies = Latencies::from_settings(settings);
     let mut figures = Vec::new();
-    for (group, name, note) in levels::files("quorums", &groups) {
+    for (group, name, note) in levels::assign_file_names("quorums", &groups) {
         let Some(mut grids) = figure(settings, &latencies, group) else { continue };
         grids.notes.extend(note);
         figures.push(Grids { name, ..grids });
     }
-    with_shared_shades(figures)
+    with_shared_color_scale(figures)
 }
 
 /// Builds the grids for before, during and after a fault.
-pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
-    with_shared_shades(phases::files(settings, name).into_iter().map(|file| stages_figure(settings, file)).collect())
+pub fn fault_figures(settings: &Settings, name: &str) -> Vec<Grids> {
+    with_shared_color_scale(
+        phases::phase_figures(settings, name).into_iter().map(|file| phase_figure(settings, file)).collect(),
+    )
 }
 
-fn stages_figure(settings: &Settings, file: Stages) -> Grids {
+fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
     let mut sections = Vec::new();
     for phase in &file.rows {
-        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile(side));
+        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile_name(side));
         let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
-        let stale = stage_section(phase, HarmKind::StaleReads, Some(phase));
+        let stale = phase_section(phase, HarmKind::StaleReads, Some(phase));
         sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..stale });
 
         let mut failures = phase.settings.iter().filter_map(|setting| phase.harm(setting, HarmKind::FailedOperations));
-        if failures.any(|harm| harm.zero().is_none()) {
-            sections.push(stage_section(phase, HarmKind::FailedOperations, None));
+        if failures.any(|harm| harm.zero_meaning().is_none()) {
+            sections.push(phase_section(phase, HarmKind::FailedOperations, None));
         }
     }
 
     let last = &file.rows[file.rows.len() - 1].settings;
     let mut losses = last.iter().filter_map(|setting| setting.harm_cell(HarmKind::LostWrites));
-    if losses.any(|harm| harm.zero().is_none()) {
+    if losses.any(|harm| harm.zero_meaning().is_none()) {
         let grids = grids_by_n(last, None, &|setting| harm_cell(setting, setting.harm_cell(HarmKind::LostWrites)));
         sections.push(Section { title: "Whole runs: lost writes (%)".into(), margin_note: String::new(), grids });
     }
 
     let mut notes = file.notes;
     notes.push(margin_note());
-    notes.extend(zero_note(&file.settings, &[HarmKind::StaleReads]));
+    notes.extend(unseen_zero_note(&file.settings, &[HarmKind::StaleReads]));
     Grids {
         name: file.name,
         scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
-        title: format!("Stale reads by R and W, without and with the fault{}", file.with),
-        subtitle: settings.about("Darker is worse."),
+        title: format!("Stale reads by R and W, without and with the fault{}", file.title_suffix),
+        subtitle: settings.subtitle("Darker is worse."),
         legend: legend(&file.settings, &sections),
         sections,
         notes,
     }
 }
 
-fn stage_section(phase: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) -> Section {
+fn phase_section(phase: &PhaseRow, kind: HarmKind, margins: Option<&dyn TradeOffMetrics>) -> Section {
     Section {
         title: format!("{}: {} (%)", phase.title, kind.words()),
         margin_note: String::new(),
@@ -87,15 +89,21 @@ fn stage_section(phase: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) 
     }
 }
 
-fn grids_by_n(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> GridCell) -> Vec<Grid> {
-    Parameter::N.split(settings).iter().map(|(_, members)| grid(members, margins, cell)).collect()
+fn grids_by_n(
+    settings: &[&Setting],
+    margins: Option<&dyn TradeOffMetrics>,
+    cell: &dyn Fn(&Setting) -> GridCell,
+) -> Vec<Grid> {
+    Parameter::N.group_settings(settings).iter().map(|(_, members)| grid(members, margins, cell)).collect()
 }
 
 fn margin_note() -> String {
-    format!("A margin has the median of its row or column, or the range if its ends differ more than {SIMILAR} times.")
+    format!(
+        "A margin has the median of its row or column, or the range if its ends differ more than {MARGIN_RANGE_FACTOR} times."
+    )
 }
 
-fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
+fn with_shared_color_scale(mut figures: Vec<Grids>) -> Vec<Grids> {
     let cells = figures
         .iter()
         .flat_map(|figure| &figure.sections)
@@ -110,7 +118,7 @@ fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
 
 fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<Grids> {
     let members = &group.settings[..];
-    let mut kinds = HarmKind::in_grids();
+    let mut kinds = HarmKind::grid_order();
     kinds.retain(|&kind| {
         members
             .iter()
@@ -123,12 +131,12 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     let mut sections: Vec<Section> = Vec::new();
     for &kind in &kinds {
         // Only the first section has the latencies in its margins.
-        let margins = sections.is_empty().then_some(latencies as &dyn Measures);
+        let margins = sections.is_empty().then_some(latencies as &dyn TradeOffMetrics);
         let margin_label = margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name()));
-        let harm = capital(kind.words());
-        if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.share > 0.0) {
+        let harm = uppercase_first(kind.words());
+        if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.rate > 0.0) {
             let run = if failures.iter().all(|worst| worst.is_pooled) { "" } else { ", median run" };
-            let title = format!("{harm} {}{run} (%)", fault_words(members));
+            let title = format!("{harm} {}{run} (%)", failure_window_label(members));
             sections.push(Section {
                 title,
                 margin_note: margin_label,
@@ -140,33 +148,38 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
         }
     }
 
-    notes.extend(zero_note(members, &kinds));
+    notes.extend(unseen_zero_note(members, &kinds));
     let title_suffix = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
     Some(Grids {
         name: String::new(),
         scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
-        title: format!("{} by R and W{title_suffix}", capital(kinds.first()?.words())),
-        subtitle: settings.about("Darker is worse."),
+        title: format!("{} by R and W{title_suffix}", uppercase_first(kinds.first()?.words())),
+        subtitle: settings.subtitle("Darker is worse."),
         legend: legend(members, &sections),
         sections,
         notes,
     })
 }
 
-fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
-    let rows = side(settings, Parameter::R, "read", margins);
-    let columns = side(settings, Parameter::W, "write", margins);
+fn grid(settings: &[&Setting], margins: Option<&dyn TradeOffMetrics>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
+    let rows = grid_axis(settings, Parameter::R, "read", margins);
+    let columns = grid_axis(settings, Parameter::W, "write", margins);
     let mut cells = Vec::new();
-    for (_, members) in Parameter::R.split(settings) {
+    for (_, members) in Parameter::R.group_settings(settings) {
         let by_w = columns.labels.iter().map(|w| members.iter().find(|setting| Parameter::W.value_in(setting) == w));
         cells.push(by_w.map(|setting| setting.copied().map(cell)).collect());
     }
     Grid { title: settings[0].stored.n_label(), cells, rows, columns }
 }
 
-fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: Option<&dyn Measures>) -> GridAxis {
+fn grid_axis(
+    settings: &[&Setting],
+    parameter: Parameter,
+    operation: &str,
+    margins: Option<&dyn TradeOffMetrics>,
+) -> GridAxis {
     let mut axis = GridAxis {
         key: parameter.letter().into(),
         labels: parameter.values(settings),
@@ -174,58 +187,61 @@ fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: O
         margin: Vec::new(),
     };
     if let Some(metrics) = margins {
-        for (_, members) in parameter.split(settings) {
+        for (_, members) in parameter.group_settings(settings) {
             let tails = members.iter().filter_map(|setting| metrics.tail(setting, parameter));
-            let known: Vec<_> = tails.filter(|cell| cell.size().is_some()).collect();
-            axis.margin.push(margin(&known));
+            let known: Vec<_> = tails.filter(|cell| cell.magnitude().is_some()).collect();
+            axis.margin.push(format_margin(&known));
         }
     }
     axis
 }
 
 /// Formats a row's or column's latency, or its failure rate if failures reach the percentile in any of its settings.
-fn margin(tails: &[Cell]) -> String {
-    if let Some(failed) = failed_range(tails.iter().filter_map(|tail| tail.failures())) {
+fn format_margin(tails: &[Cell]) -> String {
+    if let Some(failed) = format_failure_range(tails.iter().filter_map(|tail| tail.dominant_failure_rate())) {
         return format!(
             "{}{failed} fail",
-            if tails.iter().all(|tail| tail.failures().is_some()) { "" } else { "up to " }
+            if tails.iter().all(|tail| tail.dominant_failure_rate().is_some()) { "" } else { "up to " }
         );
     }
     let times: Vec<_> = tails.iter().filter_map(|tail| tail.value.ok()).collect();
     match [f64::min, f64::max].map(|pick| times.iter().copied().reduce(pick)) {
-        [Some(min), Some(max)] if max > SIMILAR * min => format!("{}–{}", two_digits(min), two_digits(max)),
-        [Some(_), _] => two_digits(median(&times)),
+        [Some(min), Some(max)] if max > MARGIN_RANGE_FACTOR * min => {
+            format!("{}–{}", format_two_digits(min), format_two_digits(max))
+        }
+        [Some(_), _] => format_two_digits(median(&times)),
         [None, _] => "–".into(),
     }
 }
 
 /// Formats a value with two significant digits: `0.40`, `6.0`, `170`.
-fn two_digits(value: f64) -> String {
+fn format_two_digits(value: f64) -> String {
     let rounded = round_significant(value, 2);
     let scaled = std::iter::successors(Some(rounded), |value| Some(value * 10.0));
     apart(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
 }
 
-fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> GridCell {
+fn cell(setting: &Setting, estimate: Option<ValueWithInterval>, zero: &str) -> GridCell {
     let (value, interval) = estimate.unzip();
     let text = match value {
         None => "–".into(),
         Some(0.0) => zero.into(),
         Some(0.995..1.0) => ">99".into(),
-        Some(rate) => two_digits(100.0 * rate),
+        Some(rate) => format_two_digits(100.0 * rate),
     };
     GridCell {
         value,
         interval: interval.flatten(),
         text,
         detail: String::new(),
-        is_past_boundary: setting.overlaps(),
+        is_past_boundary: setting.quorums_overlap(),
         setting: setting.number as u64,
     }
 }
 
 fn harm_cell(setting: &Setting, harm: Option<Cell>) -> GridCell {
-    let zero = if harm.and_then(|harm| harm.zero()) == Some(Zero::Guaranteed) { GUARANTEED } else { NONE_SEEN };
+    let zero =
+        if harm.and_then(|harm| harm.zero_meaning()) == Some(ZeroMeaning::Guaranteed) { GUARANTEED } else { NONE_SEEN };
     cell(setting, harm.and_then(|harm| harm.estimate()), zero)
 }
 
@@ -235,7 +251,7 @@ fn failures_cell(setting: &Setting) -> GridCell {
         || setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0);
     cell(
         setting,
-        worst.map(|worst| (worst.share, worst.interval)),
+        worst.map(|worst| (worst.rate, worst.interval)),
         if covers_all_runs { NONE_SEEN } else { MEDIAN_ZERO },
     )
 }
@@ -260,7 +276,7 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
             entries.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
         }
     }
-    let overlapping = settings.iter().filter(|setting| setting.overlaps());
+    let overlapping = settings.iter().filter(|setting| setting.quorums_overlap());
     let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
     if !reasons.is_empty() {
         entries.push(LegendSymbol::None.with_label(format!("Overlap is no guarantee here: {reasons}.")));

@@ -1,17 +1,17 @@
 //! The user's options for the figures of a sweep.
 
-use super::common::listed;
+use super::common::format_list;
 
-use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::results::summary::{SettingSummary, SweepSummary};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::label_meant;
-use crate::scenario::sweep::axis_called;
+use crate::scenario::quantity::find_label;
+use crate::scenario::sweep::find_axis;
 
 /// Selects the settings and statistics to plot.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     /// Pairs of axis and value. A setting must match one of the values on each listed axis.
-    pub only: Vec<(String, String)>,
+    pub filters: Vec<(String, String)>,
     /// The latency percentile, spelled as in metric names.
     pub percentile: Option<&'static str>,
     /// Whether to build figures even from sparse data.
@@ -21,10 +21,10 @@ pub struct Request {
 }
 
 /// Returns a setting's value on `axis`. N, R and W have values even if the sweep has no such axis.
-pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
+pub fn axis_value(setting: &SettingSummary, axis: &str) -> Option<String> {
     let lower = axis.to_lowercase();
     let levels = setting.levels.as_ref();
-    let matched_axis = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
+    let matched_axis = [axis, &lower].into_iter().find_map(|name| find_axis(name, setting.values.names()));
     match (matched_axis, lower.as_str()) {
         (Some(axis), _) => setting.values.get(axis).cloned(),
         (None, "n") => Some(setting.n.to_string()),
@@ -35,10 +35,10 @@ pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
 }
 
 impl Request {
-    pub fn chooses(&self, setting: &SettingOfSweep) -> bool {
-        self.only.iter().all(|(axis, _)| {
-            let actual = value_on(setting, axis);
-            self.only.iter().any(|(other, value)| other == axis && actual.as_ref() == Some(value))
+    pub fn selects(&self, setting: &SettingSummary) -> bool {
+        self.filters.iter().all(|(axis, _)| {
+            let actual = axis_value(setting, axis);
+            self.filters.iter().any(|(other, value)| other == axis && actual.as_ref() == Some(value))
         })
     }
 
@@ -46,16 +46,19 @@ impl Request {
     ///
     /// # Errors
     /// Fails if the sweep lacks an axis or value, or if no setting matches.
-    pub fn resolve(&mut self, sweep: &SummaryOfSweep) -> Result<(), InputError> {
-        for (axis, wanted) in &mut self.only {
-            let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value_on(setting, axis)).collect();
+    pub fn resolve(&mut self, sweep: &SweepSummary) -> Result<(), InputError> {
+        for (axis, wanted) in &mut self.filters {
+            let values: Vec<String> = sweep.settings.iter().filter_map(|setting| axis_value(setting, axis)).collect();
             if values.is_empty() {
                 let axes: Vec<String> = sweep.axes.iter().map(|axis| axis.name.clone()).collect();
-                return Err(InputError::new(format!("the sweep has no axis `{axis}`; the axes are {}", listed(&axes)))
-                    .field("--where"));
+                return Err(InputError::new(format!(
+                    "the sweep has no axis `{axis}`; the axes are {}",
+                    format_list(&axes)
+                ))
+                .field("--where"));
             }
-            let Some(label) = label_meant(wanted, &values) else {
-                let values = listed(&super::common::distinct(values.iter().map(String::as_str)));
+            let Some(label) = find_label(wanted, &values) else {
+                let values = format_list(&super::common::distinct(values.iter().map(String::as_str)));
                 return Err(InputError::new(format!(
                     "no setting has {axis}={wanted}; the values are {values}, one for each --where"
                 ))
@@ -63,7 +66,7 @@ impl Request {
             };
             wanted.clone_from(label);
         }
-        let has_match = self.only.is_empty() || sweep.settings.iter().any(|setting| self.chooses(setting));
+        let has_match = self.filters.is_empty() || sweep.settings.iter().any(|setting| self.selects(setting));
         if has_match { Ok(()) } else { Err(InputError::new("no setting has all of these values").field("--where")) }
     }
 }

@@ -1,8 +1,8 @@
 //! Builds the scorecard, which shows which setting to choose and why: one row per setting, one column per criterion.
 
-use super::common::{distinct, listed};
+use super::common::{distinct, format_list};
 use super::criteria::{self, Criterion, Source};
-use super::harms::{never_note, zero_note};
+use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
@@ -13,25 +13,28 @@ use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
 /// The maximum number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;
 
-pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
-    let visible = drawn_settings(settings);
-    let criteria = criteria::all(settings, &visible);
+pub fn figure(settings: &Settings) -> Option<Scorecard> {
+    let visible = visible_settings(settings);
+    let criteria = criteria::build(settings, &visible);
     if visible.len() < 2 || criteria.is_empty() {
         return None;
     }
     let title = match &settings.answer {
         Some(answer) => answer.statement.clone(),
-        None if settings.are_quorums => "Latency, staleness and availability by N, R and W".into(),
-        None => format!("Latency, staleness and availability by {}", settings.varied()),
+        None if settings.only_quorums_vary => "Latency, staleness and availability by N, R and W".into(),
+        None => format!("Latency, staleness and availability by {}", settings.varied_axes_label()),
     };
     let quorum_note = "Each key has N replicas; a read waits for R of them, a write for W.";
-    let subtitle =
-        format!("{} {}", settings.files.values.shown_about(), if settings.are_quorums { quorum_note } else { "" });
+    let subtitle = format!(
+        "{} {}",
+        settings.files.values.shown_about(),
+        if settings.only_quorums_vary { quorum_note } else { "" }
+    );
     Some(Scorecard {
         name: "scorecard".into(),
         title,
         subtitle: subtitle.trim().into(),
-        label_headings: settings.keys(),
+        label_headings: settings.label_headings(),
         rows: visible.iter().enumerate().map(|(index, setting)| row(settings, setting, &criteria, index)).collect(),
         notes: notes(settings, &visible, &criteria),
         columns: criteria.into_iter().map(|criterion| criterion.column).collect(),
@@ -39,16 +42,16 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
 }
 
 /// Returns the scorecard under the name of a trade-off figure that has no data, since scripts rely on that file.
-pub fn scorecard_named(settings: &Settings, name: &str) -> Option<Scorecard> {
-    let mut card = settings.frontier.and_then(|_| scorecard(settings))?;
+pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
+    let mut card = settings.frontier.and_then(|_| figure(settings))?;
     card.notes.push("This is the scorecard, because curves need an axis on R or W, stale reads and latencies.".into());
     Some(Scorecard { name: name.into(), ..card })
 }
 
 /// Returns the best `ROWS_MAX` settings, in sweep order.
-fn drawn_settings<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
+fn visible_settings<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
     let mut visible: Vec<&Setting> = settings.list.iter().collect();
-    sort::by_key(&mut visible, |setting| (!setting.is_answer, setting.rank, setting.dominated_by.is_some()));
+    sort::by_key(&mut visible, |setting| (!setting.is_recommended, setting.rank, setting.dominated_by.is_some()));
     visible.truncate(ROWS_MAX);
     sort::by_key(&mut visible, |setting| setting.number);
     visible
@@ -58,20 +61,19 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], index: us
     let violated = criteria.iter().filter(|criterion| criterion.cells[index].verdict == Verdict::Violated);
     let dominator = setting.dominated_by.and_then(|number| settings.files.values.settings.get(number));
     let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
-        (Some(Fit::Meets), _) if setting.is_answer => (Verdict::Passed, "take this one".into()),
+        (Some(Fit::Meets), _) if setting.is_recommended => (Verdict::Passed, "take this one".into()),
         (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
         (Some(Fit::Undecided), _) if setting.fit.as_ref().is_some_and(SettingFit::is_unconfirmed) => {
             (Verdict::Undecided, "not confirmed".into())
         }
         (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
         (Some(Fit::Fails), _) => {
-            (Verdict::Violated, distinct(violated.map(|criterion| criterion.complaint.as_str())).join(", "))
+            (Verdict::Violated, distinct(violated.map(|criterion| criterion.violation_label.as_str())).join(", "))
         }
         (None, Some(other)) => {
-            let name =
-                settings.numbered(other.setting).map_or_else(|| other.name.clone(), |better| settings.label(better));
+            let name = settings.find(other.setting).map_or_else(|| other.name.clone(), |better| settings.label(better));
             // A bare value such as `nothing` would read as a part of the sentence.
-            let name = match &settings.keys()[..] {
+            let name = match &settings.label_headings()[..] {
                 [axis] if !name.contains('=') => format!("{axis}={name}"),
                 _ => name,
             };
@@ -80,17 +82,17 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], index: us
         (None, None) => (Verdict::None, String::new()),
     };
     ScorecardRow {
-        labels: settings.parts(setting),
+        labels: settings.label_parts(setting),
         cells: criteria.iter().map(|criterion| criterion.cells[index].clone()).collect(),
         verdict,
         remark,
-        is_highlighted: setting.is_answer,
+        is_highlighted: setting.is_recommended,
         setting: Some(setting.number as u64),
     }
 }
 
 fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> Vec<String> {
-    let mut notes = vec![settings.about(&statistics_note(settings, criteria))];
+    let mut notes = vec![settings.subtitle(&statistics_note(settings, criteria))];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && visible.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
@@ -99,21 +101,21 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
     let losses: Vec<_> = visible.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)).collect();
     let has_lost = losses.iter().any(|harm| harm.total > 0);
     let kinds = if has_lost { &HarmKind::ALL[..] } else { &[HarmKind::StaleReads] };
-    notes.extend(never_note(visible, kinds));
+    notes.extend(guaranteed_zero_note(visible, kinds));
     // The notes explain the zeros of the recommended setting, since a reader relies on those zeros most.
-    let recommended: Vec<&Setting> = visible.iter().copied().filter(|setting| setting.is_answer).collect();
-    let zeros = zero_note(&recommended, &HarmKind::ALL);
+    let recommended: Vec<&Setting> = visible.iter().copied().filter(|setting| setting.is_recommended).collect();
+    let zeros = unseen_zero_note(&recommended, &HarmKind::ALL);
     if !losses.is_empty() && !has_lost {
         notes.push("No acknowledged write was lost.".into());
     }
-    notes.extend(zeros.or_else(|| zero_note(visible, &HarmKind::ALL)));
+    notes.extend(zeros.or_else(|| unseen_zero_note(visible, &HarmKind::ALL)));
 
     let bounds = settings.answer.iter().flat_map(|recommended| recommended.bounds.iter().enumerate());
     let omitted_bounds =
         bounds.filter(|(index, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*index)));
     let omitted_bounds: Vec<String> = omitted_bounds.map(|(_, bound)| bound.text.clone()).collect();
     if !omitted_bounds.is_empty() {
-        notes.push(format!("Never violated, so not drawn: {}.", listed(&omitted_bounds)));
+        notes.push(format!("Never violated, so not drawn: {}.", format_list(&omitted_bounds)));
     }
     if settings.list.len() > visible.len() {
         notes.push(format!(
@@ -128,7 +130,7 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
 fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     let has_medians = criteria.iter().any(|criterion| criterion.is_latency && criterion.source == Source::Medians);
     let has_pooled = criteria.iter().any(|criterion| criterion.is_latency && criterion.source != Source::Medians);
-    if settings.seeds.1 <= 1 {
+    if settings.seed_count_range.1 <= 1 {
         let percentiles = if has_pooled { " Percentiles are of successful requests only unless marked." } else { "" };
         return format!("One run per setting, so no intervals.{percentiles}");
     }

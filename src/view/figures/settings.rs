@@ -3,25 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
-use super::common::{NAMES_MAX, axis, capital, distinct, shortened, value_label};
+use super::common::{NAMES_MAX, axis, distinct, truncate_label, uppercase_first, value_label};
 use super::levels::Parameter;
-use super::styles::{QUORUMS, Styles};
+use super::styles::{QUORUM_DIMENSION, Styles};
 use crate::campaign::advice::answer::{Answer, SettingFit};
-use crate::campaign::advice::axes::CANDIDATES;
+use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::statistics::level;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
-use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic};
+use crate::results::numbers::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
-use crate::results::summary::{Levels, SettingOfSweep};
-use crate::scenario::sweep::written_name;
+use crate::results::summary::{Levels, SettingSummary};
+use crate::scenario::sweep::original_axis_name;
 use std::rc::Rc;
 
 /// The names of the N, R and W axes.
@@ -36,7 +36,7 @@ pub struct Setting<'a> {
     quorum: [String; 3],
     /// The N, R and W that clients use; R and W may be the names of consistency levels, or lists where groups differ.
     pub levels: [String; 3],
-    pub stored: &'a SettingOfSweep,
+    pub stored: &'a SettingSummary,
     /// The window names.
     pub windows: Vec<&'a str>,
     pub staleness: Vec<Row<'a>>,
@@ -45,10 +45,10 @@ pub struct Setting<'a> {
     pub fit: Option<SettingFit>,
     /// The rank in the recommendation. Settings that meet all bounds come first.
     pub rank: usize,
-    pub is_answer: bool,
+    pub is_recommended: bool,
     /// The number of a setting that Pareto-dominates this setting.
     pub dominated_by: Option<usize>,
-    pub(super) numbers: Rc<Numbers<'a>>,
+    pub(super) numbers: Rc<MetricReader<'a>>,
 }
 
 impl<'a> Setting<'a> {
@@ -66,8 +66,8 @@ impl<'a> Setting<'a> {
         self.harms.iter().find(|harm| harm.kind == kind)
     }
 
-    pub fn overlaps(&self) -> bool {
-        overlaps(self.stored)
+    pub fn quorums_overlap(&self) -> bool {
+        quorums_overlap(self.stored)
     }
 
     pub fn guarantee(&self, kind: HarmKind) -> Option<Result<(), &'a str>> {
@@ -75,12 +75,12 @@ impl<'a> Setting<'a> {
     }
 
     pub(super) fn cell(&self, metric: Metric, window: &str) -> Cell {
-        self.numbers.cell(&in_window(metric, window), self.number)
+        self.numbers.cell(&window_query(metric, window), self.number)
     }
 
     /// Returns this setting's cell in a stored column. The window `all` is the whole run.
-    pub(super) fn column(&self, column: &str, window: &str) -> Cell {
-        self.numbers.cell_in(column, window, self.number)
+    pub(super) fn column_cell(&self, column: &str, window: &str) -> Cell {
+        self.numbers.column_cell(column, window, self.number)
     }
 
     /// Returns a harm's rate over whole runs.
@@ -89,14 +89,14 @@ impl<'a> Setting<'a> {
     }
 }
 
-pub(crate) fn in_window(metric: Metric, window: &str) -> Query {
+pub(crate) fn window_query(metric: Metric, window: &str) -> Query {
     Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
 }
 
 /// Returns an axis name for a title. A last path segment such as `every` says too little, so it is expanded to its
 /// path.
-pub(super) fn qualified_axis_name(numbers: &Numbers, axis: &str) -> String {
-    let name = written_name(axis);
+pub(super) fn qualified_axis_name(numbers: &MetricReader, axis: &str) -> String {
+    let name = original_axis_name(axis);
     match numbers.parts.axis_paths.iter().find(|(known, _)| known == axis) {
         Some((_, path)) if path.ends_with(&format!(".{name}")) && !QUORUM_AXES.contains(&name) => {
             path.trim_start_matches("cluster.").into()
@@ -106,14 +106,14 @@ pub(super) fn qualified_axis_name(numbers: &Numbers, axis: &str) -> String {
 }
 
 /// Returns whether every read shares a replica with every write.
-pub fn overlaps(setting: &SettingOfSweep) -> bool {
+pub fn quorums_overlap(setting: &SettingSummary) -> bool {
     let by_count = u32::from(setting.r) + u32::from(setting.w) > u32::from(setting.n);
     setting.levels.as_ref().map_or(by_count, |levels| levels.overlap.key() == "always")
 }
 
 /// Returns `Ok` if the configuration rules out a harm, `Err` with the reason if not, or `None` if unknown.
-pub fn guarantee(setting: &SettingOfSweep, kind: HarmKind) -> Option<Result<(), &str>> {
-    let property = kind.in_catalogue().declaration().ruled_out_by?.name();
+pub fn guarantee(setting: &SettingSummary, kind: HarmKind) -> Option<Result<(), &str>> {
+    let property = kind.to_check_kind().declaration().ruled_out_by?.name();
     let found = setting.guarantees.iter().find(|guarantee| guarantee.property == property)?;
     Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
 }
@@ -128,17 +128,17 @@ pub struct Settings<'a> {
     /// Axes with more than one value.
     pub axes: Vec<String>,
     /// Whether only N, R and W vary, in which case labels have the form `3/1/2`.
-    pub are_quorums: bool,
+    pub only_quorums_vary: bool,
     /// The minimum and maximum number of seeds per setting.
-    pub seeds: (u64, u64),
+    pub seed_count_range: (u64, u64),
     pub answer: Option<&'a Answer>,
     pub frontier: Option<&'a Frontier>,
     pub(super) styles: Styles,
-    pub(super) numbers: Rc<Numbers<'a>>,
+    pub(super) numbers: Rc<MetricReader<'a>>,
 }
 
 /// Groups a table's rows by setting. Searching the table for each setting would take quadratic time.
-fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
+fn rows_by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     let mut rows: BTreeMap<&str, Vec<Row<'_>>> = BTreeMap::new();
     for row in table.rows() {
         rows.entry(row.text("setting")).or_default().push(row);
@@ -147,7 +147,7 @@ fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
 }
 
 /// Returns N, R and W as clients use them, but keeps a non-numeric label that the user gave an axis value.
-fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
+fn quorum_labels(setting: &SettingSummary, levels: &[String; 3]) -> [String; 3] {
     std::array::from_fn(|index| {
         let label = setting.values.get(QUORUM_AXES[index]).map_or("", String::as_str);
         let level = &levels[index];
@@ -161,19 +161,19 @@ fn quorum_dimensions(settings: &[Setting]) -> Vec<(String, Vec<String>)> {
     let triples: Vec<_> = settings.iter().map(|setting| setting.quorum.join("/")).collect();
     let settings = Vec::from_iter(settings);
     let levels = [Parameter::R, Parameter::W].map(|parameter| (parameter.letter().into(), parameter.values(&settings)));
-    levels.into_iter().chain([(QUORUMS.into(), distinct(triples.iter().map(String::as_str)))]).collect()
+    levels.into_iter().chain([(QUORUM_DIMENSION.into(), distinct(triples.iter().map(String::as_str)))]).collect()
 }
 
 impl<'a> Settings<'a> {
     pub fn new(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
         let answer = if files.values.is_answer_hidden { None } else { files.values.answer.as_ref() };
 
-        let mut numbers = Numbers::new(Files::Sweep(files));
-        numbers.rule.medians = request.medians;
+        let mut numbers = MetricReader::new(ResultFiles::Sweep(files));
+        numbers.rule.use_median = request.medians;
         numbers.has_mean_intervals =
-            (0..files.values.settings.len()).all(|setting| numbers.seeds(setting) >= Some(SEEDS_MIN as u64));
+            (0..files.values.settings.len()).all(|setting| numbers.seed_count(setting) >= Some(MIN_SEEDS as u64));
         let numbers = Rc::new(numbers);
-        let mut staleness = by_setting(&files.staleness);
+        let mut staleness = rows_by_setting(&files.staleness);
         let mut list = Vec::new();
         for stored in &files.values.settings {
             let named_levels = stored.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
@@ -182,7 +182,7 @@ impl<'a> Settings<'a> {
             list.push(Setting {
                 number: stored.setting,
                 values: stored.values.0.iter().map(|(axis, value)| (axis.clone(), value.as_str())).collect(),
-                quorum: quorum(stored, &levels),
+                quorum: quorum_labels(stored, &levels),
                 levels,
                 stored,
                 windows: numbers.windows(stored.setting).collect(),
@@ -190,32 +190,42 @@ impl<'a> Settings<'a> {
                 harms: Vec::new(),
                 fit: None,
                 rank: 0,
-                is_answer: false,
+                is_recommended: false,
                 dominated_by: None,
                 numbers: Rc::clone(&numbers),
             });
         }
         let styles = Styles::new(&numbers, quorum_dimensions(&list));
-        list.retain(|setting| request.chooses(setting.stored));
+        list.retain(|setting| request.selects(setting.stored));
 
         let mut axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
         axes.retain(|axis| list.iter().any(|setting| setting.value(axis) != list[0].value(axis)));
-        let vary_only_quorums = axes.iter().all(|axis| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES);
+        let vary_only_quorums = axes.iter().all(|axis| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES_AXIS);
         // Settings have equal levels if an axis varies a level of the cluster that no client uses.
         let have_distinct_levels =
             list.iter().map(|setting| &setting.levels).collect::<BTreeSet<_>>().len() == list.len();
         let are_quorums = !axes.is_empty() && have_distinct_levels && vary_only_quorums;
 
-        let seeds = list.iter().filter_map(|setting| numbers.seeds(setting.number));
+        let seeds = list.iter().filter_map(|setting| numbers.seed_count(setting.number));
         let seeds = (seeds.clone().min().unwrap_or(0), seeds.max().unwrap_or(0));
         let frontier = files.values.frontier.as_ref();
-        let mut settings =
-            Settings { files, request, list, axes, are_quorums, seeds, answer, frontier, styles, numbers };
-        settings.add_advice();
+        let mut settings = Settings {
+            files,
+            request,
+            list,
+            axes,
+            only_quorums_vary: are_quorums,
+            seed_count_range: seeds,
+            answer,
+            frontier,
+            styles,
+            numbers,
+        };
+        settings.attach_harms_and_verdicts();
         settings
     }
 
-    fn add_advice(&mut self) {
+    fn attach_harms_and_verdicts(&mut self) {
         let mut settings: BTreeMap<usize, &mut Setting> =
             self.list.iter_mut().map(|setting| (setting.number, setting)).collect();
         let mut update =
@@ -227,7 +237,7 @@ impl<'a> Settings<'a> {
             update(fit.setting, &|setting| (setting.fit, setting.rank) = (Some(fit.clone()), rank));
         }
         for best in self.answer.iter().flat_map(|answer| &answer.best) {
-            update(*best, &|setting| setting.is_answer = true);
+            update(*best, &|setting| setting.is_recommended = true);
         }
         for dominated in self.frontier.iter().flat_map(|frontier| &frontier.dominated) {
             update(dominated.setting as usize, &|setting| {
@@ -237,18 +247,18 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns the setting with this number, if the request selects it.
-    pub fn numbered(&self, number: usize) -> Option<&Setting<'a>> {
+    pub fn find(&self, number: usize) -> Option<&Setting<'a>> {
         self.list.get(self.list.binary_search_by_key(&number, |setting| setting.number).ok()?)
     }
 
     /// Returns whether any selected setting has a whole-run value in `column`.
-    pub fn has(&self, column: &str) -> bool {
-        self.list.iter().any(|setting| setting.column(column, "all").size().is_some())
+    pub fn has_column(&self, column: &str) -> bool {
+        self.list.iter().any(|setting| setting.column_cell(column, "all").magnitude().is_some())
     }
 
     /// Returns warnings that the recommendation may be too optimistic.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", capital(text)))
+        self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", uppercase_first(text)))
     }
 
     /// Returns the requested window, or else the one in which the Pareto frontier compares latency.
@@ -262,12 +272,12 @@ impl<'a> Settings<'a> {
     }
 
     /// Appends the window to an axis label. The whole run is named only if it has faults.
-    pub fn in_window(&self, label: &str, window: &str) -> String {
-        Settings::in_window_of(&Vec::from_iter(&self.list), label, window)
+    pub fn label_with_window(&self, label: &str, window: &str) -> String {
+        Settings::label_with_window_for(&Vec::from_iter(&self.list), label, window)
     }
 
     /// Like [`Settings::label_with_window`], for a subset of the settings.
-    pub fn in_window_of(subset: &[&Setting], label: &str, window: &str) -> String {
+    pub fn label_with_window_for(subset: &[&Setting], label: &str, window: &str) -> String {
         let windows = || subset.iter().flat_map(|setting| &setting.windows).copied();
         let fault_windows = subset.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
         let faults = match &distinct(fault_windows.filter(|name| *name != "recovery"))[..] {
@@ -277,7 +287,7 @@ impl<'a> Settings<'a> {
         match window {
             "all" if windows().any(|name| name == "during") => format!("{label}, whole run with {faults}"),
             "all" => label.into(),
-            _ => format!("{label}, {}", super::common::window_words(window)),
+            _ => format!("{label}, {}", super::common::describe_window(window)),
         }
     }
 
@@ -287,42 +297,42 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns an axis of setting names, or `None` for one setting or too many.
-    pub fn as_axis(&self) -> Option<Axis> {
+    pub fn name_axis(&self) -> Option<Axis> {
         if !(2..=NAMES_MAX).contains(&self.list.len()) {
             return None;
         }
         // The names hold only values, since the axis title names the parameters.
-        let separator = if self.are_quorums { "/" } else { ", " };
-        let names = self.list.iter().map(|setting| self.parts(setting).join(separator));
+        let separator = if self.only_quorums_vary { "/" } else { ", " };
+        let names = self.list.iter().map(|setting| self.label_parts(setting).join(separator));
         Some(axis(self.axis_title(), Scale::Names(names.collect()), Form::Plain))
     }
 
     /// Returns the headings for [`Settings::label_parts`].
-    pub fn keys(&self) -> Vec<String> {
-        if self.are_quorums {
+    pub fn label_headings(&self) -> Vec<String> {
+        if self.only_quorums_vary {
             QUORUM_AXES.map(str::to_uppercase).to_vec()
         } else {
-            self.axes.iter().map(|axis| written_name(axis).into()).collect()
+            self.axes.iter().map(|axis| original_axis_name(axis).into()).collect()
         }
     }
 
     /// Returns a setting's N, R and W, or its values on the varying axes.
-    pub fn parts(&self, setting: &Setting) -> Vec<String> {
-        if self.are_quorums {
-            setting.quorum.iter().map(|part| shortened(part)).collect()
+    pub fn label_parts(&self, setting: &Setting) -> Vec<String> {
+        if self.only_quorums_vary {
+            setting.quorum.iter().map(|part| truncate_label(part)).collect()
         } else {
-            self.axes.iter().map(|axis| shortened(setting.value(axis))).collect()
+            self.axes.iter().map(|axis| truncate_label(setting.value(axis))).collect()
         }
     }
 
     /// Returns the title of an axis that lists settings.
     pub fn axis_title(&self) -> String {
-        self.keys().join(if self.are_quorums { "/" } else { ", " })
+        self.label_headings().join(if self.only_quorums_vary { "/" } else { ", " })
     }
 
     /// Names the varying axes for a figure title.
-    pub fn varied(&self) -> String {
-        if self.are_quorums {
+    pub fn varied_axes_label(&self) -> String {
+        if self.only_quorums_vary {
             return self.axis_title();
         }
         self.axes.iter().map(|axis| qualified_axis_name(&self.numbers, axis)).collect::<Vec<_>>().join(", ")
@@ -330,11 +340,11 @@ impl<'a> Settings<'a> {
 
     /// Returns a setting's label: `3/1/2`, or its values on the varying axes.
     pub fn label(&self, setting: &Setting) -> String {
-        if self.are_quorums {
-            return self.parts(setting).join("/");
+        if self.only_quorums_vary {
+            return self.label_parts(setting).join("/");
         }
         if self.axes.len() < 2 {
-            return self.label_on(setting, &self.axes);
+            return self.label_for_axes(setting, &self.axes);
         }
         // On/off values omit the name of their axis, which the subtitle gives. Labels would otherwise be too long for a
         // paper.
@@ -346,52 +356,52 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns a setting's label with only its values on `axes`.
-    pub fn label_on(&self, setting: &Setting, axes: &[String]) -> String {
+    pub fn label_for_axes(&self, setting: &Setting, axes: &[String]) -> String {
         let parts: Vec<String> = axes.iter().map(|axis| value_label(axis, setting.value(axis))).collect();
         if parts.is_empty() { format!("setting {}", setting.number) } else { parts.join(", ") }
     }
 
     /// Returns the style of the line named by a setting's [`label`](Settings::label).
     pub(super) fn style(&self, setting: &Setting) -> usize {
-        if self.are_quorums {
-            self.styles.of(&[(QUORUMS, &setting.quorum.join("/"))])
+        if self.only_quorums_vary {
+            self.styles.style_for(&[(QUORUM_DIMENSION, &setting.quorum.join("/"))])
         } else {
-            self.style_on(setting, &self.axes)
+            self.style_for_axes(setting, &self.axes)
         }
     }
 
     /// Returns the style of the line named by a setting's values on `axes`.
-    pub(super) fn style_on(&self, setting: &Setting, axes: &[String]) -> usize {
-        self.styles.of(&axes.iter().map(|axis| (axis.as_str(), setting.value(axis))).collect::<Vec<_>>())
+    pub(super) fn style_for_axes(&self, setting: &Setting, axes: &[String]) -> usize {
+        self.styles.style_for(&axes.iter().map(|axis| (axis.as_str(), setting.value(axis))).collect::<Vec<_>>())
     }
 
     /// Builds the subtitle for a figure labelled with settings.
     pub fn subtitle_with_keys(&self, description: &str) -> String {
-        let has_key = self.are_quorums || self.axes.len() > 1;
+        let has_key = self.only_quorums_vary || self.axes.len() > 1;
         let key = if has_key { format!(" Labels are {}.", self.axis_title()) } else { String::new() };
-        format!("{}{key}", self.about(description))
+        format!("{}{key}", self.subtitle(description))
     }
 
     /// Builds a figure's subtitle. It ends with `description`, which explains the points and intervals.
-    pub fn about(&self, description: &str) -> String {
+    pub fn subtitle(&self, description: &str) -> String {
         let settings = match self.list.len() {
             1 => "one setting".to_string(),
             count => format!("{} settings", apart(&count.to_string())),
         };
         let scenario = super::common::scenario_label(&self.files.values.scenario, self.files.values.setup.as_ref());
-        let filters: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
+        let filters: String = self.request.filters.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
         let worker = super::common::one_worker_note(self.files.values.assumes_one_worker);
         let window: String =
-            self.files.window.iter().map(|name| format!(", {}", super::common::window_words(name))).collect();
-        format!("{scenario}{filters}{window}: {settings}, {}{worker}. {description}", self.seeds_text())
+            self.files.window.iter().map(|name| format!(", {}", super::common::describe_window(name))).collect();
+        format!("{scenario}{filters}{window}: {settings}, {}{worker}. {description}", self.format_seeds())
             .trim_end()
             .to_string()
     }
 
     /// Formats the seeds as `seed 1`, `seeds 1–5` or a count.
-    fn seeds_text(&self) -> String {
+    fn format_seeds(&self) -> String {
         let seeds = &self.files.values.seeds;
-        match (self.seeds, &seeds[..]) {
+        match (self.seed_count_range, &seeds[..]) {
             ((min, max), _) if min < max => format!("{min} to {max} seeds each"),
             (_, []) => "no seed".into(),
             (_, [only]) => format!("seed {only}"),
@@ -401,10 +411,13 @@ impl<'a> Settings<'a> {
     }
 
     /// Describes the points and intervals in one metric's cells.
-    pub(super) fn description<'r>(&self, cells: impl IntoIterator<Item = &'r Cell>) -> String {
+    pub(super) fn describe_statistic<'r>(&self, cells: impl IntoIterator<Item = &'r Cell>) -> String {
         let known: Vec<_> = cells
             .into_iter()
-            .filter(|cell| !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1)
+            .filter(|cell| {
+                !matches!(cell.value, Err(MissingReason::NoData | MissingReason::NoEvent))
+                    && self.seed_count_range.1 > 1
+            })
             .collect();
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
@@ -414,19 +427,19 @@ impl<'a> Settings<'a> {
             }
             Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
             Some((Statistic::Median, _)) | None => {
-                self.of_medians(known.iter().map(|cell| cell.runs_without).max().unwrap_or(0))
+                self.describe_medians_excluding(known.iter().map(|cell| cell.omitted_runs).max().unwrap_or(0))
             }
         }
     }
 
     /// Describes the points and intervals of medians over seeds.
-    pub fn median_description(&self) -> String {
-        self.of_medians(0)
+    pub fn describe_medians(&self) -> String {
+        self.describe_medians_excluding(0)
     }
 
-    fn of_medians(&self, omitted_runs: usize) -> String {
-        let min = self.seeds.0.saturating_sub(omitted_runs as u64);
-        let max = self.seeds.1;
+    fn describe_medians_excluding(&self, omitted_runs: usize) -> String {
+        let min = self.seed_count_range.0.saturating_sub(omitted_runs as u64);
+        let max = self.seed_count_range.1;
         let levels = (min..=max).map(|seeds| level(seeds.max(2) as usize));
         let level = percent(levels.fold(1.0, f64::min));
         match max {

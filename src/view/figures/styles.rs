@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::common::{OPERATIONS, distinct, plural, value_label};
-use crate::results::numbers::{Files, Numbers};
-use crate::scenario::show::custom::{Dimension, Plotted};
-use crate::scenario::show::options::Kind;
-use crate::scenario::sweep::written_name;
+use super::common::{OPERATIONS, distinct, pluralize_op, value_label};
+use crate::results::numbers::{MetricReader, ResultFiles};
+use crate::scenario::show::custom::{Dimension, PlottedQuantity};
+use crate::scenario::show::options::FigureKind;
+use crate::scenario::sweep::original_axis_name;
 
 /// The dimension of labels such as `3/1/2`.
-pub(super) const QUORUMS: &str = "N/R/W";
+pub(super) const QUORUM_DIMENSION: &str = "N/R/W";
 
 pub(super) struct Styles {
     /// The dimensions in sweep order, each with the number of styles that its values use.
@@ -20,14 +20,14 @@ pub(super) struct Styles {
 }
 
 /// Returns the key that identifies a value: `R=1` differs from `W=1`, but `quorum` is the same on any axis.
-fn label(dimension: &str, value: &str) -> String {
+fn style_key(dimension: &str, value: &str) -> String {
     let is_bare = !value_label(dimension, value).contains('=');
-    if is_bare { value.into() } else { format!("{}={value}", written_name(dimension).to_lowercase()) }
+    if is_bare { value.into() } else { format!("{}={value}", original_axis_name(dimension).to_lowercase()) }
 }
 
 impl Styles {
     /// Assigns the styles. `derived` lists extra dimensions with their values, such as the clients' R.
-    pub fn new(numbers: &Numbers, derived: Vec<(String, Vec<String>)>) -> Styles {
+    pub fn new(numbers: &MetricReader, derived: Vec<(String, Vec<String>)>) -> Styles {
         let settings = numbers.settings();
         let parts = &numbers.parts;
         let axes = settings.iter().take(1).flat_map(|labels| labels.iter().enumerate()).map(|(index, (axis, _))| {
@@ -44,7 +44,7 @@ impl Styles {
         let mut pools = Vec::<Vec<String>>::new();
         let mut first_labels = Vec::new();
         for (name, values) in axes.chain(derived).chain(run_dimensions) {
-            let mut labels: Vec<_> = values.iter().map(|value| label(&name, value)).collect();
+            let mut labels: Vec<_> = values.iter().map(|value| style_key(&name, value)).collect();
             first_labels.extend(labels.first().map(|first| (name, first.clone())));
             let known = std::collections::BTreeSet::from_iter(labels.clone());
             let joined = pools.extract_if(.., |pool| pool.iter().any(|label| known.contains(label)));
@@ -55,37 +55,40 @@ impl Styles {
         let dimensions = first_labels.into_iter().map(|(name, first)| (name, size(&first))).collect();
         let by_label = pools.into_iter().flat_map(|pool| pool.into_iter().zip(0..)).collect();
         let figures = match numbers.files {
-            Files::Run(run) => &run.values.figures,
-            Files::Sweep(sweep) => &sweep.values.figures,
+            ResultFiles::Run(run) => &run.values.figures,
+            ResultFiles::Sweep(sweep) => &sweep.values.figures,
         };
         let shared = figures
             .iter()
             .filter(|figure| {
                 figure.y.len() > 1
-                    && figure.kind().is_ok_and(|kind| kind == Kind::Marks || kind == Kind::Bars && figure.x.is_some())
+                    && figure
+                        .kind()
+                        .is_ok_and(|kind| kind == FigureKind::Markers || kind == FigureKind::Bars && figure.x.is_some())
             })
             .flat_map(|figure| &figure.y);
-        let metrics: Vec<_> = shared.filter_map(|name| Some(Plotted::named(name, &[]).ok()?.line_label())).collect();
+        let metrics: Vec<_> =
+            shared.filter_map(|name| Some(PlottedQuantity::from_name(name, &[]).ok()?.line_label())).collect();
         Styles { dimensions, by_label, metrics: distinct(metrics.iter().map(String::as_str)) }
     }
 
     /// Returns the style of the line with these pairs of dimension and value.
-    pub fn of(&self, values: &[(&str, &str)]) -> usize {
-        self.of_metric(0, values)
+    pub fn style_for(&self, values: &[(&str, &str)]) -> usize {
+        self.style_for_metric(0, values)
     }
 
     /// Like [`Styles::style_for`], for the metric with index `metric` among several in one panel.
-    pub fn of_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
+    pub fn style_for_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
         self.dimensions.iter().fold(metric, |style, (name, size)| {
             let entry = values.iter().find(|(dimension, _)| dimension == name);
-            let position = entry.and_then(|(_, value)| self.by_label.get(&label(name, value)));
+            let position = entry.and_then(|(_, value)| self.by_label.get(&style_key(name, value)));
             position.map_or(style, |position| style.wrapping_mul(*size).wrapping_add(*position))
         })
     }
 
     /// Returns a style index for each metric that shares a panel, based on its label.
-    pub fn numbers_of(&self, labels: &[String]) -> Vec<usize> {
-        let operations = OPERATIONS.map(plural);
+    pub fn metric_indices(&self, labels: &[String]) -> Vec<usize> {
+        let operations = OPERATIONS.map(pluralize_op);
         let known = if labels.iter().all(|label| operations.contains(label)) { &operations[..] } else { &self.metrics };
         let all_labels = distinct(known.iter().chain(labels).map(String::as_str));
         labels.iter().filter_map(|label| all_labels.iter().position(|known| known == label)).collect()

@@ -1,39 +1,39 @@
 //! Exports a figure's data as a tidy table: one row per plotted point, with its setting's axis values.
 
-use super::settings::{guarantee, overlaps};
+use super::settings::{guarantee, quorums_overlap};
 use crate::campaign::harms::HarmKind;
 use crate::measure::humanize::round_significant;
 use crate::plot::Drawing;
 use crate::plot::data::{Coordinate, DataRecord};
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::SettingSummary;
 
-const BEFORE_AXES: [&str; 3] = ["panel", "series", "setting"];
-const AFTER_AXES: [&str; 10] =
+const LEADING_COLUMNS: [&str; 3] = ["panel", "series", "setting"];
+const TRAILING_COLUMNS: [&str; 10] =
     ["x", "x_low", "x_high", "y", "y_low", "y_high", "overlap", "guaranteed", "x_label", "y_label"];
 
 /// Returns the header and the rows. `settings` is empty unless the figure shows a sweep.
-pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> {
+pub fn rows(drawing: &Drawing, settings: &[SettingSummary]) -> Vec<Vec<String>> {
     let axes: Vec<&str> = settings.iter().take(1).flat_map(|setting| setting.values.names()).collect();
-    let mut header = BEFORE_AXES.map(String::from).to_vec();
+    let mut header = LEADING_COLUMNS.map(String::from).to_vec();
     for axis in &axes {
         let mut name = axis.to_string();
-        while header.contains(&name) || AFTER_AXES.contains(&name.as_str()) {
+        while header.contains(&name) || TRAILING_COLUMNS.contains(&name.as_str()) {
             name += "_axis";
         }
         header.push(name);
     }
-    header.extend(AFTER_AXES.map(String::from));
+    header.extend(TRAILING_COLUMNS.map(String::from));
     let row = |datum: DataRecord| {
         let setting = datum.setting.and_then(|number| settings.get(number as usize));
         let mut row = vec![datum.panel, datum.series, datum.setting.map_or(String::new(), |number| number.to_string())];
         row.extend(
             axes.iter().map(|axis| setting.and_then(|setting| setting.values.get(axis)).cloned().unwrap_or_default()),
         );
-        row.extend([&datum.x, &datum.y].into_iter().flat_map(cells));
+        row.extend([&datum.x, &datum.y].into_iter().flat_map(coordinate_cells));
         let guaranteed =
             setting.and_then(|setting| guarantee(setting, HarmKind::StaleReads)).map(|verdict| verdict.is_ok());
         row.extend(
-            [setting.map(overlaps), guaranteed]
+            [setting.map(quorums_overlap), guaranteed]
                 .map(|flag| flag.map_or(String::new(), |flag| u8::from(flag).to_string())),
         );
         row.extend([datum.x.label, datum.y.label]);
@@ -42,7 +42,7 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
     std::iter::once(header).chain(drawing.data().into_iter().map(row)).collect()
 }
 
-fn cells(coordinate: &Coordinate) -> [String; 3] {
+fn coordinate_cells(coordinate: &Coordinate) -> [String; 3] {
     // Rounding removes the floating-point error of rates that were subtracted from 1.
     let format_value =
         |value: Option<f64>| value.map_or(String::new(), |value| round_significant(value, 10).to_string());

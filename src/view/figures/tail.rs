@@ -1,6 +1,6 @@
 //! Plots the latency breakdown as stacked bars: one per setting, or one per band of a single setting.
 
-use super::common::{NAMES_MAX, capital, file_name, plural, run_subtitle};
+use super::common::{NAMES_MAX, pluralize_op, run_subtitle, sanitize_file_name, uppercase_first};
 use super::request::Request;
 use super::settings::Settings;
 use crate::kernel::sort;
@@ -11,13 +11,14 @@ use crate::results::reader::Results;
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 use crate::scenario::input_error::InputError;
 use crate::view::tail::{
-    band_name, by_operation, common_band, failing_percentile, gap_notes, ranked_components, window_suffix,
+    band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
+    window_suffix,
 };
 
 /// Not `tail`, which scenarios use for figures of their own.
 pub(super) const NAME: &str = "tail-breakdown";
 
-const METHOD: &str = "Mean time on the critical path of successful requests.";
+const METHOD_NOTE: &str = "Mean time on the critical path of successful requests.";
 
 /// Draws the breakdown in one window. Fails if it has no operations.
 pub(crate) fn figure(
@@ -27,25 +28,25 @@ pub(crate) fn figure(
     window: &str,
 ) -> Result<Drawing, InputError> {
     let mut figure = StackedBarChart {
-        name: if window == "all" { NAME.into() } else { format!("{NAME}-in-{}", file_name(window)) },
+        name: if window == "all" { NAME.into() } else { format!("{NAME}-in-{}", sanitize_file_name(window)) },
         title: format!("Where the slowest requests spend their time{}", window_suffix(window)),
         x_label: "Mean latency (ms)".into(),
-        notes: gap_notes(tail, window),
+        notes: missing_breakdown_notes(tail, window),
         ..StackedBarChart::default()
     };
     match results {
         Results::Run(run) => {
-            figure.subtitle = run_subtitle(run, METHOD);
-            add_band_bars(&mut figure, &by_operation(tail, window, |_| true).concat());
+            figure.subtitle = run_subtitle(run, METHOD_NOTE);
+            add_band_bars(&mut figure, &group_by_operation(tail, window, |_| true).concat());
         }
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
-            let operations = by_operation(tail, window, |setting| settings.numbered(setting).is_some());
+            let operations = group_by_operation(tail, window, |setting| settings.find(setting).is_some());
             if settings.list.len() == 1 {
-                figure.subtitle = settings.about(METHOD);
+                figure.subtitle = settings.subtitle(METHOD_NOTE);
                 add_band_bars(&mut figure, &operations.concat());
             } else {
-                figure.subtitle = settings.subtitle_with_keys(METHOD);
+                figure.subtitle = settings.subtitle_with_keys(METHOD_NOTE);
                 add_setting_bars(&mut figure, &settings, &operations);
             }
         }
@@ -71,7 +72,7 @@ fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown])
         for slower in bars.iter_mut().skip(1) {
             slower.warning.clear();
         }
-        figure.panels.push(StackPanel { title: capital(&plural(&breakdown.operation)), bars });
+        figure.panels.push(StackPanel { title: uppercase_first(&pluralize_op(&breakdown.operation)), bars });
     }
 }
 
@@ -91,7 +92,8 @@ fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, opera
 
     for breakdowns in operations {
         let band_index = common_band(breakdowns);
-        let mut panel = StackPanel { title: capital(&plural(&breakdowns[0].operation)), bars: Vec::new() };
+        let mut panel =
+            StackPanel { title: uppercase_first(&pluralize_op(&breakdowns[0].operation)), bars: Vec::new() };
         if let Some(band) = compared_bands(breakdowns).first() {
             panel.title += &format!(", {}", band_name(band));
         }
@@ -115,7 +117,7 @@ fn add_layers<'a>(figure: &mut StackedBarChart, bands: impl Iterator<Item = &'a 
     let mut components = ranked_components(bands);
     sort::ascending(&mut components);
     for &component in &components {
-        figure.layers.push(Layer { name: component.name().into(), style: style(component).index() });
+        figure.layers.push(Layer { name: component.name().into(), style: component_style(component).index() });
     }
     components
 }
@@ -135,7 +137,7 @@ fn bar(breakdown: &LatencyBreakdown, band_index: usize, components: &[LatencyCom
 }
 
 /// Returns a component's style, the same in every figure. Components outnumber colours, so the rarer ones are hatched.
-fn style(component: LatencyComponent) -> Style {
+fn component_style(component: LatencyComponent) -> Style {
     let [blue, red, green, pink, orange, sky, black] = [0, 1, 2, 3, 4, 5, 6];
     let (color, is_hatched) = match component {
         LatencyComponent::ClientNetwork => (sky, false),

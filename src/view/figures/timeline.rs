@@ -1,28 +1,28 @@
 //! Plots a run over time, with its faults shaded.
 
-use super::common::{axis, finite, run_subtitle, series};
-use super::metric::scale_of;
+use super::common::{axis, finite_value, run_subtitle, series};
+use super::metric::choose_scale;
 use crate::measure::number::plain;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
-use crate::results::numbers::{Files, Numbers};
+use crate::results::numbers::{MetricReader, ResultFiles};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
 use std::collections::BTreeSet;
 
 /// A panel's axis, and its columns with their line names.
-type Strip = (Axis, &'static [(&'static str, &'static str)]);
+type PanelSpec = (Axis, &'static [(&'static str, &'static str)]);
 
 /// All panels share a legend, so each name has its own colour, and unnamed lines have another.
 const LEGEND: [&str; 3] = ["get", "put", "all operations"];
 
 /// The columns that hold the state at the end of a bucket.
-const STATES: [&str; 2] = ["hints.pending", "divergent_keys"];
+const STATE_COLUMNS: [&str; 2] = ["hints.pending", "divergent_keys"];
 const P99_OF_SUCCESSES: [(&str, &str); 2] = [("get.latency_ok.p99_ms", "get"), ("put.latency_ok.p99_ms", "put")];
 /// The latency columns of earlier result formats, which have no others.
 const P99_OF_ALL: [(&str, &str); 2] = [("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")];
 
-fn strips(run: &RunFiles) -> Vec<Strip> {
+fn panel_specs(run: &RunFiles) -> Vec<PanelSpec> {
     let (p99, p99_columns) = if run.timeline.has(P99_OF_SUCCESSES[0].0) {
         ("P99 of successes (ms)", &P99_OF_SUCCESSES)
     } else {
@@ -41,13 +41,13 @@ fn strips(run: &RunFiles) -> Vec<Strip> {
 }
 
 /// Plots latency, success rate, staleness, hints and divergence per time bucket.
-pub fn timeline(run: &RunFiles) -> Option<Figure> {
+pub fn figure(run: &RunFiles) -> Option<Figure> {
     let mut end = Some(run.values.virtual_ms).filter(|end| end.is_finite()).map(|ms| ms / 1e3);
     let mut rows: Vec<Row> = run.timeline.rows().collect();
     let mut panels = Vec::new();
     let mut notes = Vec::new();
     if let (Some(visible_count), Some(run_end)) = (bucket_count_without_idle_tail(&rows), end) {
-        end = finite(&rows[visible_count], "at_ms").map(|ms| ms / 1e3);
+        end = finite_value(&rows[visible_count], "at_ms").map(|ms| ms / 1e3);
         rows.truncate(visible_count);
         notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(run_end))));
     }
@@ -55,15 +55,15 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         end = Some(from);
         rows.pop();
     }
-    for (y, columns) in strips(run) {
+    for (y, columns) in panel_specs(run) {
         let mut all_series = Vec::new();
         for (column, name) in columns {
             let color = LEGEND.iter().position(|known| known == name).unwrap_or(LEGEND.len());
             let mut points: Vec<Point> = rows
                 .iter()
                 .filter_map(|row| {
-                    let x = finite(row, "at_ms")? / 1e3;
-                    Some(Point { x, y: finite(row, column).unwrap_or(f64::NAN), ..Point::default() })
+                    let x = finite_value(row, "at_ms")? / 1e3;
+                    Some(Point { x, y: finite_value(row, column).unwrap_or(f64::NAN), ..Point::default() })
                 })
                 .collect();
             if points.iter().all(|point| point.y.is_nan()) {
@@ -75,8 +75,8 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
             {
                 points.push(Point { x: end, ..last });
             }
-            all_series.push(if STATES.contains(column) {
-                series(*name, color, SeriesStyle::Line, at_the_ends(&points))
+            all_series.push(if STATE_COLUMNS.contains(column) {
+                series(*name, color, SeriesStyle::Line, shift_to_bucket_ends(&points))
             } else {
                 series(*name, color, SeriesStyle::Step, points)
             });
@@ -86,7 +86,7 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         if all_series.is_empty() {
             notes.push(format!("{}: no data.", y.label));
         } else if is_count && all_zero {
-            let when = if STATES.contains(&columns[0].0) { "at the end of" } else { "in" };
+            let when = if STATE_COLUMNS.contains(&columns[0].0) { "at the end of" } else { "in" };
             notes.push(format!("{}: 0 {when} each bucket.", y.label));
         } else {
             panels.push(Panel { title: String::new(), y, series: all_series });
@@ -97,7 +97,7 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     }
     if let Some(p99) = panels.iter_mut().find(|panel| panel.y.scale == Scale::Log) {
         // An axis that spans only the values would make their noise look like events.
-        p99.y.scale = scale_of(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
+        p99.y.scale = choose_scale(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
         p99.y.least = if p99.y.scale == Scale::Linear { Some(0.0) } else { None };
         notes.push(
             "Each P99 pools the buckets of 1,000 operations, or of the last ones, so a step can be wider than a fault."
@@ -111,13 +111,13 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         about: run_subtitle(run, "One value per time bucket. Outcomes count when an operation ends."),
         x: Axis { least: Some(0.0), most: end, ..x },
         panels,
-        shades: shades(run, end),
+        shades: fault_shades(run, end),
         notes,
     })
 }
 
 /// Moves each state to the end of its bucket, where it was sampled. A run starts without hints or divergent keys.
-fn at_the_ends(points: &[Point]) -> Vec<Point> {
+fn shift_to_bucket_ends(points: &[Point]) -> Vec<Point> {
     [Point::default()]
         .into_iter()
         .chain(points.windows(2).map(|pair| Point { x: pair[1].x, ..pair[0].clone() }))
@@ -128,7 +128,7 @@ fn at_the_ends(points: &[Point]) -> Vec<Point> {
 /// previous one, and no operation began in it. Its rate of 0 would look like a collapse.
 fn drain_bucket_start(rows: &[Row<'_>], end: Option<f64>) -> Option<f64> {
     let [.., previous, last] = rows else { return None };
-    let [previous_start, last_start] = [finite(previous, "at_ms")? / 1e3, finite(last, "at_ms")? / 1e3];
+    let [previous_start, last_start] = [finite_value(previous, "at_ms")? / 1e3, finite_value(last, "at_ms")? / 1e3];
     let is_idle = |row: &Row<'_>| row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0);
     if end? - last_start < last_start - previous_start && is_idle(last) && !is_idle(previous) {
         Some(last_start)
@@ -143,7 +143,7 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
     let last = rows.last()?;
     let last_busy = rows.iter().rposition(|row| {
         let has_load = row.number("ops.rate_per_s").is_some_and(|rate| rate != 0.0);
-        let changes_later = STATES.iter().chain(&["faults"]).any(|column| row.text(column) != last.text(column));
+        let changes_later = STATE_COLUMNS.iter().chain(&["faults"]).any(|column| row.text(column) != last.text(column));
         has_load || changes_later
     });
     let busy_count = last_busy? + 1;
@@ -151,8 +151,8 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
     (visible_count * 10 < rows.len() * 9).then_some(visible_count)
 }
 
-fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
-    let labels = Numbers::new(Files::Run(run)).step_labels();
+fn fault_shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
+    let labels = MetricReader::new(ResultFiles::Run(run)).step_labels();
     let shade = |fault: &FaultOutcome| {
         let from = fault.from_ms / 1e3;
         let to = fault.to_ms.map(|ms| ms / 1e3).or(end).unwrap_or(from);

@@ -1,10 +1,10 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
-use super::availability::{fault_words, worst_failures};
+use super::availability::{failure_window_label, worst_failures};
 use super::common::axis;
 use super::harms::zero_notes;
-use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
-use super::phases::{self, Stages};
+use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
+use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
 use super::styles::Styles;
 use crate::campaign::harms::HarmKind::StaleReads;
@@ -13,20 +13,20 @@ use crate::kernel::sort;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{Form, Point, Scale};
 use crate::plot::legend::LegendSymbol;
-use crate::view::cell::{ZERO_LABELS, shelf};
-use crate::view::numbers::failed_range;
+use crate::view::cell::{ZERO_LABELS, zero_label_index};
+use crate::view::numbers::format_failure_range;
 
 /// An R or W value is flagged if the failure rate during a fault exceeds this in all its settings.
-const MANY_FAILURES: f64 = 0.05;
+const HIGH_FAILURE_RATE: f64 = 0.05;
 /// Rates within this factor of each other share one label.
-const SIMILAR_SHARES: f64 = 1.1;
+const SIMILAR_RATE_FACTOR: f64 = 1.1;
 /// Stale read rates that span more than this factor get a logarithmic axis.
-const LINEAR_SPAN: f64 = 20.0;
+const LINEAR_SPAN_MAX: f64 = 20.0;
 /// The maximum number of groups in the read-only or write-only figure.
 const GROUPS_MAX: usize = 6;
 
 /// Builds the read and write curves, with one figure per combination of the other axes.
-pub fn curves(settings: &Settings) -> Vec<Facets> {
+pub fn figures(settings: &Settings) -> Vec<Facets> {
     let mut groups = levels::groups(settings);
     let fresh_groups: Vec<String> =
         groups.extract_if(.., |group| !has_stale_reads(group)).map(|group| group.label).collect();
@@ -35,7 +35,7 @@ pub fn curves(settings: &Settings) -> Vec<Facets> {
     }
     let latencies = Latencies::from_settings(settings);
     let fresh_groups = if !fresh_groups.is_empty() {
-        Some(format!("No read was stale with {}.", super::common::listed(&fresh_groups)))
+        Some(format!("No read was stale with {}.", super::common::format_list(&fresh_groups)))
     } else {
         None
     };
@@ -46,16 +46,16 @@ pub fn curves(settings: &Settings) -> Vec<Facets> {
         figure.notes.extend(note.into_iter().chain(fresh_groups.clone()));
         Some(figure)
     };
-    levels::files("trade-off", &groups).into_iter().filter_map(build_figure).collect()
+    levels::assign_file_names("trade-off", &groups).into_iter().filter_map(build_figure).collect()
 }
 
 /// Builds only the read (R) or write (W) curves, in one figure for all combinations of the other axes.
-pub fn half(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
+pub fn single_side_figure(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
     let groups = levels::groups(settings);
     let visible = &groups[..groups.len().min(GROUPS_MAX)];
     visible.iter().find(|group| has_stale_reads(group))?;
     let mut figure = figure(settings, &Latencies::from_settings(settings), visible, &[side], name.into())?;
-    figure.notes.extend(levels::groups_not_drawn(&groups, GROUPS_MAX));
+    figure.notes.extend(levels::omitted_groups_note(&groups, GROUPS_MAX));
     Some(figure)
 }
 
@@ -64,18 +64,22 @@ fn has_stale_reads(group: &Group) -> bool {
 }
 
 /// Builds the curves for before, during and after a fault, as rows on shared axes.
-pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
-    phases::files(settings, name).into_iter().filter_map(|file| stages_figure(settings, file)).collect()
+pub fn fault_figures(settings: &Settings, name: &str) -> Vec<Facets> {
+    phases::phase_figures(settings, name).into_iter().filter_map(|file| phase_figure(settings, file)).collect()
 }
 
-fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
+fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     let mut sides = vec![Parameter::R, Parameter::W];
     sides.retain(|side| side.values(&file.settings).len() > 1);
     let mut rows = Vec::new();
     for phase in &file.rows {
-        let by_n = Parameter::N.split(&phase.settings);
-        let builder =
-            PanelBuilder { styles: &settings.styles, measures: phase, all: &file.settings, flags_failures: false };
+        let by_n = Parameter::N.group_settings(&phase.settings);
+        let builder = PanelBuilder {
+            styles: &settings.styles,
+            metrics: phase,
+            all_settings: &file.settings,
+            flags_failures: false,
+        };
         let panels: Vec<_> = by_n
             .iter()
             .flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label()))
@@ -83,25 +87,26 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
         rows.push(PanelRow { title: phase.title.clone(), panels });
     }
 
-    let x_labels =
-        sides.iter().map(|&side| format!("{} latency, {} (ms)", operation(side), file.rows[0].percentile(side)));
-    let figure = frame(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
+    let x_labels = sides
+        .iter()
+        .map(|&side| format!("{} latency, {} (ms)", operation_name(side), file.rows[0].percentile_name(side)));
+    let figure = assemble_figure(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
     Some(Facets {
         name: file.name,
-        title: format!("Stale reads against latency, without and with the fault{}", file.with),
+        title: format!("Stale reads against latency, without and with the fault{}", file.title_suffix),
         notes: [file.notes, figure.notes.clone()].concat(),
         ..figure
     })
 }
 
 /// Formats the failure rates of a guide's settings. A tick has little room, so similar rates are shown as their median.
-fn foot(rates: &[f64]) -> Option<String> {
-    let are_similar = rates.iter().all(|rate| rates.iter().all(|other| *rate <= SIMILAR_SHARES * other));
+fn failure_tick_label(rates: &[f64]) -> Option<String> {
+    let are_similar = rates.iter().all(|rate| rates.iter().all(|other| *rate <= SIMILAR_RATE_FACTOR * other));
     let typical = if are_similar && !rates.is_empty() { Some([median(rates)]) } else { None };
-    failed_range(typical.as_ref().map_or(rates, |median| median).iter().copied()).map(|range| range + " fail")
+    format_failure_range(typical.as_ref().map_or(rates, |median| median).iter().copied()).map(|range| range + " fail")
 }
 
-pub(super) fn operation(side: Parameter) -> &'static str {
+pub(super) fn operation_name(side: Parameter) -> &'static str {
     if side == Parameter::R { "Read" } else { "Write" }
 }
 
@@ -113,27 +118,31 @@ fn figure(
     name: String,
 ) -> Option<Facets> {
     let all_settings: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let builder =
-        PanelBuilder { styles: &settings.styles, measures: latencies, all: &all_settings, flags_failures: true };
+    let builder = PanelBuilder {
+        styles: &settings.styles,
+        metrics: latencies,
+        all_settings: &all_settings,
+        flags_failures: true,
+    };
     let mut rows = Vec::new();
     for group in groups {
-        for (_, members) in Parameter::N.split(&group.settings) {
+        for (_, members) in Parameter::N.group_settings(&group.settings) {
             let n = members[0].stored.n_label();
             let title = if groups.len() > 1 { format!("{}, {n}", group.label) } else { n };
             rows.push(PanelRow { title: String::new(), panels: builder.panels(&members, sides, &title) });
         }
     }
     let x = |side: &Parameter| {
-        let label = format!("{} latency, {} (ms)", operation(*side), latencies.name());
-        Settings::in_window_of(&all_settings, &label, settings.latency_window())
+        let label = format!("{} latency, {} (ms)", operation_name(*side), latencies.name());
+        Settings::label_with_window_for(&all_settings, &label, settings.latency_window())
     };
-    let y = Settings::in_window_of(&all_settings, "Stale reads", settings.harm_window());
-    let mut figure = frame(settings, &all_settings, rows, sides.iter().map(x).collect(), y)?;
+    let y = Settings::label_with_window_for(&all_settings, "Stale reads", settings.harm_window());
+    let mut figure = assemble_figure(settings, &all_settings, rows, sides.iter().map(x).collect(), y)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
         figure.legend.push(LegendSymbol::None.with_label(format!(
             "† over {}% fail {}",
-            MANY_FAILURES * 100.0,
-            fault_words(&all_settings)
+            HIGH_FAILURE_RATE * 100.0,
+            failure_window_label(&all_settings)
         )));
     }
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
@@ -148,7 +157,7 @@ fn figure(
 }
 
 /// Assembles panels into a figure without a name or title. Returns `None` if no read was stale.
-fn frame(
+fn assemble_figure(
     settings: &Settings,
     all_settings: &[&Setting],
     mut rows: Vec<PanelRow>,
@@ -180,13 +189,13 @@ fn frame(
     }
     notes.extend(zero_notes(all_settings, &[StaleReads]));
     let interval_note =
-        if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
+        if settings.seed_count_range.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
     Some(Facets {
         name: String::new(),
         title: String::new(),
-        subtitle: settings.about(interval_note),
+        subtitle: settings.subtitle(interval_note),
         x: x_axes,
-        y: axis(y_label, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
+        y: axis(y_label, if span > LINEAR_SPAN_MAX { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
         label_placement: LabelPlacement::Start,
@@ -197,10 +206,10 @@ fn frame(
 
 /// Builds the panels in which R or W increases along the horizontal axis, with a line for each value of the other.
 struct PanelBuilder<'a> {
-    measures: &'a dyn Measures,
+    metrics: &'a dyn TradeOffMetrics,
     styles: &'a Styles,
     /// The settings of all panels, so that lines have the same order in each.
-    all: &'a [&'a Setting<'a>],
+    all_settings: &'a [&'a Setting<'a>],
     /// Whether guides flag the failures during faults, which the latencies may not cover.
     flags_failures: bool,
 }
@@ -217,9 +226,9 @@ impl PanelBuilder<'_> {
 
     fn panel<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Facet {
         let fixed = if varied == Parameter::R { Parameter::W } else { Parameter::R };
-        let steps = self.steps(settings, varied);
+        let steps = self.guides(settings, varied);
         let mut lines = Vec::new();
-        for value in &fixed.values(self.all) {
+        for value in &fixed.values(self.all_settings) {
             let dots = steps.iter().enumerate().filter_map(|(guide, (_, members))| {
                 let setting = members.iter().find(|setting| fixed.value_in(setting) == value)?;
                 Some(Dot { guide: Some(guide), ..self.dot(setting, varied)? })
@@ -228,7 +237,7 @@ impl PanelBuilder<'_> {
             if !dots.is_empty() {
                 lines.push(Line {
                     name: fixed.label(value),
-                    style: self.styles.of(&[(fixed.letter(), value)]),
+                    style: self.styles.style_for(&[(fixed.letter(), value)]),
                     kind: LineKind::ConnectedMarkers,
                     dots,
                 });
@@ -243,15 +252,16 @@ impl PanelBuilder<'_> {
 
     /// Returns a vertical guide for each R or W value, at its settings' median latency. Settings whose failures reach
     /// the percentile get a guide beyond the axis. Named levels are ordered by latency.
-    fn steps<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
-        let tail = |setting: &&Setting| self.measures.tail(setting, varied);
+    fn guides<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
+        let tail = |setting: &&Setting| self.metrics.tail(setting, varied);
         let mut guides = Vec::new();
         let mut off_axis = Vec::new();
-        for (value, members) in varied.split(settings) {
-            let (failing, members): (Vec<_>, Vec<_>) =
-                members.into_iter().partition(|setting| tail(setting).is_some_and(|cell| cell.failures().is_some()));
+        for (value, members) in varied.group_settings(settings) {
+            let (failing, members): (Vec<_>, Vec<_>) = members
+                .into_iter()
+                .partition(|setting| tail(setting).is_some_and(|cell| cell.dominant_failure_rate().is_some()));
             let times: Vec<_> = members.iter().filter_map(|setting| tail(setting)?.value.ok()).collect();
-            let label = if self.flags_failures && members.iter().all(has_many_failures) {
+            let label = if self.flags_failures && members.iter().all(has_high_failure_rate) {
                 format!("{value}†")
             } else {
                 value.clone()
@@ -259,7 +269,9 @@ impl PanelBuilder<'_> {
             if !times.is_empty() {
                 guides.push((Guide { x: median(&times), label, tick_label: String::new() }, members));
             }
-            let foot = foot(&failing.iter().filter_map(|setting| tail(setting)?.failures()).collect::<Vec<_>>());
+            let foot = failure_tick_label(
+                &failing.iter().filter_map(|setting| tail(setting)?.dominant_failure_rate()).collect::<Vec<_>>(),
+            );
             if let Some(foot) = foot {
                 off_axis.push((Guide { x: f64::INFINITY, label: value, tick_label: foot }, failing));
             }
@@ -272,20 +284,20 @@ impl PanelBuilder<'_> {
     }
 
     fn dot(&self, setting: &Setting, varied: Parameter) -> Option<Dot> {
-        let tail = self.measures.tail(setting, varied)?;
-        let stale = self.measures.harm(setting, StaleReads)?;
-        let (x, x_interval) = tail.estimate().or(tail.failures().map(|_| (f64::INFINITY, None)))?;
+        let tail = self.metrics.tail(setting, varied)?;
+        let stale = self.metrics.harm(setting, StaleReads)?;
+        let (x, x_interval) = tail.estimate().or(tail.dominant_failure_rate().map(|_| (f64::INFINITY, None)))?;
         let (y, y_interval) = stale.estimate()?;
         let label = Some(varied.label(varied.value_in(setting)));
         Some(Dot {
             point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
-            is_hollow: !setting.overlaps(),
-            zero_band: stale.zero().map(shelf),
+            is_hollow: !setting.quorums_overlap(),
+            zero_band: stale.zero_meaning().map(zero_label_index),
             guide: None,
         })
     }
 }
 
-fn has_many_failures(setting: &&Setting) -> bool {
-    worst_failures(setting).is_some_and(|worst| worst.share > MANY_FAILURES)
+fn has_high_failure_rate(setting: &&Setting) -> bool {
+    worst_failures(setting).is_some_and(|worst| worst.rate > HIGH_FAILURE_RATE)
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::common::{LINES_MAX, axis, finite, listed, run_subtitle, series};
-use super::harms::zero_note;
+use super::common::{LINES_MAX, axis, finite_value, format_list, run_subtitle, series};
+use super::harms::unseen_zero_note;
 use super::levels::{self, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
@@ -14,7 +14,7 @@ use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKi
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
-use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, shelf};
+use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, zero_label_index};
 
 const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";
@@ -23,21 +23,22 @@ const STALE_READS_MIN: f64 = 10.0;
 /// The minimum number of points in a curve.
 const POINTS_MIN: usize = 5;
 /// The time axis ends where the slowest line has fallen by this factor.
-const FALL: f64 = 100.0;
+const DECAY_FACTOR: f64 = 100.0;
 /// A line that ends above this fraction of the highest point is extended, or it would seem to stay at that level.
-const STILL_HIGH: f64 = 0.1;
-const MOST_ROWS: usize = 8;
+const EXTENSION_THRESHOLD: f64 = 0.1;
+const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
-pub const ADVICE: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
+pub const SPARSE_DATA_HINT: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
                           and \"keys\": \"new\" measure every time, but only without read repair, hints, retries \
                           and disk latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
-        let interval = if has_band(&row) { Option::zip(finite(&row, "low"), finite(&row, "high")) } else { None };
+        let interval =
+            if has_band(&row) { Option::zip(finite_value(&row, "low"), finite_value(&row, "high")) } else { None };
         Some(Point {
-            x: finite(&row, "after_ms")?,
-            y: finite(&row, "fresh")?,
+            x: finite_value(&row, "after_ms")?,
+            y: finite_value(&row, "fresh")?,
             y_interval: interval,
             ..Point::default()
         })
@@ -51,7 +52,7 @@ fn has_band(row: &Row<'_>) -> bool {
 }
 
 /// Describes the confidence band for the caption.
-fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str) -> String {
+fn describe_band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str) -> String {
     let Some(row) = rows.find(has_band) else { return String::new() };
     let level = percent(row.number("level").unwrap_or_default());
     match row.text("independent") {
@@ -60,13 +61,16 @@ fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str) -> Strin
     }
 }
 
-pub fn of_run(run: &RunFiles) -> Option<Figure> {
+pub fn run_figure(run: &RunFiles) -> Option<Figure> {
     let points = Some(points(run.staleness.rows())).filter(|points| points.len() > 1)?;
-    Some(chart(run_subtitle(run, &band(run.staleness.rows(), "Band")), vec![series("", 0, SeriesStyle::Line, points)]))
+    Some(chart(
+        run_subtitle(run, &describe_band(run.staleness.rows(), "Band")),
+        vec![series("", 0, SeriesStyle::Line, points)],
+    ))
 }
 
 /// Plots a sweep's fresh reads like [`run_figure`], with one line per setting that has stale reads.
-pub fn as_chart(settings: &Settings) -> Option<Figure> {
+pub fn sweep_chart(settings: &Settings) -> Option<Figure> {
     let mut lines = Vec::new();
     for setting in &settings.list {
         let points = points(setting.staleness.iter().copied());
@@ -77,7 +81,7 @@ pub fn as_chart(settings: &Settings) -> Option<Figure> {
     if lines.is_empty() {
         return None;
     }
-    Some(chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows(), "Band")), lines))
+    Some(chart(settings.subtitle_with_keys(&describe_band(settings.files.staleness.rows(), "Band")), lines))
 }
 
 fn chart(subtitle: String, lines: Vec<Series>) -> Figure {
@@ -113,7 +117,7 @@ fn curves(settings: &Settings, min_stale_reads: f64) -> Curves {
 }
 
 fn stale_reads(row: &Row<'_>) -> Option<f64> {
-    Some(((1.0 - finite(row, "fresh")?) * finite(row, "reads")?).round())
+    Some(((1.0 - finite_value(row, "fresh")?) * finite_value(row, "reads")?).round())
 }
 
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
@@ -125,7 +129,7 @@ fn dot(setting: &Setting, fresh: &Point) -> Dot {
 
 /// Extends the lines that end high until they have dropped, even where few reads are stale.
 fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
-    let high = STILL_HIGH * curves.values().flatten().map(|dot| dot.point.y).fold(0.0, f64::max);
+    let high = EXTENSION_THRESHOLD * curves.values().flatten().map(|dot| dot.point.y).fold(0.0, f64::max);
     for setting in &settings.list {
         let Some(dots) = curves.get_mut(&setting.number) else { continue };
         for fresh in points(setting.staleness.iter().copied()) {
@@ -137,7 +141,7 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
 }
 
 /// Plots stale reads on a logarithmic axis, so that very small rates are distinguishable.
-pub fn of_sweep(settings: &Settings) -> Option<Facets> {
+pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
     let mut lines_by_setting = curves(settings, STALE_READS_MIN);
     let is_sparse = lines_by_setting.values().all(|dots| dots.len() < POINTS_MIN);
     if is_sparse {
@@ -149,37 +153,37 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     extend_high_curves(settings, &mut lines_by_setting);
     let mut rows =
         rows(settings, &lines_by_setting, if is_sparse { LineKind::ConnectedMarkers } else { LineKind::Band });
-    let omitted = rows.split_off(rows.len().min(MOST_ROWS));
-    let x_max = lines(&rows).filter_map(time_of_fall).reduce(f64::max)?;
+    let omitted = rows.split_off(rows.len().min(ROWS_MAX));
+    let x_max = lines(&rows).filter_map(decay_time).reduce(f64::max)?;
 
     let mut notes = vec![if is_sparse {
-        format!("Only single points: {ADVICE}.")
+        format!("Only single points: {SPARSE_DATA_HINT}.")
     } else {
         "A line ends once it has dropped and fewer than ten reads are stale.".into()
     }];
-    let omitted = lines(&omitted).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
+    let omitted = lines(&omitted).filter_map(|line| settings.find(line.dots[0].point.setting? as usize));
     let omitted: Vec<String> = omitted.map(|setting| settings.label(setting)).collect();
     if !omitted.is_empty() {
-        notes.push(format!("Not drawn: {}. --where chooses them.", listed(&omitted)));
+        notes.push(format!("Not drawn: {}. --where chooses them.", format_list(&omitted)));
     }
-    notes.extend(zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
+    notes.extend(unseen_zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
-    let mut legend = missing_line_keys(settings, &lines_by_setting);
+    let mut legend = missing_line_legend(settings, &lines_by_setting);
     if has_bands {
         legend.insert(0, LegendSymbol::Band.with_label("simulated, 95% CI"));
     }
 
-    let band = band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
+    let band = describe_band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
     let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, Form::Plain);
     let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
     Some(Facets {
         name: NAME.into(),
         title: TITLE.into(),
-        subtitle: settings.about(&format!("Reads pooled over all seeds. {band}")),
+        subtitle: settings.subtitle(&format!("Reads pooled over all seeds. {band}")),
         x: vec![Axis { least: Some(0.0), most: (x_max > 0.0 && !is_sparse).then_some(x_max), ..time }],
         y: Axis {
             most: (highest > 0.1).then_some(1.0),
-            ..axis(settings.in_window("Stale reads", "all"), Scale::Log, Form::Percent)
+            ..axis(settings.label_with_window("Stale reads", "all"), Scale::Log, Form::Percent)
         },
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
@@ -190,8 +194,8 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
 }
 
 /// Returns the time at which a line has fallen by [`DECAY_FACTOR`], or else ends.
-fn time_of_fall(Line { dots, .. }: &Line) -> Option<f64> {
-    let threshold = dots[0].point.y / FALL;
+fn decay_time(Line { dots, .. }: &Line) -> Option<f64> {
+    let threshold = dots[0].point.y / DECAY_FACTOR;
     let Some([above, below]) =
         dots.windows(2).map(|pair| [&pair[0].point, &pair[1].point]).find(|pair| pair[1].y <= threshold)
     else {
@@ -221,12 +225,12 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, kind: LineKind) -> Vec<
     let mut rows = Vec::new();
     for mut group in groups {
         group.settings.retain(has_curve);
-        for (_, with_n) in Parameter::N.split(&group.settings) {
+        for (_, with_n) in Parameter::N.group_settings(&group.settings) {
             let mut panels = Vec::new();
-            for (w, with_w) in Parameter::W.split(&with_n) {
+            for (w, with_w) in Parameter::W.group_settings(&with_n) {
                 let lines = reads.iter().filter_map(|r| {
                     let setting = with_w.iter().find(|setting| Parameter::R.value_in(setting) == r)?;
-                    let style = settings.styles.of(&[(Parameter::R.letter(), r)]);
+                    let style = settings.styles.style_for(&[(Parameter::R.letter(), r)]);
                     Some(Line { name: Parameter::R.label(r), style, kind, dots: curves[&setting.number].clone() })
                 });
                 panels.push(Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() });
@@ -242,8 +246,8 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, kind: LineKind) -> Vec<
 /// Builds a single panel with one line per member.
 fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, kind: LineKind) -> facets::PanelRow {
     let lines = members.iter().map(|setting| Line {
-        name: if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) },
-        style: settings.style_on(setting, &settings.axes),
+        name: if settings.axes.is_empty() { String::new() } else { settings.label_for_axes(setting, &settings.axes) },
+        style: settings.style_for_axes(setting, &settings.axes),
         kind,
         dots: curves[&setting.number].clone(),
     });
@@ -251,13 +255,13 @@ fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, kind: L
 }
 
 /// Returns legend entries that explain why some settings have no line.
-fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
+fn missing_line_legend(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
     let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
     let mut entries = Vec::new();
     for (zero, label) in kinds {
         let (members, others): (Vec<&Setting>, Vec<&Setting>) = measured.iter().partition(|setting| {
-            let setting_zero = setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf);
+            let setting_zero = setting.harm_cell(StaleReads).and_then(|cell| cell.zero_meaning()).map(zero_label_index);
             setting_zero == zero && !curves.contains_key(&setting.number)
         });
         if members.is_empty() {
@@ -265,14 +269,14 @@ fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
         }
 
         let labels: Vec<_> = members.iter().map(|setting| settings.label(setting)).collect();
-        let does_overlap_decide =
-            members.iter().all(|setting| setting.overlaps()) && !others.iter().any(|setting| setting.overlaps());
+        let does_overlap_decide = members.iter().all(|setting| setting.quorums_overlap())
+            && !others.iter().any(|setting| setting.quorums_overlap());
         let condition = if does_overlap_decide {
             if has_named_levels(&measured) { "if reads and writes overlap".into() } else { "if R+W>N".into() }
-        } else if settings.are_quorums {
-            format!("with N/R/W = {}", listed(&labels))
+        } else if settings.only_quorums_vary {
+            format!("with N/R/W = {}", format_list(&labels))
         } else {
-            format!("with {}", listed(&labels))
+            format!("with {}", format_list(&labels))
         };
         entries.push(LegendSymbol::None.with_label(format!("{label} {condition}")));
     }

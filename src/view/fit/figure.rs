@@ -1,15 +1,15 @@
 //! Plots the measured quantiles as dots on the simulated latency distribution.
 
-use crate::campaign::fit::{ComparedSeries, Fitted};
+use crate::campaign::fit::{ComparedSeries, FitResult};
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::view::figures::common::{LINES_MAX, PANELS_MAX, axis, capital, distinct, not_drawn_note, series};
+use crate::view::figures::common::{LINES_MAX, PANELS_MAX, axis, distinct, not_drawn_note, series, uppercase_first};
 
 fn point(fraction: f64, ms: f64) -> Point {
     Point { x: ms, y: 1.0 - fraction, ..Point::default() }
 }
 
 /// Builds the figure, with one panel per operation and one colour per series.
-pub fn figure(name: &str, fitted: &Fitted) -> Figure {
+pub fn figure(name: &str, fitted: &FitResult) -> Figure {
     let mut panels = Vec::new();
     let mut notes = Vec::new();
     for operation in distinct(fitted.series.iter().map(|series| series.operation)).iter().take(PANELS_MAX) {
@@ -42,7 +42,7 @@ pub fn figure(name: &str, fitted: &Fitted) -> Figure {
             &operation_series.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
             LINES_MAX,
         ));
-        let y = axis(format!("{}s that are slower", capital(operation)), Scale::Log, Form::Percent);
+        let y = axis(format!("{}s that are slower", uppercase_first(operation)), Scale::Log, Form::Percent);
         panels.push(Panel { title: String::new(), y, series: lines });
     }
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();

@@ -1,21 +1,21 @@
 //! Collapses the phases of a sweep's table in which all settings have nearly the same numbers.
 
 use super::clients::ClientRows;
-use super::measure::{Measure, RowSource, milliseconds};
-use super::{Contents, Sheet, SheetColumn, SheetRow};
+use super::measure::{Measure, RowSource, format_ms};
+use super::{DetailLevel, Sheet, SheetColumn, SheetRow};
 use crate::measure::humanize::{pluralize, precise_percent};
 use crate::results::outcomes::{ALL_CLIENTS, Window, find, windows};
-use crate::results::summary::SummaryOfSweep;
-use crate::view::cell::remarks;
+use crate::results::summary::SweepSummary;
+use crate::view::cell::cell_remarks;
 
 /// Values agree if the largest is at most this multiple of the smallest.
 const AGREEMENT_RATIO: f64 = 1.05;
 
 /// Moves the phases in which all settings agree out of `sheet`, and returns them with one row of ranges for each client
 /// group. Settings that `sheet` has no room for must agree too.
-pub(in crate::view) fn take_agreeing_phases(sheet: &mut Sheet, sweep: &SummaryOfSweep) -> Sheet {
+pub(in crate::view) fn take_agreeing_phases(sheet: &mut Sheet, sweep: &SweepSummary) -> Sheet {
     let windows = windows(&sweep.outcomes);
-    let clients = ClientRows::new(&sweep.outcomes, &windows, Contents::Usual);
+    let clients = ClientRows::new(&sweep.outcomes, &windows, DetailLevel::Standard);
     let groups = clients.names(&windows);
     let mut collapsed = Sheet { labels: vec![String::new()], ..Sheet::default() };
     for &group in &groups {
@@ -43,7 +43,7 @@ pub(in crate::view) fn take_agreeing_phases(sheet: &mut Sheet, sweep: &SummaryOf
 }
 
 /// Returns a range for each of `groups` that is `listed` in this phase, or `None` if the settings disagree.
-fn range_column(sweep: &SummaryOfSweep, column: &SheetColumn, groups: &[&str], listed: &[&str]) -> Option<SheetColumn> {
+fn range_column(sweep: &SweepSummary, column: &SheetColumn, groups: &[&str], listed: &[&str]) -> Option<SheetColumn> {
     let (window, measure) = column.source?;
     let mut cells = Vec::new();
     for group in groups {
@@ -52,33 +52,33 @@ fn range_column(sweep: &SummaryOfSweep, column: &SheetColumn, groups: &[&str], l
             continue;
         }
         let rows = sweep.settings.iter().map(|setting| match find(&sweep.outcomes, setting.setting, window, group) {
-            Some(outcome) => RowSource::OfSetting(outcome, setting),
+            Some(outcome) => RowSource::Setting(outcome, setting),
             None => RowSource::NoOperations,
         });
-        cells.push(range(measure, &rows.collect::<Vec<_>>())?);
+        cells.push(format_range(measure, &rows.collect::<Vec<_>>())?);
     }
     Some(SheetColumn { cells, harmed_rows: Vec::new(), ..column.clone() })
 }
 
 /// Formats the range of a measure over `rows`, or returns `None` if they disagree.
-fn range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
-    let column = measure.cells(rows);
+fn format_range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
+    let column = measure.headless_column(rows);
     if column.cells.iter().all(|text| *text == column.cells[0]) {
         return column.cells.into_iter().next();
     }
 
     let format = match measure {
         Measure::Count => return None,
-        Measure::Latency(..) => milliseconds,
+        Measure::Latency(..) => format_ms,
         Measure::FailedOperations | Measure::Failed(_) | Measure::Stale => precise_percent,
     };
     let mut values = Vec::new();
     for row in rows {
-        let RowSource::OfSetting(outcome, setting) = row else { return None };
+        let RowSource::Setting(outcome, setting) = row else { return None };
         let cell = measure.cell(outcome);
         // A range has no room for remarks about single settings.
-        let has_remarks = matches!(measure, Measure::Latency(..)) && !remarks(&cell, &precise_percent).is_empty();
-        if has_remarks || measure.some_runs(outcome, setting.runs) != column.some_runs {
+        let has_remarks = matches!(measure, Measure::Latency(..)) && !cell_remarks(&cell, &precise_percent).is_empty();
+        if has_remarks || measure.affected_runs(outcome, setting.runs) != column.affected_runs {
             return None;
         }
         values.push(cell.value.ok()?);
@@ -90,8 +90,8 @@ fn range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
         return None;
     }
     let range = format!("{}–{}", format(min).trim_end_matches('%'), format(max));
-    Some(match column.some_runs {
-        Some(runs) => format!("{range} {}", runs.mark()),
+    Some(match column.affected_runs {
+        Some(runs) => format!("{range} {}", runs.cell_suffix()),
         None => range,
     })
 }

@@ -3,49 +3,49 @@
 use super::clients::ClientRows;
 use super::labels::window_label;
 use super::measure::{self, Measure, RowSource};
-use super::{Contents, Sheet, SheetRow, findings, legend, whole_run};
-use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, of_setting, windows};
+use super::{DetailLevel, Sheet, SheetRow, findings, legend, whole_run};
+use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, windows};
 use crate::results::setup::Setup;
-use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 
-pub(in crate::view) fn run_sheet(run: &SummaryOfRun, level: Contents) -> Sheet {
+pub(in crate::view) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> Sheet {
     let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), level);
     let has_table = !sheet.columns.is_empty();
     if has_table {
         sheet.legend.extend(legend::sample_note(run));
-        sheet.legend.extend(legend::p999_in_run(&run.outcomes));
+        sheet.legend.extend(legend::run_p999_note(&run.outcomes));
         if sheet.rows.len() > 1 && run.faults.iter().any(|fault| fault.in_warmup) {
             sheet.legend.push("the fault's time includes the warm-up".into());
         }
     }
-    sheet.findings = findings::in_run(run, has_table);
+    sheet.findings = findings::for_run(run, has_table);
     sheet
 }
 
-pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, index: usize, level: Contents) -> Sheet {
+pub(in crate::view) fn setting_sheet(sweep: &SweepSummary, index: usize, level: DetailLevel) -> Sheet {
     let Some(setting) = sweep.settings.get(index) else { return Sheet::default() };
-    let table = of_setting(&sweep.outcomes, index);
+    let table = for_setting(&sweep.outcomes, index);
     let mut sheet = phase_rows(table, Some(setting), sweep.setup.as_ref(), level);
     let has_table = !sheet.columns.is_empty();
     if has_table {
-        if level != Contents::Harms {
-            sheet.legend.extend(legend::missing_latencies(sweep));
-            sheet.legend.extend(legend::p999_of_gets(sweep, table, level));
+        if level != DetailLevel::HarmsOnly {
+            sheet.legend.extend(legend::missing_latencies_note(sweep));
+            sheet.legend.extend(legend::sweep_p999_note(sweep, table, level));
         }
         sheet.legend.extend(legend::seeds_note(sweep, setting.runs));
     }
-    sheet.findings = findings::in_setting(sweep, setting, has_table);
+    sheet.findings = findings::setting_findings(sweep, setting, has_table);
     sheet
 }
 
 /// Builds a sheet with a row per phase. `setting` is `None` for a single run.
-fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option<&Setup>, level: Contents) -> Sheet {
+fn phase_rows(table: &[Outcome], setting: Option<&SettingSummary>, setup: Option<&Setup>, level: DetailLevel) -> Sheet {
     let runs = setting.map_or(1, |setting| setting.runs as u64);
     if table.iter().all(|outcome| outcome.count < OPERATIONS_MIN * runs) {
         return Sheet::default();
     }
     let mut windows = windows(table);
-    if level == Contents::All && windows != [Window::Whole] {
+    if level == DetailLevel::Full && windows != [Window::Whole] {
         windows.insert(0, Window::Whole);
     }
     let clients = ClientRows::new(table, &windows, level);
@@ -55,14 +55,14 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option
             shown.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
         }
     }
-    if level == Contents::Usual && !whole_run::extra_percentiles(table).is_empty() {
-        shown.extend(table.iter().find(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()));
+    if level == DetailLevel::Standard && !whole_run::extra_percentiles(table).is_empty() {
+        shown.extend(table.iter().find(|outcome| outcome.window == Window::Whole && outcome.covers_all_clients()));
     }
 
-    let mut measures = measure::harms(&shown);
-    if level != Contents::Harms {
-        for class in measure::classes(&shown) {
-            measures.extend(measure::latencies(table, &shown, &shown, class));
+    let mut measures = measure::harm_measures(&shown);
+    if level != DetailLevel::HarmsOnly {
+        for class in measure::operation_classes(&shown) {
+            measures.extend(measure::latency_measures(table, &shown, &shown, class));
         }
     } else if measures.is_empty() {
         return Sheet::default();
@@ -72,18 +72,18 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option
     let mut sheet = Sheet { labels: vec![String::new()], ..Sheet::default() };
     let mut rows = Vec::new();
     for outcome in &shown {
-        rows.push(setting.map_or(RowSource::OfRun(outcome), |setting| RowSource::OfSetting(outcome, setting)));
+        rows.push(setting.map_or(RowSource::Run(outcome), |setting| RowSource::Setting(outcome, setting)));
         sheet.rows.push(SheetRow { labels: vec![row_label(outcome, setup)], setting: None });
     }
     sheet.columns = measures.iter().map(|measure| measure.column("", &rows)).collect();
     sheet.legend = legend::cell_notes(table, &sheet.columns, &measures, &shown);
     sheet.legend.extend(legend::during_note(&windows, setup));
-    sheet.legend.extend(clients.note());
+    sheet.legend.extend(clients.unlisted_note());
     sheet
 }
 
 fn row_label(outcome: &Outcome, setup: Option<&Setup>) -> String {
-    if outcome.is_of_all_clients() {
+    if outcome.covers_all_clients() {
         window_label(outcome.window, setup).into()
     } else {
         format!("  {}", outcome.clients)

@@ -2,33 +2,33 @@
 
 use std::collections::BTreeSet;
 
-use super::Contents;
+use super::DetailLevel;
 use crate::check::query::REGION_PREFIX;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::Stat;
-use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, of_setting};
-use crate::results::overview::exceeds;
+use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
+use crate::results::overview::significantly_exceeds;
 
 /// With more groups than this, only harmed or slow groups get rows.
-const GROUPS_MAX: usize = 6;
+const MAX_GROUP_ROWS: usize = 6;
 
 /// The client groups and regions to list in each window.
 ///
 /// Groups get a row each, because the user named them in the scenario. Regions get rows only where they differ.
 pub(super) struct ClientRows<'a> {
     groups: Vec<&'a str>,
-    windows_of_groups: Vec<Window>,
+    group_windows: Vec<Window>,
     regions: Vec<&'a str>,
-    windows_of_regions: Vec<Window>,
+    region_windows: Vec<Window>,
     unlisted_groups: usize,
 }
 
 impl<'a> ClientRows<'a> {
-    pub fn new(table: &'a [Outcome], windows: &[Window], level: Contents) -> ClientRows<'a> {
+    pub fn new(table: &'a [Outcome], windows: &[Window], level: DetailLevel) -> ClientRows<'a> {
         let mut groups = Vec::new();
         let mut regions = Vec::new();
         let mut seen = BTreeSet::new();
-        for outcome in table.iter().filter(|outcome| !outcome.is_of_all_clients()) {
+        for outcome in table.iter().filter(|outcome| !outcome.covers_all_clients()) {
             let names = if outcome.clients.starts_with(REGION_PREFIX) { &mut regions } else { &mut groups };
             if seen.insert(outcome.clients.as_str()) {
                 names.push(outcome.clients.as_str());
@@ -36,44 +36,39 @@ impl<'a> ClientRows<'a> {
         }
 
         let group_count = groups.len();
-        if group_count > GROUPS_MAX && level != Contents::All {
+        if group_count > MAX_GROUP_ROWS && level != DetailLevel::Full {
             let affected = harmed_or_slow_clients(table);
             groups.retain(|group| affected.contains(group));
         }
         let mut group_windows = windows.to_vec();
-        if level == Contents::Harms {
-            group_windows.retain(|window| do_clients_differ(table, &groups, *window, level));
+        if level == DetailLevel::HarmsOnly {
+            group_windows.retain(|window| clients_differ(table, &groups, *window, level));
         }
 
         let mut region_windows = windows.to_vec();
-        if level != Contents::All {
-            region_windows.retain(|window| do_clients_differ(table, &regions, *window, level));
+        if level != DetailLevel::Full {
+            region_windows.retain(|window| clients_differ(table, &regions, *window, level));
         }
-        regions.retain(|region| !outcomes_of(table, region).all(|outcome| repeats_a_group(table, outcome, &groups)));
+        regions
+            .retain(|region| !client_outcomes(table, region).all(|outcome| duplicates_group(table, outcome, &groups)));
 
-        ClientRows {
-            unlisted_groups: group_count - groups.len(),
-            groups,
-            windows_of_groups: group_windows,
-            regions,
-            windows_of_regions: region_windows,
-        }
+        ClientRows { unlisted_groups: group_count - groups.len(), groups, group_windows, regions, region_windows }
     }
 
     /// Returns the names of the clients that have a row in any of `windows`, starting with `ALL_CLIENTS`.
     pub fn names(&self, windows: &[Window]) -> Vec<&'a str> {
         let mut names = vec![ALL_CLIENTS];
-        if windows.iter().any(|window| self.windows_of_groups.contains(window)) {
+        if windows.iter().any(|window| self.group_windows.contains(window)) {
             names.extend(&self.groups);
         }
-        if windows.iter().any(|window| self.windows_of_regions.contains(window)) {
+        if windows.iter().any(|window| self.region_windows.contains(window)) {
             names.extend(&self.regions);
         }
         names
     }
 
     /// Returns a note on the groups that have no row.
-    pub fn note(&self) -> Option<String> {
+    pub fn unlisted_note(&self) -> Option<String> {
         if self.unlisted_groups > 0 {
             Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "further group")))
         } else {
@@ -82,19 +77,19 @@ impl<'a> ClientRows<'a> {
     }
 }
 
-fn outcomes_of<'a>(table: &'a [Outcome], clients: &str) -> impl Iterator<Item = &'a Outcome> {
+fn client_outcomes<'a>(table: &'a [Outcome], clients: &str) -> impl Iterator<Item = &'a Outcome> {
     table.iter().filter(move |outcome| outcome.clients == clients)
 }
 
-fn by_setting(table: &[Outcome]) -> impl Iterator<Item = &[Outcome]> {
+fn group_by_setting(table: &[Outcome]) -> impl Iterator<Item = &[Outcome]> {
     table.chunk_by(|left, right| left.setting == right.setting)
 }
 
 fn harmed_or_slow_clients(table: &[Outcome]) -> BTreeSet<&str> {
     let mut names = BTreeSet::new();
-    for outcomes in by_setting(table) {
+    for outcomes in group_by_setting(table) {
         let outcomes: Vec<&Outcome> = outcomes.iter().collect();
-        let harmed = outcomes.iter().copied().filter(|outcome| outcome.is_harmed());
+        let harmed = outcomes.iter().copied().filter(|outcome| outcome.has_harm());
         for outcome in harmed.chain(slow_outcomes(&outcomes)) {
             names.insert(outcome.clients.as_str());
         }
@@ -102,18 +97,18 @@ fn harmed_or_slow_clients(table: &[Outcome]) -> BTreeSet<&str> {
     names
 }
 
-fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, level: Contents) -> bool {
+fn clients_differ(table: &[Outcome], names: &[&str], window: Window, level: DetailLevel) -> bool {
     let names: BTreeSet<&str> = names.iter().copied().collect();
-    for outcomes in by_setting(table) {
+    for outcomes in group_by_setting(table) {
         let peers: Vec<&Outcome> = outcomes
             .iter()
             .filter(|outcome| outcome.window == window && names.contains(outcome.clients.as_str()))
             .collect();
-        if level != Contents::Harms && !slow_outcomes(&peers).is_empty() {
+        if level != DetailLevel::HarmsOnly && !slow_outcomes(&peers).is_empty() {
             return true;
         }
         // Significance depends on both sample sizes, so no single peer can represent the others.
-        for outcome in peers.iter().filter(|outcome| outcome.is_harmed()) {
+        for outcome in peers.iter().filter(|outcome| outcome.has_harm()) {
             if peers.iter().any(|peer| has_more_harm(outcome, peer)) {
                 return true;
             }
@@ -123,21 +118,21 @@ fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, level: C
 }
 
 /// Returns whether a region has the same counts as one of `groups`, which suggests that they are the same clients.
-fn repeats_a_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> bool {
+fn duplicates_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> bool {
     let counts = |outcome: &Outcome| [outcome.count, outcome.failed, outcome.stale];
-    let mut peers = of_setting(table, region.setting).iter().filter(|peer| peer.window == region.window);
+    let mut peers = for_setting(table, region.setting).iter().filter(|peer| peer.window == region.window);
     peers.any(|peer| counts(peer) == counts(region) && groups.contains(&peer.clients.as_str()))
 }
 
 fn has_more_harm(outcome: &Outcome, other: &Outcome) -> bool {
-    is_greater_share([outcome.failed, outcome.count], [other.failed, other.count])
-        || is_greater_share([outcome.stale, outcome.reads], [other.stale, other.reads])
+    is_higher_rate([outcome.failed, outcome.count], [other.failed, other.count])
+        || is_higher_rate([outcome.stale, outcome.reads], [other.stale, other.reads])
 }
 
 /// Returns whether `rate` is significantly higher than `other`. Each is given as `[events, operations]`.
-fn is_greater_share(rate: [u64; 2], other: [u64; 2]) -> bool {
+fn is_higher_rate(rate: [u64; 2], other: [u64; 2]) -> bool {
     let with_weight = |[events, operations]: [u64; 2]| (events as f64 / operations as f64, operations as f64);
-    rate[1].min(other[1]) >= OPERATIONS_MIN && exceeds(with_weight(rate), with_weight(other))
+    rate[1].min(other[1]) >= OPERATIONS_MIN && significantly_exceeds(with_weight(rate), with_weight(other))
 }
 
 /// Returns the outcomes in which P50 or P99 of some operation is known to be at least twice the lowest. The result may

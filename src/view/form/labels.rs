@@ -2,12 +2,12 @@
 
 use super::{Sheet, SheetRow};
 use crate::campaign::advice::answer::{Fit, SettingFit};
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::check::Verdict;
 use crate::results::outcomes::{ALL_CLIENTS, Window};
 use crate::results::setup::Setup;
-use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
-use crate::scenario::sweep::written_name;
+use crate::results::summary::{SettingSummary, SweepSummary};
+use crate::scenario::sweep::original_axis_name;
 
 /// The setting and the clients that a row of a sweep's table covers.
 #[derive(Clone, Copy)]
@@ -17,7 +17,7 @@ pub(super) struct RowKey<'a> {
 }
 
 /// A column that distinguishes the settings.
-enum Label<'a> {
+enum LabelColumn<'a> {
     Verdict,
     Number,
     Axis(&'a str),
@@ -41,19 +41,19 @@ pub(in crate::view) fn window_label(window: Window, setup: Option<&Setup>) -> &s
 }
 
 /// Returns the number of runs that violate an expectation, in a setting whose pooled runs meet all bounds.
-fn runs_against_the_pool(sweep: &SummaryOfSweep, setting: usize) -> Option<usize> {
+fn violating_runs_in_passing_setting(sweep: &SweepSummary, setting: usize) -> Option<usize> {
     let setting_fit = sweep.answer.as_ref()?.with(Fit::Meets).find(|setting_fit| setting_fit.setting == setting)?;
-    if verdict_of_runs(sweep, setting) != Some(Verdict::Broken) {
+    if worst_run_verdict(sweep, setting) != Some(Verdict::Broken) {
         return None;
     }
     setting_fit.bounds.iter().map(|bound| bound.violated_runs).max().filter(|runs| *runs > 0)
 }
 
 /// Returns the symbol for a setting's verdict, if the sweep has a recommendation or did not pass.
-pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> Option<&'static str> {
+pub(in crate::view) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usize) -> Option<&'static str> {
     if let Some(answer) = &sweep.answer {
         let setting_fit = answer.settings.iter().find(|setting_fit| setting_fit.setting == setting)?;
-        return Some(match shown_fit(sweep, setting_fit) {
+        return Some(match displayed_fit(sweep, setting_fit) {
             Fit::Meets => "✓",
             Fit::Fails => "✗",
             Fit::Undecided => "?",
@@ -62,7 +62,7 @@ pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> O
     if sweep.violated_steps.is_empty() && sweep.expect.iter().all(|expectation| expectation.held == Verdict::Held) {
         return None;
     }
-    Some(match verdict_of_runs(sweep, setting) {
+    Some(match worst_run_verdict(sweep, setting) {
         Some(Verdict::Broken) => "✗",
         Some(Verdict::NotJudged) => "?",
         Some(Verdict::Held) => "✓",
@@ -72,19 +72,19 @@ pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> O
 }
 
 /// Returns the verdict to display for a setting. With too few seeds to decide a bound, the verdict of its runs is used.
-pub(in crate::view) fn shown_fit(sweep: &SummaryOfSweep, setting_fit: &SettingFit) -> Fit {
-    if setting_fit.fit != Fit::Undecided || setting_fit.seeds >= SEEDS_MIN {
+pub(in crate::view) fn displayed_fit(sweep: &SweepSummary, setting_fit: &SettingFit) -> Fit {
+    if setting_fit.fit != Fit::Undecided || setting_fit.seeds >= MIN_SEEDS {
         return setting_fit.fit;
     }
     let has_load_limits = sweep.answer.as_ref().is_some_and(|answer| !answer.load_limits.is_empty());
-    match verdict_of_runs(sweep, setting_fit.setting) {
+    match worst_run_verdict(sweep, setting_fit.setting) {
         Some(Verdict::Broken) => Fit::Fails,
         Some(Verdict::Held) if has_load_limits => Fit::Meets,
         Some(Verdict::Held | Verdict::NotJudged) | None => Fit::Undecided,
     }
 }
 
-fn verdict_of_runs(sweep: &SummaryOfSweep, setting: usize) -> Option<Verdict> {
+fn worst_run_verdict(sweep: &SweepSummary, setting: usize) -> Option<Verdict> {
     if sweep.violated_steps.iter().any(|step| step.setting as usize == setting) {
         return Some(Verdict::Broken);
     }
@@ -93,16 +93,16 @@ fn verdict_of_runs(sweep: &SummaryOfSweep, setting: usize) -> Option<Verdict> {
 
 /// Creates a sheet with a numbered row for each setting and no columns.
 #[cfg(feature = "cli")]
-pub(in crate::view) fn numbered_sheet(sweep: &SummaryOfSweep) -> Sheet {
+pub(in crate::view) fn numbered_sheet(sweep: &SweepSummary) -> Sheet {
     let keys = (0..sweep.settings.len()).map(|setting| RowKey { setting, clients: ALL_CLIENTS });
     labelled_sheet(sweep, &Vec::from_iter(keys), true)
 }
 
 /// Creates a sheet with a row for each key and no columns.
-pub(super) fn labelled_sheet(sweep: &SummaryOfSweep, keys: &[RowKey<'_>], has_numbers: bool) -> Sheet {
-    let labels = labels(sweep, has_numbers);
+pub(super) fn labelled_sheet(sweep: &SweepSummary, keys: &[RowKey<'_>], has_numbers: bool) -> Sheet {
+    let labels = label_columns(sweep, has_numbers);
     let has_clients = keys.iter().any(|key| key.clients != ALL_CLIENTS);
-    let mut sheet = Sheet { labels: labels.iter().map(Label::heading).collect(), ..Sheet::default() };
+    let mut sheet = Sheet { labels: labels.iter().map(LabelColumn::heading).collect(), ..Sheet::default() };
     if has_clients {
         sheet.labels.push("clients".into());
     }
@@ -120,49 +120,51 @@ pub(super) fn labelled_sheet(sweep: &SummaryOfSweep, keys: &[RowKey<'_>], has_nu
     sheet
 }
 
-fn labels(sweep: &SummaryOfSweep, has_numbers: bool) -> Vec<Label<'_>> {
+fn label_columns(sweep: &SweepSummary, has_numbers: bool) -> Vec<LabelColumn<'_>> {
     let mut labels = Vec::new();
-    if sweep.settings.iter().any(|setting| verdict_sign(sweep, setting.setting).is_some()) {
-        labels.push(Label::Verdict);
+    if sweep.settings.iter().any(|setting| setting_verdict_symbol(sweep, setting.setting).is_some()) {
+        labels.push(LabelColumn::Verdict);
     }
     if has_numbers && !sweep.axes.is_empty() {
-        labels.push(Label::Number);
+        labels.push(LabelColumn::Number);
     }
-    labels.extend(sweep.axes.iter().map(|axis| Label::Axis(&axis.name)));
+    labels.extend(sweep.axes.iter().map(|axis| LabelColumn::Axis(&axis.name)));
 
     // A store or a named axis point may set quorums that its name does not show.
     let mut quorums = vec![Quorum::N, Quorum::R, Quorum::W];
-    quorums.retain(|quorum| quorum.varies(sweep) && !quorum.is_on_an_axis(sweep));
+    quorums.retain(|quorum| quorum.varies(sweep) && !quorum.is_shown_by_axis(sweep));
     if !quorums.is_empty() {
-        labels.push(Label::Quorums(quorums));
+        labels.push(LabelColumn::Quorums(quorums));
     }
     if sweep.settings.windows(2).any(|pair| pair[0].runs != pair[1].runs) {
-        labels.push(Label::Seeds);
+        labels.push(LabelColumn::Seeds);
     }
     labels
 }
 
-impl Label<'_> {
+impl LabelColumn<'_> {
     fn heading(&self) -> String {
         match self {
-            Label::Verdict => String::new(),
-            Label::Number => "#".into(),
-            Label::Axis(name) => written_name(name).into(),
-            Label::Quorums(quorums) => quorums.iter().map(|quorum| quorum.letter()).collect::<Vec<_>>().join("/"),
-            Label::Seeds => "seeds".into(),
+            LabelColumn::Verdict => String::new(),
+            LabelColumn::Number => "#".into(),
+            LabelColumn::Axis(name) => original_axis_name(name).into(),
+            LabelColumn::Quorums(quorums) => quorums.iter().map(|quorum| quorum.letter()).collect::<Vec<_>>().join("/"),
+            LabelColumn::Seeds => "seeds".into(),
         }
     }
 
-    fn text(&self, sweep: &SummaryOfSweep, setting: &SettingOfSweep) -> String {
+    fn text(&self, sweep: &SweepSummary, setting: &SettingSummary) -> String {
         match self {
-            Label::Verdict => match runs_against_the_pool(sweep, setting.setting) {
+            LabelColumn::Verdict => match violating_runs_in_passing_setting(sweep, setting.setting) {
                 Some(runs) => format!("✓ but ✗ in {runs}/{}", setting.runs),
-                None => verdict_sign(sweep, setting.setting).unwrap_or_default().into(),
+                None => setting_verdict_symbol(sweep, setting.setting).unwrap_or_default().into(),
             },
-            Label::Number => setting.setting.to_string(),
-            Label::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
-            Label::Quorums(quorums) => quorums.iter().map(|quorum| quorum.value(setting)).collect::<Vec<_>>().join("/"),
-            Label::Seeds => setting.runs.to_string(),
+            LabelColumn::Number => setting.setting.to_string(),
+            LabelColumn::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
+            LabelColumn::Quorums(quorums) => {
+                quorums.iter().map(|quorum| quorum.value(setting)).collect::<Vec<_>>().join("/")
+            }
+            LabelColumn::Seeds => setting.runs.to_string(),
         }
     }
 }
@@ -177,7 +179,7 @@ impl Quorum {
     }
 
     /// Returns the value in `setting`: a number, or a consistency level as written.
-    pub fn value(self, setting: &SettingOfSweep) -> String {
+    pub fn value(self, setting: &SettingSummary) -> String {
         match (self, &setting.levels) {
             (Quorum::N, _) => setting.n.to_string(),
             (Quorum::R, Some(levels)) => levels.r.clone(),
@@ -187,13 +189,13 @@ impl Quorum {
         }
     }
 
-    fn varies(self, sweep: &SummaryOfSweep) -> bool {
+    fn varies(self, sweep: &SweepSummary) -> bool {
         sweep.settings.windows(2).any(|pair| self.value(&pair[0]) != self.value(&pair[1]))
     }
 
     /// Returns whether an axis is named after this quorum, or includes its value in every label.
-    fn is_on_an_axis(self, sweep: &SummaryOfSweep) -> bool {
-        let is_in_label = |axis: &str, setting: &SettingOfSweep| {
+    fn is_shown_by_axis(self, sweep: &SweepSummary) -> bool {
+        let is_in_label = |axis: &str, setting: &SettingSummary| {
             setting.values.get(axis).is_some_and(|label| label.to_lowercase().contains(&self.value(setting)))
         };
         sweep.axes.iter().any(|axis| {

@@ -8,13 +8,13 @@ use crate::measure::humanize::{compact_number, precise_percent, round_significan
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::numbers::{Cell, Statistic};
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window, evidence};
-use crate::results::summary::SettingOfSweep;
-use crate::view::cell::{NO_DATA, in_brackets, text};
-use crate::view::harm_words::{SomeRuns, per_run};
-use crate::view::percentile::name_of;
+use crate::results::summary::SettingSummary;
+use crate::view::cell::{NO_DATA, cell_text, remarks_suffix};
+use crate::view::harm_words::{AffectedRuns, format_per_run};
+use crate::view::percentile::stat_label;
 
 /// If all failure rates of a single run are below this, failures are shown as counts.
-const SHARE_MIN: f64 = 0.001;
+const MIN_DISPLAYED_RATE: f64 = 0.001;
 
 /// The data behind one table row in one window.
 #[derive(Clone, Copy)]
@@ -22,8 +22,8 @@ pub(super) enum RowSource<'a> {
     /// The row's clients are not listed in this window.
     Blank,
     NoOperations,
-    OfRun(&'a Outcome),
-    OfSetting(&'a Outcome, &'a SettingOfSweep),
+    Run(&'a Outcome),
+    Setting(&'a Outcome, &'a SettingSummary),
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -38,25 +38,25 @@ pub(in crate::view) enum Measure {
 impl<'a> RowSource<'a> {
     pub fn outcome(&self) -> Option<&'a Outcome> {
         match *self {
-            RowSource::OfRun(outcome) | RowSource::OfSetting(outcome, _) => Some(outcome),
+            RowSource::Run(outcome) | RowSource::Setting(outcome, _) => Some(outcome),
             RowSource::Blank | RowSource::NoOperations => None,
         }
     }
 
     fn runs(&self) -> usize {
-        if let RowSource::OfSetting(_, setting) = self { setting.runs } else { 1 }
+        if let RowSource::Setting(_, setting) = self { setting.runs } else { 1 }
     }
 }
 
 /// Returns the measures for the harms in `outcomes`. If one operation class fails, all classes are included, because
 /// their zeros are informative too.
-pub(super) fn harms(outcomes: &[&Outcome]) -> Vec<Measure> {
+pub(super) fn harm_measures(outcomes: &[&Outcome]) -> Vec<Measure> {
     let mut harms = Vec::new();
     if outcomes.iter().any(|outcome| outcome.failed > 0 && outcome.operations.is_empty()) {
         // Early formats store only the total number of operations of a group.
         harms.push(Measure::FailedOperations);
     } else if outcomes.iter().any(|outcome| outcome.failed > 0) {
-        harms.extend(classes(outcomes).into_iter().map(Measure::Failed));
+        harms.extend(operation_classes(outcomes).into_iter().map(Measure::Failed));
     }
     if outcomes.iter().any(|outcome| outcome.stale > 0) {
         harms.push(Measure::Stale);
@@ -65,13 +65,18 @@ pub(super) fn harms(outcomes: &[&Outcome]) -> Vec<Measure> {
 }
 
 /// Returns the operation classes that occur in `outcomes`.
-pub(super) fn classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
-    CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.of(*class).is_some())).collect()
+pub(super) fn operation_classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
+    CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.operation(*class).is_some())).collect()
 }
 
 /// Returns the percentiles of `class` for which any `shown` outcome has enough samples, plus the maximum if one of the
 /// `compared` outcomes needs it.
-pub(super) fn latencies(table: &[Outcome], shown: &[&Outcome], compared: &[&Outcome], class: OpClass) -> Vec<Measure> {
+pub(super) fn latency_measures(
+    table: &[Outcome],
+    shown: &[&Outcome],
+    compared: &[&Outcome],
+    class: OpClass,
+) -> Vec<Measure> {
     let mut stats = PERCENTILES.to_vec();
     if compared.iter().any(|outcome| evidence::needs_maximum(table, outcome, class)) {
         stats.push(Stat::Max);
@@ -80,22 +85,22 @@ pub(super) fn latencies(table: &[Outcome], shown: &[&Outcome], compared: &[&Outc
     stats.into_iter().map(|stat| Measure::Latency(class, stat)).collect()
 }
 
-pub(super) fn class_word(class: OpClass) -> String {
+pub(super) fn class_label(class: OpClass) -> String {
     class.as_str().replace('_', "-")
 }
 
-pub(super) fn milliseconds(ms: f64) -> String {
+pub(super) fn format_ms(ms: f64) -> String {
     compact_number(if ms < 1.0 { round_significant(ms, 3) } else { ms })
 }
 
 /// Returns whether failures are shown as counts, which is the case for a single run with very few failures.
-fn counts_failures(rows: &[RowSource<'_>]) -> bool {
+fn shows_failure_counts(rows: &[RowSource<'_>]) -> bool {
     rows.iter().all(|row| match row {
-        RowSource::OfRun(outcome) => {
-            (outcome.failed as f64) < SHARE_MIN * outcome.count as f64
-                && outcome.operations.iter().all(|operations| operations.failed_share() < SHARE_MIN)
+        RowSource::Run(outcome) => {
+            (outcome.failed as f64) < MIN_DISPLAYED_RATE * outcome.count as f64
+                && outcome.operations.iter().all(|operations| operations.failure_rate() < MIN_DISPLAYED_RATE)
         }
-        RowSource::OfSetting(..) => false,
+        RowSource::Setting(..) => false,
         RowSource::Blank | RowSource::NoOperations => true,
     })
 }
@@ -105,26 +110,26 @@ impl Measure {
         match self {
             Measure::Count => Cell::new((outcome.count as f64, None), Statistic::Pooled),
             Measure::FailedOperations => outcome.harm(HarmKind::FailedOperations),
-            Measure::Failed(class) => outcome.failures(class),
+            Measure::Failed(class) => outcome.failure_rate(class),
             Measure::Stale => outcome.harm(HarmKind::StaleReads),
             Measure::Latency(class, stat) => outcome.latency(class, stat),
         }
     }
 
     /// Returns the cell for a sweep setting, which knows whether its configuration rules out stale reads.
-    pub fn cell_in(self, outcome: &Outcome, setting: &SettingOfSweep) -> Cell {
+    pub fn setting_cell(self, outcome: &Outcome, setting: &SettingSummary) -> Cell {
         let cell = self.cell(outcome);
-        if self == Measure::Stale { setting.with_zero_of(HarmKind::StaleReads, cell) } else { cell }
+        if self == Measure::Stale { setting.annotate_harm_zero(HarmKind::StaleReads, cell) } else { cell }
     }
 
-    pub fn some_runs(self, outcome: &Outcome, runs: usize) -> Option<SomeRuns> {
+    pub fn affected_runs(self, outcome: &Outcome, runs: usize) -> Option<AffectedRuns> {
         let harmed = match self {
             Measure::FailedOperations => outcome.runs_with_failures,
-            Measure::Failed(class) => outcome.of(class)?.runs_with_failures,
+            Measure::Failed(class) => outcome.operation(class)?.runs_with_failures,
             Measure::Stale => outcome.runs_with_stale_reads,
             Measure::Count | Measure::Latency(..) => return None,
         };
-        SomeRuns::new(harmed as usize, runs)
+        AffectedRuns::new(harmed as usize, runs)
     }
 
     pub(super) fn column(self, phase: &str, rows: &[RowSource<'_>]) -> SheetColumn {
@@ -132,17 +137,23 @@ impl Measure {
             Measure::Count if rows.iter().any(|row| row.runs() > 1) => (String::new(), "ops per run".into()),
             Measure::Count => (String::new(), "ops".into()),
             Measure::FailedOperations => ("failed".into(), "ops".into()),
-            Measure::Failed(class) => ("failed".into(), class_word(class) + "s"),
+            Measure::Failed(class) => ("failed".into(), class_label(class) + "s"),
             Measure::Stale => (String::new(), "stale reads".into()),
-            Measure::Latency(class, stat) => (class_word(class), name_of(stat)),
+            Measure::Latency(class, stat) => (class_label(class), stat_label(stat)),
         };
-        SheetColumn { phase: phase.into(), subject, name: vec![name], queries: self.queries(rows), ..self.cells(rows) }
+        SheetColumn {
+            phase: phase.into(),
+            subject,
+            name: vec![name],
+            queries: self.queries(rows),
+            ..self.headless_column(rows)
+        }
     }
 
     /// Builds a column without a heading.
-    pub(super) fn cells(self, rows: &[RowSource<'_>]) -> SheetColumn {
+    pub(super) fn headless_column(self, rows: &[RowSource<'_>]) -> SheetColumn {
         let mut column = SheetColumn::default();
-        let as_counts = counts_failures(rows);
+        let as_counts = shows_failure_counts(rows);
         for row in rows {
             self.push_cell(&mut column, row, as_counts);
         }
@@ -153,20 +164,20 @@ impl Measure {
         let (outcome, cell) = match *row {
             RowSource::Blank => return column.cells.push(String::new()),
             RowSource::NoOperations => return column.cells.push(NO_DATA.into()),
-            RowSource::OfRun(outcome) => (outcome, self.cell(outcome)),
-            RowSource::OfSetting(outcome, setting) => (outcome, self.cell_in(outcome, setting)),
+            RowSource::Run(outcome) => (outcome, self.cell(outcome)),
+            RowSource::Setting(outcome, setting) => (outcome, self.setting_cell(outcome, setting)),
         };
         match (self, cell.value) {
             // The legend gives the reason.
             (_, Err(_)) => column.cells.push(NO_DATA.into()),
-            (Measure::Count, Ok(operations)) => column.cells.push(per_run(operations, row.runs())),
-            (Measure::Latency(..), Ok(ms)) => column.cells.push(milliseconds(ms) + &in_brackets(&cell, &milliseconds)),
-            (_, Ok(0.0)) => column.cells.push(text(&cell, &compact_number)),
+            (Measure::Count, Ok(operations)) => column.cells.push(format_per_run(operations, row.runs())),
+            (Measure::Latency(..), Ok(ms)) => column.cells.push(format_ms(ms) + &remarks_suffix(&cell, &format_ms)),
+            (_, Ok(0.0)) => column.cells.push(cell_text(&cell, &compact_number)),
             (Measure::Failed(class), Ok(_)) if as_counts => {
-                column.push_harm(with_commas(outcome.of(class).map_or(0, |operations| operations.failed)), None);
+                column.push_harm(with_commas(outcome.operation(class).map_or(0, |operations| operations.failed)), None);
             }
             (Measure::FailedOperations | Measure::Failed(_) | Measure::Stale, Ok(fraction)) => {
-                column.push_harm(precise_percent(fraction), self.some_runs(outcome, row.runs()));
+                column.push_harm(precise_percent(fraction), self.affected_runs(outcome, row.runs()));
             }
         }
     }
@@ -176,7 +187,7 @@ impl Measure {
         let mut queries = Vec::new();
         for outcome in &outcomes {
             for metric in self.metrics(outcome.window, &outcomes) {
-                let query = Query { metric, narrow: outcome.window.narrow(&outcome.clients) };
+                let query = Query { metric, narrow: outcome.window.to_filter(&outcome.clients) };
                 if !queries.contains(&query) {
                     queries.push(query);
                 }
@@ -193,9 +204,9 @@ impl Measure {
             Measure::Failed(class) => vec![class.success_metric()],
             Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
             Measure::Latency(class, stat) => {
-                let mut metrics: Vec<_> = class.single_op().map(|op| Metric::LatencyOk(op, stat)).collect();
+                let mut metrics: Vec<_> = class.single_op().map(|op| Metric::LatencyOk(op, stat)).into_iter().collect();
                 let in_window = outcomes.iter().filter(|outcome| outcome.window == window);
-                if in_window.filter_map(|outcome| outcome.of(class)).all(|operations| operations.failed == 0) {
+                if in_window.filter_map(|outcome| outcome.operation(class)).all(|operations| operations.failed == 0) {
                     metrics.push(class.latency_metric(stat));
                 }
                 metrics

@@ -22,18 +22,18 @@ mod worst_step;
 
 use crate::check::expectation::Query;
 use crate::results::outcomes::Window;
-use crate::view::harm_words::SomeRuns;
+use crate::view::harm_words::AffectedRuns;
 use findings::Findings;
 use measure::Measure;
 
 /// How much detail a sheet contains.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Contents {
+pub(super) enum DetailLevel {
     /// Only failures, stale reads and lost writes. The metrics in the scenario's `show` replace the latencies.
-    Harms,
-    Usual,
+    HarmsOnly,
+    Standard,
     /// Every setting, group, phase and percentile.
-    All,
+    Full,
 }
 
 /// A table of formatted text, ready for the terminal or a page to render.
@@ -44,7 +44,7 @@ pub(super) struct Sheet {
     pub rows: Vec<SheetRow>,
     pub columns: Vec<SheetColumn>,
     /// The rarer harms, each as a column and as a sentence for views that have no room for the column.
-    pub rarer: Vec<(SheetColumn, String)>,
+    pub rare_harms: Vec<(SheetColumn, String)>,
     pub findings: Findings,
     /// Notes on how to read the table.
     pub legend: Vec<String>,
@@ -70,7 +70,7 @@ pub(super) struct SheetColumn {
     /// The indices of the rows that show a harm.
     pub harmed_rows: Vec<usize>,
     /// The run count of the first harm that affected only some runs. The legend uses it as the example for all of them.
-    pub some_runs: Option<SomeRuns>,
+    pub affected_runs: Option<AffectedRuns>,
     /// The queries with which a user can request this column's values.
     pub queries: Vec<Query>,
     /// The window and the measure shown, if the column compares settings within one window.
@@ -82,18 +82,18 @@ impl Sheet {
     /// Returns the legend, including the entries that depend on the current columns.
     pub fn full_legend(&self) -> Vec<String> {
         let mut legend = self.legend.clone();
-        legend.extend(self.columns.iter().find_map(|column| column.some_runs).map(SomeRuns::legend));
+        legend.extend(self.columns.iter().find_map(|column| column.affected_runs).map(AffectedRuns::legend));
         legend
     }
 }
 
 impl SheetColumn {
     /// Appends a cell for a harm that occurred.
-    fn push_harm(&mut self, text: String, affected_runs: Option<SomeRuns>) {
+    fn push_harm(&mut self, text: String, affected_runs: Option<AffectedRuns>) {
         self.harmed_rows.push(self.cells.len());
-        self.some_runs = self.some_runs.or(affected_runs);
+        self.affected_runs = self.affected_runs.or(affected_runs);
         self.cells.push(match affected_runs {
-            Some(runs) => format!("{text} {}", runs.mark()),
+            Some(runs) => format!("{text} {}", runs.cell_suffix()),
             None => text,
         });
     }

@@ -3,7 +3,7 @@
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
-use crate::view::place::window_words;
+use crate::view::place::describe_window;
 
 /// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a percentile for
 /// which `is_shown` holds in one of the `shown` outcomes.
@@ -39,7 +39,7 @@ pub(in crate::view) fn note(
     windows.dedup();
     let when = match windows[..] {
         [] => return None,
-        [window] if window != Window::Whole => format!(" {}", window_words(window.key())),
+        [window] if window != Window::Whole => format!(" {}", describe_window(window.key())),
         _ => String::new(),
     };
     Some(format!("{}{when} waited for a peer timeout", phrases.join(" and ")))
@@ -47,10 +47,10 @@ pub(in crate::view) fn note(
 
 /// Returns the fraction of operations that waited for a peer timeout, or `None` if none did.
 fn waiting_fraction(outcome: &Outcome, class: OpClass) -> Option<f64> {
-    let operations = outcome.of(class).filter(|operations| operations.peer_timeouts > 0)?;
+    let operations = outcome.operation(class).filter(|operations| operations.peer_timeouts > 0)?;
     let mut count = operations.count;
     if class == PUTS {
-        count += outcome.of(MetricOp::Delete.into()).map_or(0, |deletes| deletes.count);
+        count += outcome.operation(MetricOp::Delete.into()).map_or(0, |deletes| deletes.count);
     }
     // Each retry of an operation can wait again.
     Some(operations.peer_timeouts.min(count) as f64 / count as f64)

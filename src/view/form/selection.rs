@@ -1,36 +1,36 @@
 //! Selects the settings to show when a sweep has too many for one screen.
 
-use super::Contents;
+use super::DetailLevel;
 use super::measure::{self, Measure};
 use crate::campaign::harms::HarmKind;
 use crate::check::Verdict;
 use crate::results::outcomes::{Outcome, Window};
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 
-pub(in crate::view) const SETTINGS_ON_A_SCREEN: usize = 20;
-const VIOLATED_MAX: usize = 3;
+pub(in crate::view) const MAX_SHOWN_SETTINGS: usize = 20;
+const MAX_SHOWN_VIOLATIONS: usize = 3;
 
 /// Returns the settings to show. For a long sweep, these are the best candidates, some with violations, the worst by
 /// each measure, and an evenly spaced sample.
-pub(super) fn shown_settings(sweep: &SummaryOfSweep, level: Contents) -> Vec<usize> {
+pub(super) fn shown_settings(sweep: &SweepSummary, level: DetailLevel) -> Vec<usize> {
     let count = sweep.settings.len();
-    if count <= SETTINGS_ON_A_SCREEN || level == Contents::All {
+    if count <= MAX_SHOWN_SETTINGS || level == DetailLevel::Full {
         return (0..count).collect();
     }
 
     let mut candidates = Vec::new();
     if let Some(answer) = &sweep.answer {
-        candidates.extend(answer.settings.iter().take(SETTINGS_ON_A_SCREEN / 2).map(|fit| fit.setting));
+        candidates.extend(answer.settings.iter().take(MAX_SHOWN_SETTINGS / 2).map(|fit| fit.setting));
     }
     let violations = sweep.expect.iter().filter(|expectation| expectation.held == Verdict::Broken);
-    candidates.extend(violations.take(VIOLATED_MAX).map(|expectation| expectation.setting));
+    candidates.extend(violations.take(MAX_SHOWN_VIOLATIONS).map(|expectation| expectation.setting));
     let losses = sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites && harm.total > 0);
     candidates.extend(losses.max_by(|a, b| a.fraction.total_cmp(&b.fraction)).map(|harm| harm.setting));
     // Otherwise the table might claim that no harm was seen after the fault.
-    let harmed_after = sweep.outcomes.iter().find(|outcome| outcome.window == Window::After && outcome.is_harmed());
+    let harmed_after = sweep.outcomes.iter().find(|outcome| outcome.window == Window::After && outcome.has_harm());
     candidates.extend(harmed_after.map(|outcome| outcome.setting));
     candidates.extend(worst_settings(&sweep.outcomes));
-    let evenly_spaced = (0..SETTINGS_ON_A_SCREEN).map(|row| row * (count - 1) / (SETTINGS_ON_A_SCREEN - 1));
+    let evenly_spaced = (0..MAX_SHOWN_SETTINGS).map(|row| row * (count - 1) / (MAX_SHOWN_SETTINGS - 1));
     candidates.extend(evenly_spaced.clone().step_by(2).chain(evenly_spaced));
 
     let mut shown = Vec::new();
@@ -39,16 +39,16 @@ pub(super) fn shown_settings(sweep: &SummaryOfSweep, level: Contents) -> Vec<usi
             shown.push(setting);
         }
     }
-    shown.truncate(SETTINGS_ON_A_SCREEN);
+    shown.truncate(MAX_SHOWN_SETTINGS);
     shown.sort_unstable();
     shown
 }
 
 fn worst_settings(table: &[Outcome]) -> Vec<usize> {
     let outcomes = Vec::from_iter(table);
-    let mut measures = measure::harms(&outcomes);
-    for class in measure::classes(&outcomes) {
-        measures.extend(measure::latencies(table, &outcomes, &outcomes, class));
+    let mut measures = measure::harm_measures(&outcomes);
+    for class in measure::operation_classes(&outcomes) {
+        measures.extend(measure::latency_measures(table, &outcomes, &outcomes, class));
     }
     measures.into_iter().filter_map(|measure| worst_setting(table, measure)).collect()
 }
@@ -56,6 +56,6 @@ fn worst_settings(table: &[Outcome]) -> Vec<usize> {
 /// Returns the setting with the highest known value of `measure`.
 fn worst_setting(table: &[Outcome], measure: Measure) -> Option<usize> {
     let known = table.iter().filter(|outcome| measure.cell(outcome).value.is_ok());
-    let rank = |outcome: &Outcome| measure.cell(outcome).rank(false).1;
+    let rank = |outcome: &Outcome| measure.cell(outcome).rank_key(false).1;
     known.max_by(|a, b| rank(a).total_cmp(&rank(b))).map(|outcome| outcome.setting)
 }

@@ -9,16 +9,17 @@ use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::plot::apart;
 use crate::results::outcomes::ALL_CLIENTS;
 use crate::results::summary::tail::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
-use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::view::tail::{
-    band_name, by_operation, common_band, failing_percentile, gap_notes, ranked_components, window_suffix,
+    band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
+    window_suffix,
 };
 
 /// A node is named if it accounts for more than this fraction of a component.
-const NODE_FRACTION_MIN: f64 = 0.6;
+const MIN_NODE_FRACTION: f64 = 0.6;
 
 /// A component below this fraction of the latency is too small for its node to matter.
-const COMPONENT_FRACTION_MIN: f64 = 0.1;
+const MIN_COMPONENT_FRACTION: f64 = 0.1;
 
 /// A table with the sentences above and below it. Any of them may be empty.
 #[derive(Default)]
@@ -28,25 +29,25 @@ pub(in crate::view) struct TailTable {
     pub below: Vec<String>,
 }
 
-pub(in crate::view) fn run_tables(run: &SummaryOfRun) -> Vec<TailTable> {
+pub(in crate::view) fn run_tables(run: &SingleRunSummary) -> Vec<TailTable> {
     run.tail.as_ref().map(|tail| tables(tail, None)).unwrap_or_default()
 }
 
-pub(in crate::view) fn sweep_tables(sweep: &SummaryOfSweep) -> Vec<TailTable> {
+pub(in crate::view) fn sweep_tables(sweep: &SweepSummary) -> Vec<TailTable> {
     sweep.tail.as_ref().map(|tail| tables(tail, Some(sweep))).unwrap_or_default()
 }
 
-fn tables(tail: &TailSummary, sweep: Option<&SummaryOfSweep>) -> Vec<TailTable> {
+fn tables(tail: &TailSummary, sweep: Option<&SweepSummary>) -> Vec<TailTable> {
     let setting_count = sweep.map_or(usize::MAX, |sweep| sweep.settings.len());
     let mut tables = Vec::new();
     for window in &tail.shown_windows {
-        for breakdowns in by_operation(tail, window, |setting| setting < setting_count) {
+        for breakdowns in group_by_operation(tail, window, |setting| setting < setting_count) {
             tables.push(match sweep {
                 Some(sweep) if setting_count > 1 => settings_table(sweep, &breakdowns),
                 _ => bands_table(breakdowns[0]),
             });
         }
-        let notes = gap_notes(tail, window);
+        let notes = missing_breakdown_notes(tail, window);
         if !notes.is_empty() {
             tables.push(TailTable { above: notes, ..TailTable::default() });
         }
@@ -64,7 +65,7 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
     };
 
     table.sheet = bands_sheet(breakdown, slowest);
-    table.below.extend(largest_components(slowest, &noun));
+    table.below.extend(describe_largest_components(slowest, &noun));
     if breakdown.bands.len() == 1 {
         table.below.push(format!("A tail needs 100 successful {noun}s."));
     }
@@ -96,11 +97,11 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
         sheet.rows.push(SheetRow { labels: vec![label.into()], setting: None });
     }
 
-    let decimals = decimals(&bands);
+    let decimals = decimal_places(&bands);
     for band in &bands {
         let mut cells = vec![with_commas(band.operations)];
-        cells.extend(components.iter().map(|&component| milliseconds(band.component_ms(component), decimals)));
-        cells.push(milliseconds(band.mean_ms, decimals));
+        cells.extend(components.iter().map(|&component| format_ms(band.component_ms(component), decimals)));
+        cells.push(format_ms(band.mean_ms, decimals));
         sheet.columns.push(column(&[&band_name(band)], cells));
     }
 
@@ -119,7 +120,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
 }
 
 /// Describes how often each component was the largest. This counts operations, because one outlier can dominate a mean.
-fn largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
+fn describe_largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
     let mut times: Vec<_> = band.components.iter().filter(|time| time.largest_in > 0).collect();
     sort::by_key(&mut times, |time| Reverse(time.largest_in));
     let (first, others) = times.split_first()?;
@@ -130,7 +131,7 @@ fn largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
     Some(format!("Largest component{scope}: {}.", counts.join(", ")))
 }
 
-fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> TailTable {
+fn settings_table(sweep: &SweepSummary, breakdowns: &[&LatencyBreakdown]) -> TailTable {
     let noun = operation_noun(breakdowns[0]);
     let suffix = window_suffix(&breakdowns[0].window);
     let band_index = common_band(breakdowns);
@@ -166,23 +167,23 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
 /// Builds the columns for one band of each setting.
 fn band_columns(bands: &[Option<&LatencyBand>], noun: &str) -> Vec<SheetColumn> {
     let present: Vec<_> = bands.iter().flatten().copied().collect();
-    let decimals = decimals(&present);
+    let decimals = decimal_places(&present);
     let cells =
         |cell: &dyn Fn(&LatencyBand) -> String| bands.iter().map(|band| band.map_or("–".into(), cell)).collect();
 
     let mut columns = vec![
         column(&[&format!("{noun}s")], cells(&|band| with_commas(band.operations))),
-        column(&["total"], cells(&|band| milliseconds(band.mean_ms, decimals))),
+        column(&["total"], cells(&|band| format_ms(band.mean_ms, decimals))),
     ];
     for component in ranked_components(present) {
         let heading: Vec<_> = component.name().split_inclusive([' ', '-']).map(str::trim_end).collect();
-        columns.push(column(&heading, cells(&|band| milliseconds(band.component_ms(component), decimals))));
+        columns.push(column(&heading, cells(&|band| format_ms(band.component_ms(component), decimals))));
     }
-    columns.push(column(&["most often", "the largest"], cells(&most_often_largest)));
+    columns.push(column(&["most often", "the largest"], cells(&dominant_component)));
     columns
 }
 
-fn most_often_largest(band: &LatencyBand) -> String {
+fn dominant_component(band: &LatencyBand) -> String {
     let Some(time) = band.components.iter().min_by_key(|time| Reverse(time.largest_in)) else { return String::new() };
     match dominant_node(time, band) {
         Some((node, _)) => format!("{} ({node})", time.component.name()),
@@ -192,7 +193,7 @@ fn most_often_largest(band: &LatencyBand) -> String {
 
 fn dominant_node<'a>(time: &'a ComponentTime, band: &LatencyBand) -> Option<(&'a str, f64)> {
     let fraction = time.node_fraction?;
-    if fraction <= NODE_FRACTION_MIN || time.mean_ms < band.mean_ms * COMPONENT_FRACTION_MIN {
+    if fraction <= MIN_NODE_FRACTION || time.mean_ms < band.mean_ms * MIN_COMPONENT_FRACTION {
         return None;
     }
     Some((time.node.as_deref()?, fraction))
@@ -207,7 +208,7 @@ fn column(heading: &[&str], cells: Vec<String>) -> SheetColumn {
 }
 
 /// Returns the number of decimals that gives the smallest total about three significant digits.
-fn decimals(bands: &[&LatencyBand]) -> usize {
+fn decimal_places(bands: &[&LatencyBand]) -> usize {
     match bands.iter().map(|band| band.mean_ms).fold(f64::INFINITY, f64::min) {
         10.0.. => 1,
         1.0.. => 2,
@@ -215,6 +216,6 @@ fn decimals(bands: &[&LatencyBand]) -> usize {
     }
 }
 
-fn milliseconds(ms: f64, decimals: usize) -> String {
+fn format_ms(ms: f64, decimals: usize) -> String {
     if ms == 0.0 { "0".into() } else { apart(&format!("{ms:.decimals$}")) }
 }

@@ -24,7 +24,7 @@ const SCRIPTS: [&str; 5] = [
 ];
 
 /// The width of a drawing on a phone, in pixels.
-const PHONE: f64 = 420.0;
+const PHONE_WIDTH: f64 = 420.0;
 
 /// Renders the HTML report of a run or a sweep, with its figures.
 ///
@@ -39,12 +39,12 @@ pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
 /// # Errors
 /// See [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
-    Ok(page_of(results, &[], &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), &[], playback)?)
+    Ok(render_report(results, &[], &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), &[], playback)?)
 }
 
 /// Renders the HTML report with drawings of any kind and an optional link to the playback page. If there are `leading`
 /// figures, the others are collapsed.
-pub(crate) fn page_of(
+pub(crate) fn render_report(
     results: &Results,
     leading: &[Drawing],
     figures: &[Drawing],
@@ -52,7 +52,7 @@ pub(crate) fn page_of(
     playback: Option<&str>,
 ) -> Result<String, StoredError> {
     let mut data = data::page_data(results)?;
-    numbers::add(&mut data, results);
+    numbers::add_cells(&mut data, results);
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
     data["omissions"] = results
@@ -63,7 +63,8 @@ pub(crate) fn page_of(
         .into();
     data["playback"] = playback.into();
     let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
-    let [mut figures_html, others] = [leading, figures].map(|drawings| drawings.iter().map(chart).collect::<String>());
+    let [mut figures_html, others] =
+        [leading, figures].map(|drawings| drawings.iter().map(figure_html).collect::<String>());
     figures_html += &if leading.is_empty() || figures.is_empty() {
         others
     } else {
@@ -71,17 +72,17 @@ pub(crate) fn page_of(
     };
     data["figures_lead"] = (!leading.is_empty()).into();
     let body = fill_template(BODY, &[("marks", marks()), ("figures", figures_html)]);
-    Ok(Page { title: &title, style: STYLE, body, data: &data, scripts: &SCRIPTS }.document())
+    Ok(Page { title: &title, style: STYLE, body, data: &data, scripts: &SCRIPTS }.render())
 }
 
 /// Renders a figure as HTML, with its title and notes.
-fn chart(figure: &Drawing) -> String {
+fn figure_html(figure: &Drawing) -> String {
     let caption = figure.caption();
     let class = if matches!(figure, Drawing::Chart(_)) { "chart" } else { "chart scorecard" };
     let [name, title, about] = [caption.name, caption.title, caption.subtitle].map(escaped);
     // The scorecard must be fully visible on a phone, where the wide version would scroll.
     let narrow = if caption.name == "scorecard" {
-        Some(format!("<div class=\"narrow\">{}</div>\n", figure.svg_element_with_width(PHONE)))
+        Some(format!("<div class=\"narrow\">{}</div>\n", figure.svg_element_with_width(PHONE_WIDTH)))
     } else {
         None
     };
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_self_contained() {
+    fn page_is_self_contained() {
         crate::view::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
     }
 }

@@ -8,24 +8,24 @@ use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::humanize::with_unit;
 use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
-use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic, Zero};
+use crate::results::numbers::{Cell, MetricReader, MissingReason, ResultFiles, Statistic, ZeroMeaning};
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use crate::results::settings_table::Column;
-use crate::results::tables::POOLED;
-use crate::view::cell::{remarks, text};
+use crate::results::tables::POOLED_PREFIX;
+use crate::view::cell::{cell_remarks, cell_text};
 use crate::view::figures::common::{OPERATIONS, distinct};
-use crate::view::figures::in_window;
+use crate::view::figures::window_query;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
 
-const DIGITS: [&str; 3] = ["50", "99", "999"];
+const PERCENTILE_DIGITS: [&str; 3] = ["50", "99", "999"];
 
 /// Adds the cells of `results` to the page data.
-pub(super) fn add(data: &mut Json, results: &Results) {
-    let numbers = Numbers::new(results.into());
+pub(super) fn add_cells(data: &mut Json, results: &Results) {
+    let numbers = MetricReader::new(results.into());
     let columns = match results {
         Results::Run(run) => {
-            data["numbers"] = of_run(run, &numbers).into();
-            data["percentiles"] = OPERATIONS.into_iter().map(|op| (op, percentiles_of_run(run, op))).collect();
+            data["numbers"] = run_latencies(run, &numbers).into();
+            data["percentiles"] = OPERATIONS.into_iter().map(|op| (op, run_percentiles(run, op))).collect();
             &run.values.columns
         }
         Results::Sweep(sweep) => {
@@ -36,32 +36,34 @@ pub(super) fn add(data: &mut Json, results: &Results) {
     data["asked"] = columns
         .iter()
         .filter(|column| column.asked && (!column.is_hidden || column.is_zero()))
-        .map(|column| asked(column, numbers.files))
+        .map(|column| requested_entry(column, numbers.files))
         .collect();
 }
 
 /// Encodes a cell as JSON. A plain value is just an array with its interval, because a large sweep has very many.
-fn encoded(cell: &Cell, unit: Unit) -> Json {
+fn encode_cell(cell: &Cell, unit: Unit) -> Json {
     let format_number = &|value| with_unit(value, unit);
     let interval = cell.estimate().and_then(|(_, interval)| interval);
-    let remarks = remarks(cell, format_number);
+    let remarks = cell_remarks(cell, format_number);
     match (cell.value, interval) {
-        (Err(Gap::NoData), _) => Json::Null,
-        (Ok(value), None) if remarks.is_empty() && cell.zero().is_none() => json!([value]),
-        (Ok(value), Some((low, high))) if remarks.is_empty() && cell.zero().is_none() => json!([value, low, high]),
+        (Err(MissingReason::NoData), _) => Json::Null,
+        (Ok(value), None) if remarks.is_empty() && cell.zero_meaning().is_none() => json!([value]),
+        (Ok(value), Some((low, high))) if remarks.is_empty() && cell.zero_meaning().is_none() => {
+            json!([value, low, high])
+        }
         _ => json!({
-            "value": cell.size(),
-            "is_beyond": cell.size() == Some(f64::INFINITY),
+            "value": cell.magnitude(),
+            "is_beyond": cell.magnitude() == Some(f64::INFINITY),
             "ends": interval,
-            "text": (cell.value.is_err() || cell.zero().is_some()).then(|| text(cell, format_number)),
-            "is_guaranteed": cell.zero() == Some(Zero::Guaranteed),
+            "text": (cell.value.is_err() || cell.zero_meaning().is_some()).then(|| cell_text(cell, format_number)),
+            "is_guaranteed": cell.zero_meaning() == Some(ZeroMeaning::Guaranteed),
             "remarks": remarks,
         }),
     }
 }
 
 /// Encodes the cells of one metric, with the suffix that its label needs unless they are pooled.
-fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
+fn metric_entry(cells: &[Cell], unit: Unit, files: ResultFiles<'_>) -> Json {
     let statistic = match cells.iter().map(|cell| cell.statistic).max() {
         _ if !files.has_seeds() => "",
         Some(Statistic::Median) => ", median of runs",
@@ -70,16 +72,16 @@ fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
     };
     Json::from_iter([
         ("statistic", statistic.into()),
-        ("cells", Json::from_iter(cells.iter().map(|cell| encoded(cell, unit)))),
+        ("cells", Json::from_iter(cells.iter().map(|cell| encode_cell(cell, unit)))),
     ])
 }
 
-fn asked(column: &Column, files: Files<'_>) -> Json {
+fn requested_entry(column: &Column, files: ResultFiles<'_>) -> Json {
     let cell = |setting: usize| {
-        if let Files::Sweep(sweep) = files { sweep.values.cell(column, setting) } else { column.cell(setting) }
+        if let ResultFiles::Sweep(sweep) = files { sweep.values.cell(column, setting) } else { column.cell(setting) }
     };
     let metric = column.query().map(|query| query.metric);
-    let mut json = entry(
+    let mut json = metric_entry(
         &(0..column.cells.len()).map(cell).collect::<Vec<_>>(),
         metric.as_ref().map_or(Unit::Fraction, Metric::unit),
         files,
@@ -90,7 +92,7 @@ fn asked(column: &Column, files: Files<'_>) -> Json {
 }
 
 /// Encodes the latencies of each window. The result files count a failed operation with the time that it took.
-fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
+fn run_latencies(run: &RunFiles, numbers: &MetricReader) -> Map<String, Json> {
     if !numbers.files.has_failures() {
         return Map::new();
     }
@@ -98,50 +100,56 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
     let metrics: Vec<_> = classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency_metric(*stat))).collect();
     let windows = ["all"].into_iter().chain(run.values.windows.names());
     let queries: Vec<_> = windows
-        .flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window))))
+        .flat_map(|window| metrics.iter().map(move |metric| (window, window_query(metric.clone(), window))))
         .collect();
-    numbers.prepare(queries.iter().map(|(_, query)| query.clone()));
+    numbers.preload(queries.iter().map(|(_, query)| query.clone()));
     let cells = queries.iter().map(|(window, query)| (window, query, numbers.cell(query, 0)));
-    let cells = cells.filter(|(.., cell)| cell.size().is_some());
+    let cells = cells.filter(|(.., cell)| cell.magnitude().is_some());
     cells
         .map(|(window, query, cell)| {
-            (format!("{} in {window}", query.metric.column()), entry(&[cell], Unit::Ms, numbers.files))
+            (format!("{} in {window}", query.metric.column()), metric_entry(&[cell], Unit::Ms, numbers.files))
         })
         .collect()
 }
 
 /// Returns the labels and columns of a run's percentiles: for successes, and also with failures if there were any.
-fn percentiles_of_run(run: &RunFiles, op: &str) -> Json {
-    let [successes_only, with_failures] = [false, true]
-        .map(|has_failures| DIGITS.map(|digits| Percentile { op, digits, has_failures, is_median_of_runs: false }));
+fn run_percentiles(run: &RunFiles, op: &str) -> Json {
+    let [successes_only, with_failures] = [false, true].map(|has_failures| {
+        PERCENTILE_DIGITS.map(|digits| Percentile {
+            op,
+            digits,
+            includes_failures: has_failures,
+            is_median_of_runs: false,
+        })
+    });
     let metrics = &run.values.metrics;
-    let have_all_succeeded = metrics.get(&format!("{op}.success")).and_then(|rate| rate.number()) == Some(1.0);
-    let are_successes_stored = metrics.get(&column_of_run(successes_only[0])).is_some();
+    let have_all_succeeded = metrics.get(&format!("{op}.success")).and_then(|rate| rate.as_f64()) == Some(1.0);
+    let are_successes_stored = metrics.get(&run_column_name(successes_only[0])).is_some();
 
     let mut percentiles = Vec::from(successes_only);
     if !have_all_succeeded || !are_successes_stored {
         percentiles.extend(with_failures);
     }
     let entries = percentiles.into_iter().map(
-        |percentile| json!({ "column": column_of_run(percentile), "label": format!("{op} {}", percentile.label("")) }),
+        |percentile| json!({ "column": run_column_name(percentile), "label": format!("{op} {}", percentile.label("")) }),
     );
     entries.collect()
 }
 
-fn column_of_run(percentile: Percentile) -> String {
-    percentile.column().replace(POOLED, "")
+fn run_column_name(percentile: Percentile) -> String {
+    percentile.column_name().replace(POOLED_PREFIX, "")
 }
 
-fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
+fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
     let files = numbers.files;
     let settings = &sweep.values.settings;
     let mut names = numbers.column_names();
-    data["is_pooled"] = names.iter().any(|name| name.starts_with(POOLED)).into();
+    data["is_pooled"] = names.iter().any(|name| name.starts_with(POOLED_PREFIX)).into();
     let header = BTreeSet::from_iter(sweep.settings.header());
-    names.retain(|name| !name.starts_with(POOLED) && header.contains(&format!("{name}.low")));
+    names.retain(|name| !name.starts_with(POOLED_PREFIX) && header.contains(&format!("{name}.low")));
     let shown = shown_queries(sweep, &names);
     let differences = numbers.differences();
-    numbers.prepare(shown.iter().cloned());
+    numbers.preload(shown.iter().cloned());
     let mut entries = Map::new();
     for name in &names {
         let query = shown.iter().find(|query| query.metric.column() == *name);
@@ -149,33 +157,33 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
             Some(query) => (0..settings.len()).map(|setting| numbers.cell(query, setting)).collect(),
             None => numbers.column(name, "all"),
         };
-        let mut json = entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
-        json["paired"] = json!(differences.agreeing(name, &cells));
+        let mut json = metric_entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
+        json["paired"] = json!(differences.consistent_with(name, &cells));
         entries.insert(name.clone(), json);
     }
     entries.extend(harm_entries(sweep, numbers));
 
     let mut windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|index| numbers.windows(index))));
     windows.retain(|window| window == "all" || has_latencies(numbers, window));
-    for (op, digits) in OPERATIONS.into_iter().flat_map(|op| DIGITS.map(|digits| (op, digits))) {
+    for (op, digits) in OPERATIONS.into_iter().flat_map(|op| PERCENTILE_DIGITS.map(|digits| (op, digits))) {
         let name = format!("{op}.latency.p{digits}_ms");
         if !names.contains(&name) {
             continue;
         }
         for (window, with_failures) in windows.iter().flat_map(|window| [(window, false), (window, true)]) {
-            let mut kinds = Vec::from(Percentile::by_preference(op, digits));
+            let mut kinds = Vec::from(Percentile::with_fallbacks(op, digits));
             let mut key = format!("{name} in {window}");
             if with_failures {
-                kinds.retain(|kind| kind.has_failures);
+                kinds.retain(|kind| kind.includes_failures);
                 key += &format!(" {WITH_FAILURES}");
             }
-            let kind = kinds.iter().find(|kind| has_values(numbers, &kind.column(), window)).unwrap_or(&kinds[0]);
-            let cells = numbers.column(&kind.column(), window);
-            let mut json = entry(&cells, Unit::Ms, files);
+            let kind = kinds.iter().find(|kind| has_values(numbers, &kind.column_name(), window)).unwrap_or(&kinds[0]);
+            let cells = numbers.column(&kind.column_name(), window);
+            let mut json = metric_entry(&cells, Unit::Ms, files);
             json["label"] = format!("{op} {}", kind.label("")).into();
             // The result files have paired differences only for latencies of whole runs, over all operations.
             let is_paired = window == "all" && (with_failures || !files.has_failures());
-            json["paired"] = json!(if is_paired { differences.agreeing(&name, &cells) } else { Vec::new() });
+            json["paired"] = json!(if is_paired { differences.consistent_with(&name, &cells) } else { Vec::new() });
             entries.insert(key, json);
         }
     }
@@ -190,26 +198,26 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
     data["has_faults"] = (0..settings.len()).any(|index| numbers.windows(index).any(|name| name == "during")).into();
 }
 
-fn has_values(numbers: &Numbers, column: &str, window: &str) -> bool {
-    numbers.column(column, window).iter().any(|cell| cell.size().is_some())
+fn has_values(numbers: &MetricReader, column: &str, window: &str) -> bool {
+    numbers.column(column, window).iter().any(|cell| cell.magnitude().is_some())
 }
 
-fn has_latencies(numbers: &Numbers, window: &str) -> bool {
+fn has_latencies(numbers: &MetricReader, window: &str) -> bool {
     OPERATIONS.into_iter().any(|op| has_values(numbers, &format!("{op}.latency.p50_ms"), window))
 }
 
 /// Returns the pooled rate of each harm, under both its key and the name of its metric.
-fn harm_entries(sweep: &SweepFiles, numbers: &Numbers) -> Vec<(String, Json)> {
+fn harm_entries(sweep: &SweepFiles, numbers: &MetricReader) -> Vec<(String, Json)> {
     let settings = &sweep.values.settings;
     let mut entries = Vec::new();
     for (kind, metric) in HarmKind::ALL.into_iter().zip([Some("lost.fraction"), Some("stale.fraction"), None]) {
-        let mut cells = vec![Cell::gap(Gap::NoData, Statistic::Pooled); settings.len()];
+        let mut cells = vec![Cell::missing(MissingReason::NoData, Statistic::Pooled); settings.len()];
         for harm in sweep.values.harms.iter().filter(|harm| harm.kind == kind && harm.setting < settings.len()) {
             cells[harm.setting] = settings[harm.setting].harm_cell(harm);
         }
         if cells.iter().any(|cell| cell.value.is_ok()) {
             for name in [kind.key()].into_iter().chain(metric) {
-                entries.push((name.into(), entry(&cells, Unit::Fraction, numbers.files)));
+                entries.push((name.into(), metric_entry(&cells, Unit::Fraction, numbers.files)));
             }
         }
     }
@@ -225,18 +233,19 @@ fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
     let metrics = rates
         .chain(shown.filter(|metric| !metric.is_pooled_percentile()))
         .chain(criteria.filter(|metric| metric.quantile().is_none()));
-    metrics.filter(|metric| names.contains(&metric.column())).map(|metric| in_window(metric, "all")).collect()
+    metrics.filter(|metric| names.contains(&metric.column())).map(|metric| window_query(metric, "all")).collect()
 }
 
 /// Returns the success rate of each operation class in the worst window of each setting.
-fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item = (String, Json)> {
-    numbers.prepare_success_rates();
+fn worst_success_rates(numbers: &MetricReader, settings: usize) -> impl Iterator<Item = (String, Json)> {
+    numbers.preload_success_rates();
     OpClass::ALL.iter().map(move |class| {
         let worst_windows: Vec<_> =
             (0..settings).map(|setting| numbers.worst_window(&class.success_metric(), setting)).collect();
-        let cells =
-            worst_windows.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
-        let mut json = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
+        let cells = worst_windows
+            .iter()
+            .map(|worst| worst.map_or(Cell::missing(MissingReason::NoData, Statistic::Median), |(_, cell)| cell));
+        let mut json = metric_entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
         json["windows"] = worst_windows.iter().map(|worst| worst.map(|(window, _)| window)).collect();
         (format!("worst.{}", class.as_str()), json)
     })

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::lanes::Lanes;
-use super::overview::overview;
+use super::overview::encode_overview;
 use super::thin::MessageSelection;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Reception;
@@ -17,7 +17,8 @@ use crate::protocol::config::StampClock;
 use crate::protocol::node_event::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::trace::recording::{
-    FindKind, Hint, HintEnd, Message, MessageEnd, Operation, Recording, Role, SpanKind, Stored,
+    HighlightKind, Hint, HintOutcome, Message, MessageRole, MessageStatus, Operation, Recording, SpanKind,
+    StorageChange,
 };
 use crate::version::Scheme;
 use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
@@ -25,32 +26,32 @@ use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_stri
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// In runs with more messages than this, times are truncated to microseconds, which halves their encoded size.
-const EXACT_TIMES_MESSAGES_MAX: usize = 50_000;
+const MAX_MESSAGES_WITH_EXACT_TIMES: usize = 50_000;
 
 /// Encodes one run. Holds the numbering of lanes, keys, versions and ticks that all its tables share.
-pub(super) struct Numbers<'a> {
+pub(super) struct RunEncoder<'a> {
     pub config: &'a RunConfig,
     pub recording: &'a Recording,
     pub names: TraceFormatter<'a>,
     pub lanes: Lanes<'a>,
     /// The length of a tick in nanoseconds.
-    tick: u64,
+    tick_ns: u64,
     pub keys: BTreeMap<KeyId, i64>,
     /// Indices into the recording's versions, sorted by key.
-    pub made: Vec<usize>,
+    pub version_order: Vec<usize>,
     versions: VersionNumbers,
     pub actors: BTreeMap<ActorId, i64>,
 }
 
-impl<'a> Numbers<'a> {
-    pub fn new(config: &'a RunConfig, recording: &'a Recording) -> Numbers<'a> {
+impl<'a> RunEncoder<'a> {
+    pub fn new(config: &'a RunConfig, recording: &'a Recording) -> RunEncoder<'a> {
         let mut keys: BTreeMap<KeyId, i64> = BTreeMap::new();
         let used_keys = recording
             .operations
             .iter()
             .map(|operation| operation.key)
             .chain(recording.versions.iter().map(|version| version.key));
-        keys.extend(used_keys.chain(recording.stored.iter().map(|stored| stored.key)).map(|key| (key, 0)));
+        keys.extend(used_keys.chain(recording.storage_changes.iter().map(|stored| stored.key)).map(|key| (key, 0)));
         for (number, (_, key)) in keys.iter_mut().enumerate() {
             *key = number as i64;
         }
@@ -68,42 +69,42 @@ impl<'a> Numbers<'a> {
         for (number, (_, actor)) in actors.iter_mut().enumerate() {
             *actor = number as i64;
         }
-        Numbers {
+        RunEncoder {
             lanes: Lanes::new(config, &recording.operations),
             names: TraceFormatter { config },
-            tick: if recording.messages.len() > EXACT_TIMES_MESSAGES_MAX { 1_000 } else { 1 },
+            tick_ns: if recording.messages.len() > MAX_MESSAGES_WITH_EXACT_TIMES { 1_000 } else { 1 },
             versions,
             config,
             recording,
             keys,
-            made: version_order,
+            version_order,
             actors,
         }
     }
 
     /// Converts a time to ticks. The two ends of an interval are truncated separately, which preserves the order of all
     /// instants.
-    pub fn at(&self, time: SimTime) -> i64 {
-        (time.0 / self.tick) as i64
+    pub fn ticks(&self, time: SimTime) -> i64 {
+        (time.0 / self.tick_ns) as i64
     }
 
     /// Returns the duration in ticks plus 1, or 0 if there is no end.
     pub fn duration_plus_one(&self, from: SimTime, to: Option<SimTime>) -> i64 {
-        to.map_or(0, |to| self.at(to) - self.at(from) + 1)
+        to.map_or(0, |to| self.ticks(to) - self.ticks(from) + 1)
     }
 
     /// Returns the lane of a node plus 1, or 0 for no node.
-    pub fn node(&self, node: Option<NodeId>) -> i64 {
-        node.map_or(0, |node| self.lanes.node(node) + 1)
+    pub fn lane_plus_one(&self, node: Option<NodeId>) -> i64 {
+        node.map_or(0, |node| self.lanes.node_lane(node) + 1)
     }
 
     /// Returns the number of a key on the page.
-    pub fn key(&self, key: KeyId) -> Option<i64> {
+    pub fn key_number(&self, key: KeyId) -> Option<i64> {
         self.keys.get(&key).copied()
     }
 
     /// Encodes the whole run, with only the selected messages.
-    pub fn data(&self, selection: &MessageSelection) -> Json {
+    pub fn encode(&self, selection: &MessageSelection) -> Json {
         let versioning = &self.config.node.versioning;
         let scheme = match versioning.scheme {
             Scheme::VectorClock { .. } => "vector",
@@ -112,28 +113,28 @@ impl<'a> Numbers<'a> {
             Scheme::LastWriteWins => "time",
         };
         json!({
-            "tick_ns": self.tick, "end": self.at(self.recording.end), "scheme": scheme,
-            "total": self.recording.messages.len(), "left_out": selection.left_out, "lanes": self.lanes.described(),
-            "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), class(leg)])),
-            "roles": Role::ALL.map(|role| json!([role.words(), role.stands_alone()])),
+            "tick_ns": self.tick_ns, "end": self.ticks(self.recording.end), "scheme": scheme,
+            "total": self.recording.messages.len(), "left_out": selection.omission_note, "lanes": self.lanes.encode(),
+            "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), color_class(leg)])),
+            "roles": MessageRole::ALL.map(|role| json!([role.label(), role.replaces_label()])),
             "actors": self.actors.keys().map(|actor| self.names.actor(*actor)).collect::<Vec<_>>(),
             "keys": encode_strings(self.keys.keys().map(|key| self.names.key(*key))),
             "steps": (0..self.config.steps.len() as u32).map(|step| self.names.step(step)).collect::<Vec<_>>(),
-            "messages": self.messages(&selection.messages), "operations": self.operations(),
-            "versions": self.versions_made(), "stored": self.stored(), "hints": self.hints(), "lists": self.lists(),
-            "finds": self.finds(), "suspicions": self.suspicions(), "spans": self.spans(),
-            "overview": overview(self.recording), "tokens": self.tokens(),
+            "messages": self.encode_messages(&selection.messages), "operations": self.encode_operations(),
+            "versions": self.encode_versions(), "stored": self.encode_stored(), "hints": self.encode_hints(), "lists": self.encode_preference_lists(),
+            "finds": self.encode_highlights(), "suspicions": self.encode_suspicions(), "spans": self.encode_spans(),
+            "overview": encode_overview(self.recording), "tokens": self.encode_tokens(),
         })
     }
 
-    fn messages(&self, kept: &[usize]) -> Json {
+    fn encode_messages(&self, kept: &[usize]) -> Json {
         let Recording { messages, operations, .. } = self.recording;
         let shown: Vec<_> = kept.iter().map(|index| &messages[*index]).collect();
         let mut started_count = 0;
         let rows = shown.iter().map(|message| {
             while operations
                 .get(started_count)
-                .is_some_and(|operation| self.at(operation.begins) <= self.at(message.sent))
+                .is_some_and(|operation| self.ticks(operation.started_at) <= self.ticks(message.sent_at))
             {
                 started_count += 1;
             }
@@ -145,15 +146,15 @@ impl<'a> Numbers<'a> {
             });
             let key = if message.operation.is_none() { message.key } else { None };
             [
-                self.at(message.sent),
-                self.at(message.arrives) - self.at(message.sent),
-                self.lanes.end(message.from),
-                self.lanes.end(message.to),
+                self.ticks(message.sent_at),
+                self.ticks(message.arrives_at) - self.ticks(message.sent_at),
+                self.lanes.endpoint_lane(message.from),
+                self.lanes.endpoint_lane(message.to),
                 message.leg.index() as i64,
-                fate(message.end),
+                fate_code(message.status),
                 operation,
                 key.and_then(|key| self.keys.get(&key)).map_or(0, |key| key + 1),
-                self.node(message.hint_for),
+                self.lane_plus_one(message.hint_owner),
             ]
         });
         let columns = [
@@ -181,7 +182,7 @@ impl<'a> Numbers<'a> {
         for (original, index) in kept.iter().zip(0..) {
             kept_indices[*original] = Some(index);
         }
-        let causes = kept.iter().map(|&original| [cause(&kept_indices, original, &messages[original])]);
+        let causes = kept.iter().map(|&original| [cause_distance(&kept_indices, original, &messages[original])]);
         json["cause"] = encode_table([("cause", Plain)], causes)["cause"].take();
         json
     }
@@ -192,7 +193,7 @@ impl<'a> Numbers<'a> {
         self.versions.relative_to(
             message.operation.map_or(0, |index| reference_versions[index as usize]),
             key,
-            &message.carries,
+            &message.payload,
         )
     }
 
@@ -200,36 +201,36 @@ impl<'a> Numbers<'a> {
     fn reference_version(&self, operation: &Operation) -> i64 {
         let Operation { key, written, read, .. } = operation;
         let reference = written.iter().chain(read.iter()).find_map(|version| self.versions.get(*key, version));
-        reference.unwrap_or_else(|| self.first_version_of(*key))
+        reference.unwrap_or_else(|| self.first_version_number(*key))
     }
 
-    fn first_version_of(&self, key: KeyId) -> i64 {
-        self.made.partition_point(|index| self.recording.versions[*index].key < key) as i64
+    fn first_version_number(&self, key: KeyId) -> i64 {
+        self.version_order.partition_point(|index| self.recording.versions[*index].key < key) as i64
     }
 
-    fn operations(&self) -> Json {
+    fn encode_operations(&self) -> Json {
         let operations = &self.recording.operations;
         let rows = operations.iter().map(|operation| {
             let Operation { key, session, written, .. } = operation;
             let first =
                 self.config.groups.get(operation.group.index()).map_or(session.0, |group| group.first_session.0);
             [
-                self.at(operation.begins),
-                self.duration_plus_one(operation.begins, operation.ends),
-                self.at(operation.begins) - self.at(operation.intended),
-                self.lanes.session(*session),
+                self.ticks(operation.started_at),
+                self.duration_plus_one(operation.started_at, operation.ended_at),
+                self.ticks(operation.started_at) - self.ticks(operation.intended_at),
+                self.lanes.session_lane(*session),
                 i64::from(session.0 - first),
                 operation.kind as i64,
                 self.keys[key],
-                operation.outcome.map_or(0, |outcome| 1 + outcome_number(outcome)),
-                i64::from(operation.part),
+                operation.outcome.map_or(0, |outcome| 1 + outcome_code(outcome)),
+                i64::from(operation.is_part),
                 operation.step.map_or(0, |step| i64::from(step) + 1),
-                i64::from(operation.missed),
-                self.at(SimTime(operation.missed_for.0)),
+                i64::from(operation.missed_count),
+                self.ticks(SimTime(operation.staleness.0)),
                 written
                     .as_ref()
                     .and_then(|version| self.versions.get(*key, version))
-                    .map_or(0, |number| 1 + number - self.first_version_of(*key)),
+                    .map_or(0, |number| 1 + number - self.first_version_number(*key)),
             ]
         });
         let columns = [
@@ -249,24 +250,25 @@ impl<'a> Numbers<'a> {
         ];
         let mut json = encode_table(columns, rows);
         let read = |operation: &Operation| {
-            self.versions.relative_to(self.first_version_of(operation.key), operation.key, &operation.read)
+            self.versions.relative_to(self.first_version_number(operation.key), operation.key, &operation.read)
         };
         json["read"] = encode_lists(Plain, operations.iter().map(read));
-        let counted =
-            |operation: &Operation| operation.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
+        let counted = |operation: &Operation| {
+            operation.quorum_replicas.iter().map(|node| self.lanes.node_lane(*node)).collect::<Vec<_>>()
+        };
         json["counted"] = encode_lists(Plain, operations.iter().map(counted));
         json
     }
 
-    fn stored(&self) -> Json {
-        let mut entries: Vec<&Stored> = self.recording.stored.iter().collect();
+    fn encode_stored(&self) -> Json {
+        let mut entries: Vec<&StorageChange> = self.recording.storage_changes.iter().collect();
         sort::by_key(&mut entries, |entry| (entry.key, entry.at));
         let rows = entries.iter().map(|entry| {
             [
                 self.keys[&entry.key],
-                self.at(entry.at),
-                self.lanes.node(entry.node),
-                entry.by.map_or(0, |by| 1 + applied_by_number(by)),
+                self.ticks(entry.at),
+                self.lanes.node_lane(entry.node),
+                entry.applied_by.map_or(0, |by| 1 + applied_by_code(by)),
             ]
         });
         let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("lane", Plain), ("by", Plain)], rows);
@@ -277,25 +279,25 @@ impl<'a> Numbers<'a> {
         json
     }
 
-    fn hints(&self) -> Json {
+    fn encode_hints(&self) -> Json {
         let mut hints: Vec<&Hint> =
             self.recording.hints.iter().filter(|hint| self.keys.contains_key(&hint.key)).collect();
         sort::by_key(&mut hints, |hint| (hint.key, hint.at));
         let rows = hints.iter().map(|hint| {
-            let end = match hint.ends.map(|(_, end_kind)| end_kind) {
+            let end = match hint.removal.map(|(_, end_kind)| end_kind) {
                 None => 0,
-                Some(HintEnd::Delivered) => 1,
-                Some(HintEnd::Replaced) => 2,
-                Some(HintEnd::Expired) => 3,
-                Some(HintEnd::Full) => 4,
-                Some(HintEnd::Lost) => 5,
+                Some(HintOutcome::Delivered) => 1,
+                Some(HintOutcome::Replaced) => 2,
+                Some(HintOutcome::Expired) => 3,
+                Some(HintOutcome::Full) => 4,
+                Some(HintOutcome::Lost) => 5,
             };
             [
                 self.keys[&hint.key],
-                self.at(hint.at),
-                self.duration_plus_one(hint.at, hint.ends.map(|(at, _)| at)),
-                self.lanes.node(hint.holder),
-                self.lanes.node(hint.owner),
+                self.ticks(hint.at),
+                self.duration_plus_one(hint.at, hint.removal.map(|(at, _)| at)),
+                self.lanes.node_lane(hint.holder),
+                self.lanes.node_lane(hint.owner),
                 self.versions.get(hint.key, &hint.version).map_or(0, |version| version + 1),
                 end,
             ]
@@ -312,37 +314,39 @@ impl<'a> Numbers<'a> {
         encode_table(columns, rows)
     }
 
-    fn lists(&self) -> Json {
-        let mut lists: Vec<_> = self.recording.lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
+    fn encode_preference_lists(&self) -> Json {
+        let mut lists: Vec<_> =
+            self.recording.preference_lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
         sort::by_key(&mut lists, |list| (list.key, list.at));
-        let rows = lists.iter().map(|list| [self.keys[&list.key], self.at(list.at), i64::from(list.owners)]);
+        let rows = lists.iter().map(|list| [self.keys[&list.key], self.ticks(list.at), i64::from(list.owner_count)]);
         let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("owners", Plain)], rows);
-        let nodes = lists.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
+        let nodes =
+            lists.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node_lane(*node)).collect::<Vec<_>>());
         json["nodes"] = encode_lists(Plain, nodes);
         json
     }
 
-    fn finds(&self) -> Json {
-        let rows = self.recording.finds.iter().map(|find| {
+    fn encode_highlights(&self) -> Json {
+        let rows = self.recording.highlights.iter().map(|find| {
             let kind = match find.kind {
-                FindKind::StaleRead => 0,
-                FindKind::LostWrite => 1,
-                FindKind::Conflict => 2,
-                FindKind::Failure => 3,
-                FindKind::Slowest => 4,
+                HighlightKind::StaleRead => 0,
+                HighlightKind::LostWrite => 1,
+                HighlightKind::Conflict => 2,
+                HighlightKind::Failure => 3,
+                HighlightKind::Slowest => 4,
             };
-            [self.at(find.at), kind, self.keys[&find.key], i64::from(find.operation)]
+            [self.ticks(find.at), kind, self.keys[&find.key], i64::from(find.operation)]
         });
         encode_table([("at", SignedDelta), ("kind", Plain), ("key", Plain), ("operation", SignedDelta)], rows)
     }
 
-    fn suspicions(&self) -> Json {
-        let rows = self.recording.spans.iter().filter_map(|span| match span.what {
+    fn encode_suspicions(&self) -> Json {
+        let rows = self.recording.spans.iter().filter_map(|span| match span.kind {
             SpanKind::Suspects(observer, suspect) => Some([
-                self.at(span.from),
+                self.ticks(span.from),
                 self.duration_plus_one(span.from, Some(span.to)),
-                self.lanes.node(observer),
-                self.lanes.node(suspect),
+                self.lanes.node_lane(observer),
+                self.lanes.node_lane(suspect),
             ]),
             _ => None,
         });
@@ -350,18 +354,22 @@ impl<'a> Numbers<'a> {
     }
 
     /// Encodes the time spans of faults, and of crashed or paused nodes.
-    fn spans(&self) -> Json {
+    fn encode_spans(&self) -> Json {
         let span_json = |span: &crate::trace::recording::StateSpan| {
-            let (from, to) = (self.at(span.from), self.at(span.to));
-            match span.what {
+            let (from, to) = (self.ticks(span.from), self.ticks(span.to));
+            match span.kind {
                 SpanKind::Suspects(..) => None,
-                SpanKind::Crashed(node, _) => Some(json!({ "from": from, "to": to, "down": self.lanes.node(node) })),
-                SpanKind::Paused(node) => Some(json!({ "from": from, "to": to, "paused": self.lanes.node(node) })),
+                SpanKind::Crashed(node, _) => {
+                    Some(json!({ "from": from, "to": to, "down": self.lanes.node_lane(node) }))
+                }
+                SpanKind::Paused(node) => Some(json!({ "from": from, "to": to, "paused": self.lanes.node_lane(node) })),
                 SpanKind::Fault(step) => {
                     let action = &self.config.steps.get(step as usize)?.action;
                     let sides = match action {
                         // Sides are shown only for a single partition, since simultaneous ones have no clear sides.
-                        Action::Fault(Fault::Cut(cuts)) if cuts.len() == 1 => Some(self.lanes.cut(&cuts[0])),
+                        Action::Fault(Fault::Cut(cuts)) if cuts.len() == 1 => {
+                            Some(self.lanes.partition_lanes(&cuts[0]))
+                        }
                         _ => None,
                     };
                     let name = self.names.step(step);
@@ -376,13 +384,13 @@ impl<'a> Numbers<'a> {
 
 /// Returns the distance, in kept messages, back to the message that caused this one, or 0 if there is no cause or it
 /// was omitted.
-fn cause(kept_indices: &[Option<u32>], index: usize, message: &Message) -> i64 {
+fn cause_distance(kept_indices: &[Option<u32>], index: usize, message: &Message) -> i64 {
     let cause = message.cause.and_then(|cause| *kept_indices.get(cause as usize)?);
     cause.zip(kept_indices[index]).map_or(0, |(cause, index)| i64::from(index) - i64::from(cause))
 }
 
 /// Returns the class that selects the colour of a message type.
-const fn class(leg: Leg) -> &'static str {
+const fn color_class(leg: Leg) -> &'static str {
     match leg {
         Leg::ClientRequest | Leg::ClientResponse | Leg::Forward => "client",
         Leg::ReadRequest | Leg::ReadResponse => "read",
@@ -396,19 +404,19 @@ const fn class(leg: Leg) -> &'static str {
 }
 
 /// Returns the code for how a message ended. Codes from 4 up mean that the message [is lost](MessageEnd::is_lost).
-const fn fate(end: MessageEnd) -> i64 {
+const fn fate_code(end: MessageStatus) -> i64 {
     match end {
-        MessageEnd::UnderWay => 0,
-        MessageEnd::Arrived(Reception::Taken) => 1,
-        MessageEnd::Arrived(Reception::ReceiverPaused) => 2,
-        MessageEnd::Arrived(Reception::ReceiverDown) => 4,
-        MessageEnd::Arrived(Reception::Stopped) | MessageEnd::Lost(DropReason::Cut) => 5,
-        MessageEnd::Lost(DropReason::Chance) => 6,
-        MessageEnd::Lost(DropReason::Script) => 7,
+        MessageStatus::InFlight => 0,
+        MessageStatus::Arrived(Reception::Taken) => 1,
+        MessageStatus::Arrived(Reception::ReceiverPaused) => 2,
+        MessageStatus::Arrived(Reception::ReceiverDown) => 4,
+        MessageStatus::Arrived(Reception::Stopped) | MessageStatus::Lost(DropReason::Cut) => 5,
+        MessageStatus::Lost(DropReason::Chance) => 6,
+        MessageStatus::Lost(DropReason::Script) => 7,
     }
 }
 
-const fn outcome_number(outcome: Outcome) -> i64 {
+const fn outcome_code(outcome: Outcome) -> i64 {
     match outcome {
         Outcome::Ok => 0,
         Outcome::Timeout => 1,
@@ -418,7 +426,7 @@ const fn outcome_number(outcome: Outcome) -> i64 {
     }
 }
 
-const fn applied_by_number(by: AppliedBy) -> i64 {
+const fn applied_by_code(by: AppliedBy) -> i64 {
     match by {
         AppliedBy::Write => 0,
         AppliedBy::ReadRepair => 1,

@@ -14,7 +14,7 @@ use crate::workload::config::{GroupConfig, Routing};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Up to this total number of sessions, each session has its own lane. With more, each client group has one lane.
-const SESSION_LANES_MAX: u32 = 6;
+const MAX_SESSION_LANES: u32 = 6;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum LaneOwner {
@@ -30,21 +30,21 @@ pub(super) struct Lanes<'a> {
     order: Vec<LaneOwner>,
     lane_by_owner: BTreeMap<LaneOwner, i64>,
     /// The lane of each node, cached because every message needs two look-ups.
-    of_nodes: Vec<i64>,
+    node_lanes: Vec<i64>,
     /// Whether each session has its own lane.
-    apart: bool,
+    has_session_lanes: bool,
 }
 
 impl<'a> Lanes<'a> {
     pub fn new(config: &'a RunConfig, operations: &[Operation]) -> Lanes<'a> {
         let sessions: u32 = config.groups.iter().map(|group| group.sessions).sum();
-        let has_session_lanes = sessions <= SESSION_LANES_MAX && !config.groups.iter().any(shares_a_lane);
+        let has_session_lanes = sessions <= MAX_SESSION_LANES && !config.groups.iter().any(needs_shared_lane);
         let mut lanes = Lanes {
             config,
             order: Vec::new(),
             lane_by_owner: BTreeMap::new(),
-            of_nodes: Vec::new(),
-            apart: has_session_lanes,
+            node_lanes: Vec::new(),
+            has_session_lanes,
         };
 
         let mut nodes: Vec<NodeId> = (0..config.node_names.len() as u32).map(NodeId).collect();
@@ -64,19 +64,19 @@ impl<'a> Lanes<'a> {
         let mut request_counts: BTreeMap<LaneOwner, BTreeMap<usize, usize>> = BTreeMap::new();
         for operation in operations {
             let coordinator_position = operation.coordinator.and_then(|node| positions.get(node.index()).copied());
-            let counts = request_counts.entry(lanes.clients(operation.group, operation.session)).or_default();
+            let counts = request_counts.entry(lanes.client_owner(operation.group, operation.session)).or_default();
             if let Some(coordinator_position) = coordinator_position {
                 *counts.entry(coordinator_position).or_default() += 1;
             }
         }
         let mut clients: Vec<(usize, LaneOwner)> =
-            request_counts.iter().map(|(owner, counts)| (usual_coordinator(counts), *owner)).collect();
+            request_counts.iter().map(|(owner, counts)| (most_frequent_coordinator(counts), *owner)).collect();
         sort::ascending(&mut clients);
         // Lanes of several sessions go above all nodes, as do clients whose coordinator is in the upper half.
         let mut above = Vec::new();
         let mut below = Vec::new();
         for (coordinator, client) in clients {
-            if lanes.count(client) > 1 || 2 * coordinator < nodes.len() {
+            if lanes.session_count(client) > 1 || 2 * coordinator < nodes.len() {
                 above.push(client);
             } else {
                 below.push(client);
@@ -86,21 +86,21 @@ impl<'a> Lanes<'a> {
         lanes.order = above.into_iter().chain(nodes.into_iter().map(LaneOwner::Node)).chain(below).collect();
         lanes.lane_by_owner =
             lanes.order.iter().enumerate().map(|(position, owner)| (*owner, position as i64)).collect();
-        lanes.of_nodes =
+        lanes.node_lanes =
             (0..positions.len() as u32).map(|node| lanes.lane_by_owner[&LaneOwner::Node(NodeId(node))]).collect();
         lanes
     }
 
-    fn clients(&self, group: GroupId, session: SessionId) -> LaneOwner {
+    fn client_owner(&self, group: GroupId, session: SessionId) -> LaneOwner {
         match self.config.groups.get(group.index()) {
-            Some(config) if !self.apart => LaneOwner::Clients(group, config.first_session),
+            Some(config) if !self.has_session_lanes => LaneOwner::Clients(group, config.first_session),
             _ => LaneOwner::Clients(group, session),
         }
     }
 
-    fn count(&self, owner: LaneOwner) -> u32 {
+    fn session_count(&self, owner: LaneOwner) -> u32 {
         match owner {
-            LaneOwner::Clients(group, _) if !self.apart => {
+            LaneOwner::Clients(group, _) if !self.has_session_lanes => {
                 self.config.groups.get(group.index()).map_or(1, |group| group.sessions)
             }
             _ => 1,
@@ -108,9 +108,9 @@ impl<'a> Lanes<'a> {
     }
 
     /// Returns the lane of a node. A coordinator that is embedded in clients is on the lane of those clients.
-    pub fn node(&self, node: NodeId) -> i64 {
+    pub fn node_lane(&self, node: NodeId) -> i64 {
         let Some(embedded_index) = node.index().checked_sub(self.config.node_names.len()) else {
-            return self.of_nodes[node.index()];
+            return self.node_lanes[node.index()];
         };
         let embeds_coordinator = |(_, routing): &(usize, &Routing)| matches!(routing, Routing::ClientDriven { .. });
         let routings = self.config.groups.iter().map(|group| &group.routing).enumerate();
@@ -123,25 +123,25 @@ impl<'a> Lanes<'a> {
         lane.unwrap_or(0) as i64
     }
 
-    pub fn session(&self, session: SessionId) -> i64 {
+    pub fn session_lane(&self, session: SessionId) -> i64 {
         let groups = &self.config.groups;
         let group = groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
         let session_count = groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
         let group = if group < groups.len() { group } else { groups.len() + (session.0 - session_count) as usize };
-        let owner = self.clients(GroupId(group as u16), session);
+        let owner = self.client_owner(GroupId(group as u16), session);
         self.lane_by_owner.get(&owner).copied().unwrap_or(0)
     }
 
-    pub fn end(&self, endpoint: Endpoint) -> i64 {
+    pub fn endpoint_lane(&self, endpoint: Endpoint) -> i64 {
         match (endpoint.as_node(), endpoint.as_client()) {
-            (Some(node), _) => self.node(node),
-            (None, Some(session)) => self.session(session),
+            (Some(node), _) => self.node_lane(node),
+            (None, Some(session)) => self.session_lane(session),
             (None, None) => unreachable!("an end is a node or a client"),
         }
     }
 
     /// Returns the lanes on each side of a network partition.
-    pub fn cut(&self, cut: &CutSpec) -> Vec<Vec<i64>> {
+    pub fn partition_lanes(&self, cut: &CutSpec) -> Vec<Vec<i64>> {
         let lane = |owner: &LaneOwner| self.lane_by_owner.get(owner).copied();
         self.sides(cut).iter().map(|side| side.iter().filter_map(lane).collect()).collect()
     }
@@ -172,7 +172,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Encodes the description of each lane for the page.
-    pub fn described(&self) -> Json {
+    pub fn encode(&self) -> Json {
         let names = TraceFormatter { config: self.config };
         let regions = &self.config.region_names;
         let describe = |owner: &LaneOwner| match *owner {
@@ -183,12 +183,12 @@ impl<'a> Lanes<'a> {
             }
             LaneOwner::Clients(group, session) => {
                 let config = self.config.groups.get(group.index());
-                let names_session = self.apart && config.is_none_or(|config| config.sessions > 1);
+                let names_session = self.has_session_lanes && config.is_none_or(|config| config.sessions > 1);
                 let name = match config {
                     Some(config) if !names_session => config.name.clone(),
                     _ => names.session(session),
                 };
-                json!({ "name": name, "count": self.count(*owner) })
+                json!({ "name": name, "count": self.session_count(*owner) })
             }
         };
         self.order.iter().map(describe).collect()
@@ -204,12 +204,12 @@ fn first_cut(config: &RunConfig) -> Option<&CutSpec> {
 }
 
 /// With client-driven routing, all sessions of a group share one embedded coordinator, and therefore one lane.
-fn shares_a_lane(group: &GroupConfig) -> bool {
+fn needs_shared_lane(group: &GroupConfig) -> bool {
     group.sessions > 1 && matches!(group.routing, Routing::ClientDriven { .. })
 }
 
 /// Returns the position of the node that coordinated most requests. `counts` is keyed by position.
-fn usual_coordinator(counts: &BTreeMap<usize, usize>) -> usize {
+fn most_frequent_coordinator(counts: &BTreeMap<usize, usize>) -> usize {
     let busiest = counts.iter().max_by_key(|(position, count)| (**count, usize::MAX - **position));
     busiest.map_or(0, |(position, _)| *position)
 }

@@ -23,10 +23,10 @@ use crate::node::transfer::TransferMessage;
 use crate::ring::{Directory, Layout, Ring};
 
 /// The maximum depth of a recorded Merkle tree. A deeper one does not fit on a page.
-const DEPTH_MAX: u32 = 4;
+const MAX_TREE_DEPTH: u32 = 4;
 
 pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
-    let mut recorder = Recorder {
+    let mut recorder = MechanismRecorder {
         config,
         layout: Layout::new(config.ring.clone()),
         ring: None,
@@ -38,7 +38,7 @@ pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
     json!({ "keys": Vec::from_iter(config.keys.names()), "events": recorder.events })
 }
 
-struct Recorder<'a> {
+struct MechanismRecorder<'a> {
     config: &'a RunConfig,
     layout: Layout,
     /// The most recently recorded ring. `stored` and `views` likewise hold the last recorded state.
@@ -48,7 +48,7 @@ struct Recorder<'a> {
     events: Vec<Json>,
 }
 
-fn ms(time: SimTime) -> f64 {
+fn to_ms(time: SimTime) -> f64 {
     time.since(SimTime::ZERO).as_ms()
 }
 
@@ -56,13 +56,13 @@ fn node_numbers(nodes: &[NodeId]) -> Vec<usize> {
     nodes.iter().map(|node| node.index()).collect()
 }
 
-impl Recorder<'_> {
-    fn add(&mut self, now: SimTime, mut event: Json) {
-        event["at"] = json!(ms(now));
+impl MechanismRecorder<'_> {
+    fn push_event(&mut self, now: SimTime, mut event: Json) {
+        event["at"] = json!(to_ms(now));
         self.events.push(event);
     }
 
-    fn placed(&mut self, now: SimTime, ring: &Rc<Ring>, keys: &Directory) {
+    fn record_ring(&mut self, now: SimTime, ring: &Rc<Ring>, keys: &Directory) {
         if self.ring.replace(ring.clone()).is_some_and(|last| last.members() == ring.members()) {
             return;
         }
@@ -77,23 +77,23 @@ impl Recorder<'_> {
             "ranges": ring.range_ends().iter().map(range).collect::<Vec<_>>(),
             "keys": (0..keys.len()).map(KeyId).map(key).collect::<Vec<_>>(),
         });
-        self.add(now, event);
+        self.push_event(now, event);
     }
 
     fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
         let stored_keys = node.table().keys_sorted();
         if self.stored.get(&node.id()) != Some(&stored_keys) {
             let numbers: Vec<_> = stored_keys.iter().map(|key| key.0).collect();
-            let tree = self.tree(node, keys);
-            self.add(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
+            let tree = self.merkle_hashes(node, keys);
+            self.push_event(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
             self.stored.insert(node.id(), stored_keys);
         }
     }
 
     /// Returns the Merkle hashes of the first key's range, level by level from the root.
-    fn tree(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
+    fn merkle_hashes(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
         let depth = u32::from(self.config.node.anti_entropy?.depth);
-        if depth > DEPTH_MAX || keys.is_empty() {
+        if depth > MAX_TREE_DEPTH || keys.is_empty() {
             return None;
         }
         let ring = self.ring.as_ref()?;
@@ -102,34 +102,34 @@ impl Recorder<'_> {
         Some((0..=depth).map(level).collect())
     }
 
-    fn view(&mut self, now: SimTime, step: &NodeStep<'_>) {
+    fn record_view(&mut self, now: SimTime, step: &NodeStep<'_>) {
         let node = step.node.id();
         let view = step.node.view();
         if self.views.insert(node, view.hash()) == Some(view.hash()) {
             return;
         }
         let known = step.changes.topology_changes().iter().filter(|number| view.contains(**number));
-        let change_times = known.map(|&number| ms(step.changes.get(number).issued_at));
+        let change_times = known.map(|&number| to_ms(step.changes.get(number).issued_at));
         let members = node_numbers(&step.changes.members(view));
-        self.add(
+        self.push_event(
             now,
             json!({ "is": "view", "node": node.index(), "members": members, "news": Vec::from_iter(change_times) }),
         );
     }
 
-    fn sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
-        let Some(mut event) = content(message) else { return };
+    fn record_message(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
+        let Some(mut event) = encode_message(message) else { return };
         event["from"] = json!(header.from.0);
         event["to"] = json!(header.to.0);
         if let MessageFate::Deliver(at) | MessageFate::Twice(at, _) = fate {
-            event["arrives"] = json!(ms(at));
+            event["arrives"] = json!(to_ms(at));
         }
-        self.add(now, event);
+        self.push_event(now, event);
     }
 }
 
 /// Encodes the content of a message, or returns `None` if no view draws it.
-fn content(message: &Message) -> Option<Json> {
+fn encode_message(message: &Message) -> Option<Json> {
     match message {
         Message::Gossip(gossip) => {
             Some(json!({ "is": "gossip", "isAnswer": matches!(**gossip, GossipMessage::Answer { .. }) }))
@@ -159,7 +159,7 @@ fn content(message: &Message) -> Option<Json> {
     }
 }
 
-impl Observer for Recorder<'_> {
+impl Observer for MechanismRecorder<'_> {
     fn interest(&self) -> Interest {
         Interest {
             operations: true,
@@ -175,17 +175,17 @@ impl Observer for Recorder<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::Placed { placement, nodes } => {
-                self.placed(now, &placement.ring, nodes.keys);
+                self.record_ring(now, &placement.ring, nodes.keys);
                 for node in nodes.iter() {
                     self.stored(now, node, nodes.keys);
                 }
             }
             Observation::DataLost { nodes, .. } => nodes.iter().for_each(|node| self.stored(now, node, nodes.keys)),
             Observation::Handled(step) => {
-                self.view(now, step);
+                self.record_view(now, step);
                 self.stored(now, step.node, step.nodes.keys);
             }
-            Observation::Sent { header, message, fate, .. } => self.sent(now, header, message, fate),
+            Observation::Sent { header, message, fate, .. } => self.record_message(now, header, message, fate),
             _ => {}
         }
     }

@@ -23,13 +23,13 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::AxisValue;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
-use data::Numbers;
+use data::RunEncoder;
 use dynamo_sim_data::column_encoding::deflate_base64;
 pub(crate) use mechanisms::record_mechanisms;
 pub use runs::page;
-pub(crate) use runs::{SeedRuns, is_idle, recorded, simulate_seed};
-use thin::Limits;
-pub(crate) use visibility::Visibility;
+pub(crate) use runs::{SeedRuns, is_idle, record_run, simulate_seed};
+use thin::MessageLimits;
+pub(crate) use visibility::VisibilityProbe;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = concat!(include_str!("colours.css"), include_str!("playback.css"));
@@ -55,9 +55,9 @@ const SCRIPTS: [&str; 16] = [
 
 /// The time range and the key with which a page opens.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Opening<'a> {
+pub(crate) struct InitialView<'a> {
     /// The time range to show. Messages sent outside it are left out.
-    pub stretch: Option<(SimTime, SimTime)>,
+    pub time_range: Option<(SimTime, SimTime)>,
     /// The name of the key to show first. If absent, the page chooses a key.
     pub key: Option<&'a str>,
 }
@@ -66,31 +66,34 @@ pub(crate) struct Opening<'a> {
 ///
 /// # Errors
 /// Fails if the run does not have the key, or ends before the time range begins.
-pub(crate) fn data(
+pub(crate) fn encode_run(
     config: &RunConfig,
     recording: &Recording,
     violation: Option<&Violation>,
-    opening: &Opening<'_>,
+    opening: &InitialView<'_>,
 ) -> Result<Json, InputError> {
-    if let Some((from, _)) = opening.stretch
+    if let Some((from, _)) = opening.time_range
         && from > recording.end
     {
         return Err(InputError::new(format!("--from {from} is after the end of the run at {}", recording.end)));
     }
-    let time_range = opening.stretch.unwrap_or((SimTime::ZERO, SimTime::MAX));
-    let selection = thin::select_messages(recording, time_range, Limits::for_recording(recording));
-    let encoder = Numbers::new(config, recording);
+    let time_range = opening.time_range.unwrap_or((SimTime::ZERO, SimTime::MAX));
+    let selection = thin::select_messages(recording, time_range, MessageLimits::for_recording(recording));
+    let encoder = RunEncoder::new(config, recording);
     let key_number = |name: &str| {
         let key = encoder.names.parse_key(name)?;
-        encoder.key(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
+        encoder.key_number(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
     };
-    let find = violation.map_or_else(|| opening::first_find(recording), |found| opening::find_of(recording, found));
+    let find = violation.map_or_else(
+        || opening::default_highlight(recording),
+        |found| opening::anomaly_for_violation(recording, found),
+    );
     // The page opens at an anomaly and its key, unless the caller gave a key or a time range.
-    let violated = if find.is_none() || opening.stretch.is_some() { violation } else { None };
-    let key = opening.key.map(key_number).transpose()?.or_else(|| encoder.key(*violated?.keys.first()?));
-    let mut data = encoder.data(&selection);
+    let violated = if find.is_none() || opening.time_range.is_some() { violation } else { None };
+    let key = opening.key.map(key_number).transpose()?.or_else(|| encoder.key_number(*violated?.keys.first()?));
+    let mut data = encoder.encode(&selection);
     data["opens"] = json!({
-        "stretch": opening.stretch.map(|(from, to)| [encoder.at(from), encoder.at(to.min(recording.end))]),
+        "stretch": opening.time_range.map(|(from, to)| [encoder.ticks(from), encoder.ticks(to.min(recording.end))]),
         "key": key,
         "find": find,
     });
@@ -99,20 +102,20 @@ pub(crate) fn data(
 
 /// Packs the runs of one seed in all settings. Runs of neighbouring settings are similar, so several are packed
 /// together.
-pub(crate) fn together(runs: Vec<Json>) -> Json {
+pub(crate) fn pack_runs(runs: Vec<Json>) -> Json {
     if runs.len() == 1 { json!(runs) } else { json!(deflate_base64(json!(runs).to_string().as_bytes())) }
 }
 
 /// The contents of a playback page.
 #[derive(Debug)]
-pub(crate) struct Runs<'a> {
+pub(crate) struct PlaybackPage<'a> {
     pub name: &'a str,
     pub about: &'a str,
     pub seeds: &'a [u64],
     /// The axis values of each setting.
     pub settings: Vec<&'a [AxisValue]>,
     /// The index of the setting shown first.
-    pub opens: usize,
+    pub initial_setting: usize,
     /// For each seed, its runs as packed by [`pack_runs`].
     pub runs: Vec<Json>,
     /// The t-visibility of each setting over many more runs; empty unless the script measures when a write becomes
@@ -120,22 +123,22 @@ pub(crate) struct Runs<'a> {
     pub visibility: Vec<Json>,
 }
 
-impl Runs<'_> {
+impl PlaybackPage<'_> {
     /// Renders the complete page.
-    pub fn page(self) -> String {
+    pub fn render(self) -> String {
         let values = |axis_values: &&[AxisValue]| {
             axis_values.iter().map(|choice| json!([choice.axis, choice.value.label()])).collect::<Json>()
         };
         let data = json!({
             "name": self.name, "about": self.about, "seeds": self.seeds.iter().map(u64::to_string).collect::<Vec<_>>(),
             "settings": self.settings.iter().map(values).collect::<Json>(), "runs": self.runs,
-            "opens": self.opens, "visibility": self.visibility,
+            "opens": self.initial_setting, "visibility": self.visibility,
         });
         let title = match self.seeds {
             [seed] => format!("{} – seed {seed}", self.name),
             seeds => format!("{} – {} seeds", self.name, seeds.len()),
         };
-        Page { title: &title, style: STYLE, body: BODY.into(), data: &data, scripts: &SCRIPTS }.document()
+        Page { title: &title, style: STYLE, body: BODY.into(), data: &data, scripts: &SCRIPTS }.render()
     }
 }
 
@@ -144,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_self_contained() {
+    fn page_is_self_contained() {
         crate::view::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
     }
 }

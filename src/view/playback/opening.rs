@@ -2,23 +2,24 @@
 
 use crate::kernel::time::SimTime;
 use crate::trace::diagram::violations::Violation;
-use crate::trace::recording::{Find, FindKind, Recording, SpanKind};
+use crate::trace::recording::{Highlight, HighlightKind, Recording, SpanKind};
 
 /// The kinds of anomaly, most severe first.
-const ANOMALIES: [FindKind; 4] = [FindKind::LostWrite, FindKind::Conflict, FindKind::StaleRead, FindKind::Failure];
+const ANOMALIES: [HighlightKind; 4] =
+    [HighlightKind::LostWrite, HighlightKind::Conflict, HighlightKind::StaleRead, HighlightKind::Failure];
 
 /// Returns the number of distinct kinds of anomaly in a run.
 pub(super) fn anomaly_count(recording: &Recording) -> usize {
-    ANOMALIES.iter().filter(|kind| recording.finds.iter().any(|find| find.kind == **kind)).count()
+    ANOMALIES.iter().filter(|kind| recording.highlights.iter().any(|find| find.kind == **kind)).count()
 }
 
 /// Returns the index of the anomaly that illustrates a violation: one on the same key, preferably at the same time, or
 /// else the most severe.
-pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<usize> {
-    let first = |predicate: &dyn Fn(&Find) -> bool| {
+pub(super) fn anomaly_for_violation(recording: &Recording, violation: &Violation) -> Option<usize> {
+    let first = |predicate: &dyn Fn(&Highlight) -> bool| {
         let position_of = |kind| {
             recording
-                .finds
+                .highlights
                 .iter()
                 .position(|find| find.kind == kind && violation.keys.contains(&find.key) && predicate(find))
         };
@@ -31,15 +32,15 @@ pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<us
 ///
 /// A kind of anomaly that first appears with a fault takes precedence over one that occurs anyway, such as conflicts on
 /// a hot key. A run without anomalies opens at its slowest operation.
-pub(super) fn first_find(recording: &Recording) -> Option<usize> {
-    let faults = recording.spans.iter().filter(|span| !matches!(span.what, SpanKind::Suspects(..)));
+pub(super) fn default_highlight(recording: &Recording) -> Option<usize> {
+    let faults = recording.spans.iter().filter(|span| !matches!(span.kind, SpanKind::Suspects(..)));
     let fault_at = faults.map(|span| span.from).min().unwrap_or(SimTime::ZERO);
-    let finds = &recording.finds;
-    let first = |kind: FindKind, from: SimTime| finds.iter().position(|find| find.kind == kind && find.at >= from);
+    let finds = &recording.highlights;
+    let first = |kind: HighlightKind, from: SimTime| finds.iter().position(|find| find.kind == kind && find.at >= from);
     let firsts = |from: SimTime| ANOMALIES.into_iter().filter_map(move |kind| first(kind, from));
     let caused_by_fault = firsts(SimTime::ZERO).find(|index| finds[*index].at >= fault_at);
     caused_by_fault
         .or_else(|| firsts(fault_at).next())
         .or_else(|| firsts(SimTime::ZERO).next())
-        .or_else(|| first(FindKind::Slowest, SimTime::ZERO))
+        .or_else(|| first(HighlightKind::Slowest, SimTime::ZERO))
 }

@@ -24,7 +24,7 @@ impl Buckets {
     }
 
     /// Counts an interval in each bucket that begins within it. `counts` holds differences between adjacent buckets.
-    fn add(&self, counts: &mut [i64], from: SimTime, to: SimTime) {
+    fn add_interval(&self, counts: &mut [i64], from: SimTime, to: SimTime) {
         let first_after = |at: SimTime| (at.0.div_ceil(self.width) as usize).min(BUCKETS);
         counts[first_after(from)] += 1;
         counts[first_after(to)] -= 1;
@@ -32,26 +32,26 @@ impl Buckets {
 }
 
 /// Returns the values of the overview strip for each bucket. Latencies are in milliseconds.
-pub(super) fn overview(recording: &Recording) -> Json {
+pub(super) fn encode_overview(recording: &Recording) -> Json {
     let buckets = Buckets { width: (recording.end.0 / BUCKETS as u64).max(1) };
     let mut messages = [0_u32; BUCKETS];
     let mut lost = [0_u32; BUCKETS];
     for message in &recording.messages {
-        messages[buckets.index_at(message.sent)] += 1;
-        lost[buckets.index_at(message.sent)] += u32::from(message.end.is_lost());
+        messages[buckets.index_at(message.sent_at)] += 1;
+        lost[buckets.index_at(message.sent_at)] += u32::from(message.status.is_lost());
     }
     let mut latencies: Vec<Vec<Span>> = vec![Vec::new(); BUCKETS];
     let mut stale = [0_u32; BUCKETS];
     let mut failed = [0_u32; BUCKETS];
     for operation in &recording.operations {
-        let Some(ends) = operation.ends else { continue };
+        let Some(ends) = operation.ended_at else { continue };
         let bucket = buckets.index_at(ends);
-        stale[bucket] += u32::from(operation.missed > 0);
+        stale[bucket] += u32::from(operation.missed_count > 0);
         match operation.outcome {
             // An update is skipped, since its get and its put are counted.
             Some(Outcome::Ok) if operation.kind != OpKind::Update => latencies[bucket].extend(operation.latency()),
             Some(Outcome::Ok) | None => {}
-            Some(_) => failed[bucket] += u32::from(!operation.part),
+            Some(_) => failed[bucket] += u32::from(!operation.is_part),
         }
     }
     let p99 = |latencies: &mut Vec<Span>| {
@@ -62,16 +62,16 @@ pub(super) fn overview(recording: &Recording) -> Json {
     };
     let mut hints = vec![0_i64; BUCKETS + 1];
     for hint in &recording.hints {
-        buckets.add(&mut hints, hint.at, hint.ends.map_or(recording.end, |(at, _)| at));
+        buckets.add_interval(&mut hints, hint.at, hint.removal.map_or(recording.end, |(at, _)| at));
     }
     json!({
         "messages": messages.to_vec(), "lost": lost.to_vec(), "stale": stale.to_vec(), "failed": failed.to_vec(),
         "p99": latencies.iter_mut().map(p99).collect::<Vec<_>>(),
-        "hints": summed(&hints), "divergent": summed(&divergent(recording, &buckets)),
+        "hints": prefix_sums(&hints), "divergent": prefix_sums(&divergence_deltas(recording, &buckets)),
     })
 }
 
-fn summed(changes: &[i64]) -> Vec<i64> {
+fn prefix_sums(changes: &[i64]) -> Vec<i64> {
     let sums = changes.iter().scan(0, |sum, change| {
         *sum += change;
         Some(*sum)
@@ -80,15 +80,15 @@ fn summed(changes: &[i64]) -> Vec<i64> {
 }
 
 /// Returns, for each bucket, the change in the number of keys whose owners store different versions.
-fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
+fn divergence_deltas(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
     let mut counts = vec![0; BUCKETS + 1];
     let mut changes: BTreeMap<KeyId, Vec<(SimTime, NodeId, u64)>> = BTreeMap::new();
-    for stored in &recording.stored {
+    for stored in &recording.storage_changes {
         changes.entry(stored.key).or_default().push((stored.at, stored.node, stored.versions.hash()));
     }
     let mut lists: BTreeMap<KeyId, Vec<(SimTime, &[NodeId])>> = BTreeMap::new();
-    for list in &recording.lists {
-        let owners = &list.nodes[..usize::from(list.owners).min(list.nodes.len())];
+    for list in &recording.preference_lists {
+        let owners = &list.nodes[..usize::from(list.owner_count).min(list.nodes.len())];
         lists.entry(list.key).or_default().push((list.at, owners));
     }
     for (key, mut changes) in changes {
@@ -103,7 +103,7 @@ fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
                 list.unwrap_or_default().iter().map(|owner| replica_hashes.get(owner).copied().unwrap_or(0));
             let first = owner_hashes.next();
             if to > *at && owner_hashes.any(|other| Some(other) != first) {
-                buckets.add(&mut counts, *at, to);
+                buckets.add_interval(&mut counts, *at, to);
             }
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use super::opening::anomaly_count;
-use super::{Opening, Runs, data, together};
+use super::{InitialView, PlaybackPage, encode_run, pack_runs};
 use crate::campaign::Campaign;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
@@ -13,13 +13,13 @@ use crate::check::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::results::command::choices;
 use crate::scenario::input_error::InputError;
-use crate::trace::diagram::violations::violations;
+use crate::trace::diagram::violations::collect_violations;
 use crate::trace::recording::Recorder;
 
 /// The maximum number of messages in one seed's runs, on a page with several settings.
-const MESSAGES_MAX: usize = 100_000;
+const MAX_MESSAGES: usize = 100_000;
 /// The maximum number of nodes that a page has lanes for.
-const NODES_MAX: usize = 1_000;
+const MAX_NODES: usize = 1_000;
 
 /// Returns whether a run has no operations and no faults.
 pub(crate) fn is_idle(config: &RunConfig) -> bool {
@@ -45,7 +45,7 @@ pub(crate) struct SeedRuns {
 
 impl SeedRuns {
     /// Returns the setting to open with: `default`, unless it has no anomaly and another setting does.
-    pub fn opens(&self, default: usize) -> usize {
+    pub fn initial_setting(&self, default: usize) -> usize {
         let counts = &self.anomaly_counts;
         let max = counts.iter().copied().max().filter(|max| *max > 0 && counts[default] == 0);
         counts.iter().position(|count| Some(*count) == max).unwrap_or(default)
@@ -53,27 +53,28 @@ impl SeedRuns {
 }
 
 /// Records a run, and checks the properties that the scenario asserts.
-pub(crate) fn recorded(
+pub(crate) fn record_run(
     config: &RunConfig,
     properties: BTreeSet<Property>,
-    opening: &Opening<'_>,
+    opening: &InitialView<'_>,
 ) -> Result<RecordedRun, InputError> {
     if is_idle(config) {
         let reason = "there is nothing to play back: the scenario has no clients, and its script only inspects";
         return Err(InputError::new(reason));
     }
     let nodes = config.node_names.len();
-    if nodes > NODES_MAX {
-        let reason = format!("{nodes} nodes are too many for a page (at most {NODES_MAX})");
+    if nodes > MAX_NODES {
+        let reason = format!("{nodes} nodes are too many for a page (at most {MAX_NODES})");
         return Err(InputError::new(reason).hint("trace prints them as text"));
     }
     let mut recorder = Recorder::new(config);
     let run =
         simulate_observed(config, 0, &Checks { properties, ..Checks::default() }.into(), false, vec![&mut recorder]);
     let recording = recorder.finish(run.end.ended_at);
-    let violation = violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
+    let violation =
+        collect_violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
     Ok(RecordedRun {
-        data: data(config, &recording, violation.as_ref(), opening)?,
+        data: encode_run(config, &recording, violation.as_ref(), opening)?,
         digest: run.end.digest,
         message_count: recording.messages.len(),
         anomaly_count: anomaly_count(&recording),
@@ -85,22 +86,22 @@ pub(crate) fn simulate_seed(
     campaign: &Campaign,
     settings: &[usize],
     seed: u64,
-    opening: &Opening<'_>,
+    opening: &InitialView<'_>,
 ) -> Result<SeedRuns, InputError> {
     let mut messages = 0;
     let record_setting = |index: &usize| {
         let expected = campaign.expected_properties(campaign.loaded.settings[*index].number);
-        let run = recorded(&campaign.config(*index, seed).map_err(InputError::new)?.0, expected, opening)?;
+        let run = record_run(&campaign.config(*index, seed).map_err(InputError::new)?.0, expected, opening)?;
         messages += run.message_count;
-        if messages > MESSAGES_MAX && settings.len() > 1 {
+        if messages > MAX_MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
-            return Err(InputError::new(format!("more than {MESSAGES_MAX} messages in {choices}")));
+            return Err(InputError::new(format!("more than {MAX_MESSAGES} messages in {choices}")));
         }
         Ok(run)
     };
     let runs: Vec<RecordedRun> = settings.iter().map(record_setting).collect::<Result<_, InputError>>()?;
     let anomaly_counts = runs.iter().map(|run| run.anomaly_count).collect();
-    Ok(SeedRuns { data: together(runs.into_iter().map(|run| run.data).collect()), anomaly_counts })
+    Ok(SeedRuns { data: pack_runs(runs.into_iter().map(|run| run.data).collect()), anomaly_counts })
 }
 
 /// Renders the playback page for one seed. `settings` are indices into the scenario's settings.
@@ -109,15 +110,15 @@ pub(crate) fn simulate_seed(
 /// Fails if there is nothing to animate, or too much for a page.
 pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String, String> {
     let loaded = &campaign.loaded;
-    let runs = simulate_seed(campaign, settings, seed, &Opening::default())?;
-    let page = Runs {
+    let runs = simulate_seed(campaign, settings, seed, &InitialView::default())?;
+    let page = PlaybackPage {
         name: &loaded.name,
-        about: loaded.shown_about(),
+        about: loaded.display_about(),
         seeds: &[seed],
         settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
-        opens: runs.opens(0),
+        initial_setting: runs.initial_setting(0),
         runs: vec![runs.data],
         visibility: Vec::new(),
     };
-    Ok(page.page())
+    Ok(page.render())
 }

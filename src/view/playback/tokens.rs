@@ -2,24 +2,24 @@
 
 use serde_json::{Value as Json, json};
 
-use super::data::Numbers;
+use super::data::RunEncoder;
 use crate::ring::RingKind;
 use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
 use dynamo_sim_data::column_encoding::encode_table;
 
-impl Numbers<'_> {
-    pub(super) fn tokens(&self) -> Json {
+impl RunEncoder<'_> {
+    pub(super) fn encode_tokens(&self) -> Json {
         let Some(tokens) = &self.recording.tokens else { return json!({ "kind": "modulo" }) };
         let changes = tokens
             .changes
             .iter()
-            .map(|change| [self.at(change.at), i64::from(change.token.0), self.node(change.owner)]);
+            .map(|change| [self.ticks(change.at), i64::from(change.token.0), self.lane_plus_one(change.owner)]);
         let mut json = encode_table([("at", Delta), ("token", SignedDelta), ("owner", Plain)], changes);
         json["angle"] =
             encode_table([("angle", SignedDelta)], tokens.positions().map(|position| [angle(position)]))["angle"]
                 .take();
-        let keys = self.keys.keys().map_while(|key| tokens.keys.get(key.index()));
-        let keys = keys.map(|&position| [angle(position), i64::from(tokens.first_for(position).0)]);
+        let keys = self.keys.keys().map_while(|key| tokens.key_positions.get(key.index()));
+        let keys = keys.map(|&position| [angle(position), i64::from(tokens.first_token(position).0)]);
         let mut keys = encode_table([("angle", Plain), ("first", Plain)], keys);
         json["keyAngle"] = keys["angle"].take();
         json["keyFirst"] = keys["first"].take();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::data::Numbers;
+use super::data::RunEncoder;
 use crate::kernel::ids::KeyId;
 use crate::trace::recording::CreatedVersion;
 use crate::version::{Entry, Order, Scheme, Value, WriteId, order};
@@ -12,27 +12,27 @@ use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta
 use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_table};
 
 /// Each version is compared with this many preceding versions, both by the store's clocks and by true ancestry.
-const COMPARED: usize = 16;
+const COMPARISON_WINDOW: usize = 16;
 /// The maximum number of set items shown by name. Larger sets are shown as a count.
-const NAMED: usize = 4;
+const MAX_NAMED_ITEMS: usize = 4;
 
-impl<'a> Numbers<'a> {
-    fn made(&self) -> impl Iterator<Item = &'a CreatedVersion> + Clone {
+impl<'a> RunEncoder<'a> {
+    fn created_versions(&self) -> impl Iterator<Item = &'a CreatedVersion> + Clone {
         let versions = &self.recording.versions;
-        self.made.clone().into_iter().map(|index| &versions[index])
+        self.version_order.clone().into_iter().map(|index| &versions[index])
     }
 
-    pub fn versions_made(&self) -> Json {
-        let rows = self.made().map(|created| {
+    pub fn encode_versions(&self) -> Json {
+        let rows = self.created_versions().map(|created| {
             let dot = created.version.dot();
             [
                 self.keys[&created.key],
-                self.at(created.at),
+                self.ticks(created.at),
                 created.operation.map_or(0, |operation| i64::from(operation) + 1),
                 self.actors[&dot.actor],
                 i64::from(dot.counter),
-                self.duration_plus_one(created.at, created.acked),
-                self.duration_plus_one(created.at, created.lost),
+                self.duration_plus_one(created.at, created.acked_at),
+                self.duration_plus_one(created.at, created.lost_at),
             ]
         });
         let columns = [
@@ -48,12 +48,14 @@ impl<'a> Numbers<'a> {
         let pairs = |entries: &[Entry]| {
             entries.iter().flat_map(|entry| [self.actors[&entry.actor], i64::from(entry.counter)]).collect::<Vec<_>>()
         };
-        json["clock"] = encode_lists(Plain, self.made().map(|created| pairs(created.version.clock().entries())));
-        json["truncated"] = encode_lists(Plain, self.made().map(|created| pairs(created.version.evicted())));
+        json["clock"] =
+            encode_lists(Plain, self.created_versions().map(|created| pairs(created.version.clock().entries())));
+        json["truncated"] =
+            encode_lists(Plain, self.created_versions().map(|created| pairs(created.version.evicted())));
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
             json["stamp"] = encode_table(
                 [("stamp", SignedDelta)],
-                self.made().map(|created| [created.version.stamp() as i64]),
+                self.created_versions().map(|created| [created.version.stamp() as i64]),
             )["stamp"]
                 .take();
         }
@@ -62,15 +64,16 @@ impl<'a> Numbers<'a> {
             version_parents.iter().map(move |parent| index as i64 - parent).collect::<Vec<_>>()
         });
         json["parents"] = encode_lists(Plain, parent_offsets);
-        json["compared"] = encode_lists(Plain, self.compared(&parents).into_iter());
-        json["values"] = encode_strings(self.made().map(|created| self.value(created.version.value())));
+        json["compared"] = encode_lists(Plain, self.comparison_codes(&parents).into_iter());
+        json["values"] =
+            encode_strings(self.created_versions().map(|created| self.format_value(created.version.value())));
         json
     }
 
     /// Returns, for each version, the versions that its writer had seen.
     fn parents(&self) -> Vec<Vec<i64>> {
         let mut number_by_write: BTreeMap<(KeyId, WriteId), i64> = BTreeMap::new();
-        for (number, created) in self.made().enumerate() {
+        for (number, created) in self.created_versions().enumerate() {
             number_by_write.entry((created.key, created.version.write())).or_insert(number as i64);
         }
         let parents = |created: &CreatedVersion| {
@@ -80,7 +83,7 @@ impl<'a> Numbers<'a> {
                 .filter_map(|write| number_by_write.get(&(created.key, *write)).copied())
                 .collect::<Vec<_>>()
         };
-        let versions = self.made().enumerate();
+        let versions = self.created_versions().enumerate();
         versions
             .map(|(index, created)| parents(created).into_iter().filter(|parent| *parent < index as i64).collect())
             .collect()
@@ -88,25 +91,26 @@ impl<'a> Numbers<'a> {
 
     /// Compares each version with the versions just before it. The code is the store's order (0 equal, 1 the earlier
     /// version is older, 2 it is newer, 3 concurrent), plus 4 if the writer had really seen the earlier version.
-    fn compared(&self, parents: &[Vec<i64>]) -> Vec<Vec<i64>> {
+    fn comparison_codes(&self, parents: &[Vec<i64>]) -> Vec<Vec<i64>> {
         let scheme = self.config.node.versioning.scheme;
-        let versions: Vec<&CreatedVersion> = self.made().collect();
+        let versions: Vec<&CreatedVersion> = self.created_versions().collect();
         let mut codes = Vec::with_capacity(versions.len());
         for (index, version) in versions.iter().enumerate() {
             // A chain of ancestry between two versions passes only through versions created between them.
-            let mut seen = [false; COMPARED];
-            for offset in 0..=COMPARED {
+            let mut seen = [false; COMPARISON_WINDOW];
+            for offset in 0..=COMPARISON_WINDOW {
                 if offset > 0 && !seen[offset - 1] {
                     continue;
                 }
                 for parent in index.checked_sub(offset).into_iter().flat_map(|from| &parents[from]) {
                     let distance = index - *parent as usize;
-                    if distance <= COMPARED {
+                    if distance <= COMPARISON_WINDOW {
                         seen[distance - 1] = true;
                     }
                 }
             }
-            let before = (1..=COMPARED.min(index)).take_while(|offset| versions[index - offset].key == version.key);
+            let before =
+                (1..=COMPARISON_WINDOW.min(index)).take_while(|offset| versions[index - offset].key == version.key);
             let version_codes = before.map(|offset| {
                 let store_order = match order(&versions[index - offset].version, &version.version, scheme) {
                     Order::Equal => 0,
@@ -122,9 +126,9 @@ impl<'a> Numbers<'a> {
     }
 
     /// Formats a value briefly.
-    fn value(&self, value: &Value) -> String {
+    fn format_value(&self, value: &Value) -> String {
         match value {
-            Value::Set(_) if value.items().len() > NAMED => format!("[{} items]", value.items().len()),
+            Value::Set(_) if value.items().len() > MAX_NAMED_ITEMS => format!("[{} items]", value.items().len()),
             _ => self.names.value(value),
         }
     }

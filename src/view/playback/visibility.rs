@@ -21,7 +21,7 @@ const TRIALS: usize = 100_000;
 
 /// The script steps of a write and of the reads that follow it.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Visibility {
+pub(crate) struct VisibilityProbe {
     write: u32,
     /// The step of each read, with the time from the write's response to that read.
     reads: Vec<(u32, Span)>,
@@ -29,17 +29,17 @@ pub(crate) struct Visibility {
 
 /// The outcomes of the runs of one setting.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Counts {
+pub(crate) struct VisibilityCounts {
     /// The number of runs whose write succeeded.
-    written: u32,
+    successful_writes: u32,
     /// For each read, the number of runs in which it succeeded, and in which it was stale.
     reads: Vec<[u32; 2]>,
 }
 
-impl Visibility {
+impl VisibilityProbe {
     /// Finds the write and its reads in a script. Returns `None` unless the script repeats one read at several times.
-    pub fn from_config(config: &RunConfig) -> Option<Visibility> {
-        let mut found: Option<(Visibility, &ScriptedOp)> = None;
+    pub fn from_config(config: &RunConfig) -> Option<VisibilityProbe> {
+        let mut found: Option<(VisibilityProbe, &ScriptedOp)> = None;
         for (number, step) in (0..).zip(&config.steps) {
             let (Action::Operation(read), When::After { step: write, plus: Dist::Constant(after) }) =
                 (&step.action, &step.when)
@@ -52,7 +52,7 @@ impl Visibility {
                 continue;
             }
             let (visibility, first) =
-                found.get_or_insert_with(|| (Visibility { write: *write, reads: Vec::new() }, read));
+                found.get_or_insert_with(|| (VisibilityProbe { write: *write, reads: Vec::new() }, read));
             if (visibility.write, first.draws) == (*write, read.draws) {
                 visibility.reads.push((number, Span(*after)));
             }
@@ -65,21 +65,21 @@ impl Visibility {
     ///
     /// # Errors
     /// Returns any error from `config`.
-    pub fn count(
+    pub fn count_stale_reads(
         &self,
         seeds: impl Iterator<Item = u64>,
         config: impl Fn(u64) -> Result<RunConfig, InputError>,
-    ) -> Result<Counts, InputError> {
-        let mut counts = Counts { written: 0, reads: vec![[0; 2]; self.reads.len()] };
+    ) -> Result<VisibilityCounts, InputError> {
+        let mut counts = VisibilityCounts { successful_writes: 0, reads: vec![[0; 2]; self.reads.len()] };
         for seed in seeds {
-            self.add(&crate::cluster::run(&config(seed)?, &mut []), &mut counts);
+            self.record_run(&crate::cluster::run(&config(seed)?, &mut []), &mut counts);
         }
         Ok(counts)
     }
 
-    fn add(&self, end: &RunEnd, counts: &mut Counts) {
+    fn record_run(&self, end: &RunEnd, counts: &mut VisibilityCounts) {
         for result in end.steps.iter().filter(|result| result.outcome == Some(Outcome::Ok)) {
-            counts.written += u32::from(result.step == self.write);
+            counts.successful_writes += u32::from(result.step == self.write);
             if let Some(index) = self.reads.iter().position(|(step, _)| *step == result.step) {
                 counts.reads[index][0] += 1;
                 counts.reads[index][1] += u32::from(result.stale == Some(true));
@@ -89,7 +89,7 @@ impl Visibility {
 
     /// Returns the WARS model's probability that each read is stale, or `None` if the model does not cover the
     /// scenario, for example because the script has faults.
-    fn predicted(&self, config: &RunConfig) -> Option<Vec<f64>> {
+    fn predict_stale_rates(&self, config: &RunConfig) -> Option<Vec<f64>> {
         let profile = |step: u32| match &config.steps[step as usize].action {
             Action::Operation(operation) => Some(config.node.profiles[usize::from(operation.profile.0)]),
             _ => None,
@@ -123,13 +123,13 @@ impl Visibility {
     }
 
     /// Encodes the results of `runs` runs of one setting for the page.
-    pub fn data(&self, config: &RunConfig, runs: u64, counts: &Counts) -> Json {
+    pub fn encode(&self, config: &RunConfig, runs: u64, counts: &VisibilityCounts) -> Json {
         let reads = self.reads.iter().zip(&counts.reads).map(
             |((step, after), [ok, stale])| json!({ "step": step, "after_ms": after.as_ms(), "ok": ok, "stale": stale }),
         );
         json!({
-            "runs": runs, "write": self.write, "written": counts.written, "reads": reads.collect::<Vec<_>>(),
-            "predicted": self.predicted(config),
+            "runs": runs, "write": self.write, "written": counts.successful_writes, "reads": reads.collect::<Vec<_>>(),
+            "predicted": self.predict_stale_rates(config),
         })
     }
 }

@@ -8,83 +8,88 @@ use crate::network::{DropReason, Leg, MessageFate};
 use crate::node::message::Message;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
-use crate::trace::explain::with_and;
+use crate::trace::explain::join_with_and;
 use crate::version::Version;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// An event that affects one or more nodes, stored as the parts of a sentence.
-pub(super) struct Happening {
+pub(super) struct BackgroundEvent {
     pub at: SimTime,
     /// The text before the node names.
-    before: String,
+    prefix: String,
     nodes: Vec<String>,
     /// The text after the node names, in singular and plural form.
-    after: [String; 2],
+    suffix: [String; 2],
 }
 
-impl Happening {
+impl BackgroundEvent {
     pub fn sentence(&self) -> String {
-        format!("{}{}{}.", self.before, with_and(self.nodes.clone()), self.after[usize::from(self.nodes.len() > 1)])
+        format!(
+            "{}{}{}.",
+            self.prefix,
+            join_with_and(self.nodes.clone()),
+            self.suffix[usize::from(self.nodes.len() > 1)]
+        )
     }
 }
 
 /// An operation on the key.
-pub(super) struct Timed {
+pub(super) struct TimedOperation {
     pub op: OpId,
-    pub began: SimTime,
-    pub ended: Option<SimTime>,
+    pub started_at: SimTime,
+    pub ended_at: Option<SimTime>,
 }
 
-pub(super) struct Background<'a> {
+pub(super) struct BackgroundObserver<'a> {
     names: TraceFormatter<'a>,
     key: Option<KeyId>,
-    pub operations: Vec<Timed>,
+    pub operations: Vec<TimedOperation>,
     /// The start time of each script step.
-    pub steps: Vec<SimTime>,
+    pub step_start_times: Vec<SimTime>,
     /// A description of each message dropped by the script, with its operation.
     pub losses: Vec<(OpId, String)>,
-    pub happenings: Vec<Happening>,
+    pub events: Vec<BackgroundEvent>,
     /// The writes in the order in which they were first coordinated.
     writes: Vec<OpId>,
     /// Indices into `events` of the repairs made by a read that is still in flight.
-    repairs: Vec<usize>,
+    pending_repairs: Vec<usize>,
     /// The first node to which the latest write was forwarded.
     first_forward: Option<NodeId>,
 }
 
-impl<'a> Background<'a> {
-    pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> Background<'a> {
+impl<'a> BackgroundObserver<'a> {
+    pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> BackgroundObserver<'a> {
         let (operations, losses, happenings, writes, repairs, first_forward) = Default::default();
         let steps = vec![SimTime::ZERO; config.steps.len()];
-        Background {
+        BackgroundObserver {
             names: TraceFormatter { config },
             key,
             operations,
-            steps,
+            step_start_times: steps,
             losses,
-            happenings,
+            events: happenings,
             writes,
-            repairs,
+            pending_repairs: repairs,
             first_forward,
         }
     }
 
-    fn value(&self, version: &Version) -> String {
+    fn describe_value(&self, version: &Version) -> String {
         if version.is_tombstone() { "the tombstone".into() } else { self.names.value(version.value()) }
     }
 
     /// Records an event. Identical events on several nodes between two steps are merged into one sentence.
-    fn note(&mut self, (at, node): (SimTime, NodeId), prefix: String, suffix: [String; 2]) {
+    fn record(&mut self, (at, node): (SimTime, NodeId), prefix: String, suffix: [String; 2]) {
         let name = self.names.node(node);
-        let last_step = self.steps.iter().copied().max().unwrap_or(SimTime::ZERO);
+        let last_step = self.step_start_times.iter().copied().max().unwrap_or(SimTime::ZERO);
         match self
-            .happenings
+            .events
             .iter_mut()
-            .find(|event| event.at >= last_step && event.before == prefix && event.after == suffix)
+            .find(|event| event.at >= last_step && event.prefix == prefix && event.suffix == suffix)
         {
             Some(existing) if existing.nodes.contains(&name) => {}
             Some(existing) => existing.nodes.push(name),
-            None => self.happenings.push(Happening { at, before: prefix, nodes: vec![name], after: suffix }),
+            None => self.events.push(BackgroundEvent { at, prefix, nodes: vec![name], suffix }),
         }
     }
 
@@ -93,27 +98,28 @@ impl<'a> Background<'a> {
         match event {
             NodeEvent::Coordinated { op, key, version, .. } if Some(*key) == self.key => {
                 if self.writes.contains(op) {
-                    let value = self.value(version);
+                    let value = self.describe_value(version);
                     let suffix = ["s", ""].map(|ending| format!(" coordinate{ending} the write of {value} once more"));
-                    return self.note(at, String::new(), suffix);
+                    return self.record(at, String::new(), suffix);
                 }
                 self.writes.push(*op);
             }
             NodeEvent::HintDropped { owner, key, expired, version } if Some(*key) == self.key => {
                 let reason = if *expired { " expires" } else { " is dropped for lack of room" };
-                let prefix = format!("The hint of {} for {} on ", self.value(version), self.names.node(*owner));
-                self.note(at, prefix, both_forms(reason.into()));
+                let prefix =
+                    format!("The hint of {} for {} on ", self.describe_value(version), self.names.node(*owner));
+                self.record(at, prefix, both_forms(reason.into()));
             }
             NodeEvent::HintDelivered { owner, key, version, .. } if Some(*key) == self.key => {
                 let prefix = format!(
                     "{} has delivered and deleted its hint of {} for ",
                     self.names.node(at.1),
-                    self.value(version)
+                    self.describe_value(version)
                 );
-                self.note((at.0, *owner), prefix, both_forms(String::new()));
+                self.record((at.0, *owner), prefix, both_forms(String::new()));
             }
             NodeEvent::Reaped { key } if Some(*key) == self.key => {
-                self.note(at, "The tombstone expires on ".into(), both_forms(String::new()));
+                self.record(at, "The tombstone expires on ".into(), both_forms(String::new()));
             }
             NodeEvent::Applied { key, version, by } if Some(*key) == self.key && self.is_outdated(version) => {
                 let source = match by {
@@ -123,13 +129,13 @@ impl<'a> Background<'a> {
                     AppliedBy::AntiEntropy => "anti-entropy",
                     AppliedBy::Transfer => "the transfer of a range",
                 };
-                let value = self.value(version);
-                let first_new = self.happenings.len();
-                self.note(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {value} from {source}")));
+                let value = self.describe_value(version);
+                let first_new = self.events.len();
+                self.record(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {value} from {source}")));
                 if *by == AppliedBy::ReadRepair
-                    && self.operations.last().is_some_and(|operation| operation.ended.is_none())
+                    && self.operations.last().is_some_and(|operation| operation.ended_at.is_none())
                 {
-                    self.repairs.extend(first_new..self.happenings.len());
+                    self.pending_repairs.extend(first_new..self.events.len());
                 }
             }
             _ => {}
@@ -141,11 +147,11 @@ impl<'a> Background<'a> {
     fn is_outdated(&self, version: &Version) -> bool {
         let find_operation = |write: OpId| self.operations.iter().find(|operation| operation.op == parent_op(write));
         let ended =
-            find_operation(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended);
+            find_operation(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended_at);
         self.writes
             .last()
             .and_then(|last| find_operation(*last))
-            .is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
+            .is_some_and(|last| ended.is_some_and(|ended| ended < last.started_at))
     }
 
     /// Records a forward. The first attempt is only reported if a retry follows.
@@ -158,7 +164,7 @@ impl<'a> Background<'a> {
         let from = self.names.node(from);
         let first = self.first_forward.map_or(String::new(), |node| self.names.node(node));
         let prefix = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
-        self.note((now, to), prefix, Default::default());
+        self.record((now, to), prefix, Default::default());
     }
 
     fn on_lost(&mut self, header: Header, message: &Message) {
@@ -180,7 +186,7 @@ impl<'a> Background<'a> {
     }
 }
 
-impl Observer for Background<'_> {
+impl Observer for BackgroundObserver<'_> {
     fn interest(&self) -> Interest {
         Interest { operations: true, notes: true, changes: true, messages: true, faults: true, ..Interest::default() }
     }
@@ -188,18 +194,18 @@ impl Observer for Background<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::Started { op, key, part: false, .. } if Some(key) == self.key => {
-                self.operations.push(Timed { op, began: now, ended: None })
+                self.operations.push(TimedOperation { op, started_at: now, ended_at: None })
             }
             Observation::Finished(finished) => {
                 for operation in self.operations.iter_mut().filter(|operation| operation.op == parent_op(finished.op)) {
-                    operation.ended = Some(now);
+                    operation.ended_at = Some(now);
                 }
                 // A read repair results from the responses to a read, so it is reported after them.
-                for index in self.repairs.drain(..) {
-                    self.happenings[index].at = now;
+                for index in self.pending_repairs.drain(..) {
+                    self.events[index].at = now;
                 }
             }
-            Observation::StepBegins { step } => self.steps[step as usize] = now,
+            Observation::StepBegins { step } => self.step_start_times[step as usize] = now,
             Observation::Node { node, note, .. } => self.on_node_event((now, node), note),
             Observation::Sent {
                 header,

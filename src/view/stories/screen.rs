@@ -6,24 +6,24 @@ use crate::campaign::Status;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::scenario::swarm::FaultKind;
 use crate::scenario::text::escape_control_chars;
-use crate::trace::explain::with_and;
-use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
+use crate::trace::explain::join_with_and;
+use crate::view::check::{WIDTH, join_paragraphs, numbered_list, status_symbol, wrap_list, wrap_with_label};
 use crate::view::omissions;
 
 /// The maximum number of counterexamples narrated without `--details`.
-const TOLD: usize = 2;
+const MAX_NARRATED: usize = 2;
 
-fn stories(count: u64) -> String {
+fn format_execution_count(count: u64) -> String {
     format!("{} {}", with_commas(count), if count == 1 { "story" } else { "stories" })
 }
 
-pub(super) fn subject(property: &str, setting: &str) -> String {
+pub(super) fn format_subject(property: &str, setting: &str) -> String {
     if setting.is_empty() { property.into() } else { format!("{property} with {setting}") }
 }
 
 impl StoryFinding {
     pub(in crate::view) fn subject(&self) -> String {
-        subject(&self.property, &self.setting)
+        format_subject(&self.property, &self.setting)
     }
 
     /// Formats the finding as one sentence, without a full stop.
@@ -40,15 +40,16 @@ impl StoryFinding {
         }
     }
 
-    pub(in crate::view) fn story_lines(&self) -> Vec<String> {
-        let cause = self.cause.iter().flat_map(|cause| wrapped("    cause   ", cause));
+    pub(in crate::view) fn counterexample_lines(&self) -> Vec<String> {
+        let cause = self.cause.iter().flat_map(|cause| wrap_with_label("    cause   ", cause));
         let repeat = self.command.iter().map(|command| format!("    repeat  {command}"));
-        numbered(&self.steps).into_iter().chain(cause).chain(repeat).collect()
+        numbered_list(&self.steps).into_iter().chain(cause).chain(repeat).collect()
     }
 
     /// Formats the minimum number of faults as a table cell.
-    pub(in crate::view) fn cell(&self) -> String {
-        let sign = if self.status == Status::Passed { String::new() } else { format!("{} ", mark(self.status)) };
+    pub(in crate::view) fn min_faults_cell(&self) -> String {
+        let sign =
+            if self.status == Status::Passed { String::new() } else { format!("{} ", status_symbol(self.status)) };
         sign + &match (self.faults, self.survives) {
             (Some(faults), _) => faults.to_string(),
             (None, Some(faults)) => format!("> {faults}"),
@@ -60,28 +61,28 @@ impl StoryFinding {
 
 impl Report {
     /// Formats the verdict as one sentence.
-    pub(in crate::view) fn answer(&self) -> String {
+    pub(in crate::view) fn verdict_sentence(&self) -> String {
         let status = self.status();
         let omitted = self.omissions();
-        match omissions::inconclusive(omitted) {
+        match omissions::inconclusive_reason(omitted) {
             Some(reason)
                 if status == Status::Inconclusive && self.findings.iter().all(|finding| finding.status != status) =>
             {
                 format!("Inconclusive: {reason}.")
             }
             _ if status == Status::Passed => {
-                format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(omitted))
+                format!("{}{}.", self.base_verdict().trim_end_matches('.'), omissions::pass_qualifier(omitted))
             }
             _ if !self.unfinished.is_empty() => {
                 let properties = truncated_list(self.unfinished.iter().map(String::as_str), 8);
                 let settings = if self.has_one_setting { "" } else { " in some settings" };
-                format!("{} Left unfinished by --fail-fast{settings}: {properties}.", self.answer_of_the_stories())
+                format!("{} Left unfinished by --fail-fast{settings}: {properties}.", self.base_verdict())
             }
-            _ => self.answer_of_the_stories(),
+            _ => self.base_verdict(),
         }
     }
 
-    fn answer_of_the_stories(&self) -> String {
+    fn base_verdict(&self) -> String {
         let status = self.status();
         let worst = self
             .findings
@@ -89,7 +90,7 @@ impl Report {
             .filter(|finding| finding.status == status)
             .min_by_key(|finding| finding.faults.unwrap_or(u32::MAX));
         let named: Vec<_> = self.findings.iter().filter(|finding| finding.is_named).collect();
-        let had_faults = self.limits.faults > 0 && self.tried().next().is_some();
+        let had_faults = self.limits.faults > 0 && self.tried_faults().next().is_some();
         let up_to = if had_faults {
             format!("with up to {}", pluralize(self.limits.faults, "fault"))
         } else {
@@ -102,7 +103,7 @@ impl Report {
             }
             (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
             (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
-            (Status::Passed, ..) if omissions::reservation(self.omissions()).is_empty() => {
+            (Status::Passed, ..) if omissions::pass_qualifier(self.omissions()).is_empty() => {
                 format!("Passed: the stories {up_to} meet all expectations.")
             }
             (Status::Passed, ..) => format!("Passed: the stories {up_to} meet the expectations that they can judge."),
@@ -113,7 +114,7 @@ impl Report {
                 format!("Inconclusive: {}, but the search was interrupted.", first.sentence())
             }
             (Status::Inconclusive, Some(first), _) => {
-                let budget = stories(self.limits.stories);
+                let budget = format_execution_count(self.limits.executions);
                 let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
                 format!(
                     "Inconclusive: {}, but the budget of {budget} is used up; raise --budget{fewer}.",
@@ -141,33 +142,38 @@ impl Report {
     }
 
     pub fn text(&self, has_details: bool) -> String {
-        let verdict = self.answer();
+        let verdict = self.verdict_sentence();
         let violations = self.violations();
-        let mut lines = wrapped("", &format!("{} {verdict}", mark(self.status())));
-        lines.extend(omissions::sentences(self.omissions()).iter().flat_map(|text| wrapped("  ! ", text)));
+        let mut lines = wrap_with_label("", &format!("{} {verdict}", status_symbol(self.status())));
+        lines.extend(
+            omissions::describe_omissions(self.omissions()).iter().flat_map(|text| wrap_with_label("  ! ", text)),
+        );
         let should_narrate = |finding: &&&StoryFinding| {
             has_details || finding.status == Status::Violated || finding.is_named && violations.len() == 1
         };
-        let narrated: Vec<_> =
-            violations.iter().take_while(should_narrate).take(if has_details { usize::MAX } else { TOLD }).collect();
+        let narrated: Vec<_> = violations
+            .iter()
+            .take_while(should_narrate)
+            .take(if has_details { usize::MAX } else { MAX_NARRATED })
+            .collect();
         for finding in &narrated {
             if !verdict.contains(&finding.sentence()) {
                 let sign = if finding.status == Status::Violated { "✗" } else { "Seen:" };
-                lines.extend(wrapped("", &format!("{sign} {}.", finding.sentence())));
+                lines.extend(wrap_with_label("", &format!("{sign} {}.", finding.sentence())));
             }
-            lines.extend(finding.story_lines());
+            lines.extend(finding.counterexample_lines());
         }
-        let mut table = self.table();
+        let mut table = self.min_faults_table();
         if narrated.len() < violations.len() {
             table.push("--details tells each story.".into());
         }
-        let text = paragraphs([lines, table, self.scope()]);
+        let text = join_paragraphs([lines, table, self.scope_lines()]);
         text.lines().map(|line| format!("{}\n", escape_control_chars(line))).collect()
     }
 
     /// Formats the minimum fault counts, with a row per setting and a column per property if that fits.
-    fn table(&self) -> Vec<String> {
-        let shown: Vec<_> = self.findings.iter().filter(|finding| finding.is_of_interest).collect();
+    fn min_faults_table(&self) -> Vec<String> {
+        let shown: Vec<_> = self.findings.iter().filter(|finding| finding.is_listed).collect();
         if shown.len() < 2 {
             return Vec::new();
         }
@@ -184,43 +190,45 @@ impl Report {
             let mut row = vec![findings[0].setting.clone()];
             for property in &properties {
                 let finding = findings.iter().find(|finding| finding.property == *property);
-                row.push(finding.map_or(String::new(), |finding| finding.cell()));
+                row.push(finding.map_or(String::new(), |finding| finding.min_faults_cell()));
             }
             rows.push(row);
         }
 
-        let grid = aligned(rows);
+        let grid = align_rows(rows);
         let fits = !self.has_one_setting && grid.iter().all(|line| line.chars().count() <= WIDTH);
         let lines = if fits {
             grid
         } else {
-            aligned(shown.iter().map(|finding| vec![finding.subject(), finding.cell()]).collect())
+            align_rows(shown.iter().map(|finding| vec![finding.subject(), finding.min_faults_cell()]).collect())
         };
         [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
     }
 
     /// Describes what was and was not tried.
-    pub(in crate::view) fn scope(&self) -> Vec<String> {
-        let keys = match self.keys.first() {
-            Some(owners) if self.keys.len() == 1 => format!("one key (owned by {})", with_and(owners.clone())),
-            Some(_) => format!("{} keys with different owners, one at a time", self.keys.len()),
+    pub(in crate::view) fn scope_lines(&self) -> Vec<String> {
+        let keys = match self.key_owners.first() {
+            Some(owners) if self.key_owners.len() == 1 => {
+                format!("one key (owned by {})", join_with_and(owners.clone()))
+            }
+            Some(_) => format!("{} keys with different owners, one at a time", self.key_owners.len()),
             None => "one key at a time".into(),
         };
-        let late = self.had.has(FaultKind::Slow).then_some("late messages");
+        let late = self.tried_kinds.contains(FaultKind::Slow).then_some("late messages");
         let mut tried: Vec<_> =
-            late.into_iter().chain(self.tried().map(FaultKind::in_stories)).map(String::from).collect();
+            late.into_iter().chain(self.tried_faults().map(FaultKind::exhaustive_label)).map(String::from).collect();
         if tried.is_empty() {
             tried.push("no fault".into());
         }
-        let mut lines = wrapped_list(&format!("Tried on {keys}:"), tried);
-        lines.extend(wrapped_list("Not tried:", self.untried().into_iter().map(String::from).collect()));
-        lines.push(format!("{}; digest {}", stories(self.stories), self.digest()));
+        let mut lines = wrap_list(&format!("Tried on {keys}:"), tried);
+        lines.extend(wrap_list("Not tried:", self.untried_faults().into_iter().map(String::from).collect()));
+        lines.push(format!("{}; digest {}", format_execution_count(self.executions), self.digest()));
         lines
     }
 }
 
 /// Formats rows with the first column left-aligned and the others right-aligned.
-fn aligned(rows: Vec<Vec<String>>) -> Vec<String> {
+fn align_rows(rows: Vec<Vec<String>>) -> Vec<String> {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<_> = (0..rows[0].len()).map(width).collect();
     let line = |row: &Vec<String>| {

@@ -3,41 +3,42 @@
 
 use std::ops::Range;
 
-use super::caption;
+use super::caption_paragraphs;
 use crate::plot;
 use crate::plot::grids::Cell;
 use crate::plot::table::{Table, TableRow};
 use crate::scenario::text::escape_control_chars;
 
 /// With more value columns than this, intervals go below the values so that the table fits on a page.
-const SIDE_BY_SIDE_MAX: usize = 3;
+const MAX_INLINE_INTERVAL_COLUMNS: usize = 3;
 /// Headings are wrapped after about this many characters.
-const HEADING: usize = 14;
+const HEADING_WRAP_WIDTH: usize = 14;
 /// Page dimensions of the `article` class: the text width, the table lines that fit below the table's heading, and
 /// the characters per caption line.
 const TEXT_WIDTH_PT: f64 = 345.0;
 const PAGE_LINES: usize = 38;
-const CAPTION_LINE: usize = 70;
+const CAPTION_LINE_CHARS: usize = 70;
 const COLUMN_GAP_PT: f64 = 12.0;
 /// A table up to this many times the text width is still legible when scaled down to fit.
-const SHRINKING_MAX: f64 = 1.5;
-const FLOATS_MAX: usize = 16;
+const MAX_SHRINK_FACTOR: f64 = 1.5;
+const MAX_PENDING_FLOATS: usize = 16;
 
 /// Formats `table` as booktabs `tabular` environments that each fit on a page.
 ///
 /// With a caption, each is wrapped in a `table` float and scaled down to the text width. `width` is the text width in
 /// pixels, if known.
 pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> String {
-    let caption = escaped(&Vec::from_iter(caption(table)).join(" ")).replace(" \\%", "\\,\\%");
-    let max_width = width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { SHRINKING_MAX } else { 1.0 };
+    let caption = escape(&Vec::from_iter(caption_paragraphs(table)).join(" ")).replace(" \\%", "\\,\\%");
+    let max_width =
+        width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { MAX_SHRINK_FACTOR } else { 1.0 };
     let lines =
-        PAGE_LINES.saturating_sub(if has_caption { caption.len() / CAPTION_LINE } else { 0 }).max(PAGE_LINES / 4);
+        PAGE_LINES.saturating_sub(if has_caption { caption.len() / CAPTION_LINE_CHARS } else { 0 }).max(PAGE_LINES / 4);
     let is_stacked =
-        table.columns.len() > SIDE_BY_SIDE_MAX || width_pt(table, 0..table.columns.len(), false) > max_width;
+        table.columns.len() > MAX_INLINE_INTERVAL_COLUMNS || width_pt(table, 0..table.columns.len(), false) > max_width;
     let has_details = table.rows.iter().flat_map(|row| &row.cells).any(|cell| !cell.detail.is_empty());
     let max_rows = if is_stacked && has_details { lines * 4 / 7 } else { lines };
     let rows_per_part = table.rows.len().div_ceil(table.rows.len().div_ceil(max_rows).max(1)).max(1);
-    let blocks = blocks_of_columns(table, max_width, is_stacked);
+    let blocks = split_columns(table, max_width, is_stacked);
     let parts = blocks.iter().flat_map(|columns| {
         table.rows.chunks(rows_per_part).map(move |rows| tabular(table, rows, columns.clone(), is_stacked))
     });
@@ -51,10 +52,10 @@ pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> Str
     let label = table.name.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
     let float = |(index, part): (usize, String)| {
         // LaTeX can defer only a limited number of floats.
-        let flush = if index > 0 && index % FLOATS_MAX == 0 { "\\clearpage\n" } else { "" };
+        let flush = if index > 0 && index % MAX_PENDING_FLOATS == 0 { "\\clearpage\n" } else { "" };
         let caption = match index {
             0 => format!("\\caption{{{caption}}}\\label{{tab:{label}}}"),
-            _ => format!("\\addtocounter{{table}}{{-1}}\\caption{{{} (continued).}}", escaped(&table.title)),
+            _ => format!("\\addtocounter{{table}}{{-1}}\\caption{{{} (continued).}}", escape(&table.title)),
         };
         let fitted = format!("\\resizebox{{\\ifdim\\width>\\linewidth\\linewidth\\else\\width\\fi}}{{!}}{{%\n{part}}}");
         format!("{flush}\\begin{{table}}\n\\centering\n{caption}\\smallskip\n{fitted}\n\\end{{table}}\n")
@@ -63,7 +64,7 @@ pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> Str
 }
 
 /// Splits the columns into as few blocks as possible, each of which fits in `max_width` with the row labels.
-fn blocks_of_columns(table: &Table, max_width: f64, is_stacked: bool) -> Vec<Range<usize>> {
+fn split_columns(table: &Table, max_width: f64, is_stacked: bool) -> Vec<Range<usize>> {
     let mut blocks: Vec<Range<usize>> = Vec::new();
     for column in 0..table.columns.len() {
         match blocks.last_mut().filter(|block| width_pt(table, block.start..column + 1, is_stacked) <= max_width) {
@@ -111,20 +112,20 @@ fn tabular(table: &Table, rows: &[TableRow], columns: Range<usize>, is_stacked: 
     let line = |cells: Vec<String>| format!("{} \\\\\n", cells.join(" & ").trim());
     let format_detail = |cell: &Cell, [open, close]: [&str; 2]| match &cell.detail[..] {
         "" => String::new(),
-        detail => format!("{{\\scriptsize {open}{}{close}}}", escaped(detail)),
+        detail => format!("{{\\scriptsize {open}{}{close}}}", escape(detail)),
     };
     let mut text = format!(
         "\\begin{{tabular}}{{{}{}}}\n\\toprule\n",
         "l".repeat(table.label_headings.len()),
         "r".repeat(columns.len())
     );
-    let keys = table.label_headings.iter().map(|key| heading(key, 'l'));
-    let headings = table.columns[columns.clone()].iter().map(|column| heading(&column.heading, 'r'));
+    let keys = table.label_headings.iter().map(|key| format_heading(key, 'l'));
+    let headings = table.columns[columns.clone()].iter().map(|column| format_heading(&column.heading, 'r'));
     text += &(line(keys.chain(headings).collect()) + "\\midrule\n");
     for TableRow { labels, cells, .. } in rows {
         let cells = &cells[columns.clone()];
-        let labels = labels.iter().map(|label| escaped(label));
-        let values = cells.iter().map(|cell| escaped(&cell.text));
+        let labels = labels.iter().map(|label| escape(label));
+        let values = cells.iter().map(|cell| escape(&cell.text));
         if !is_stacked {
             let combined = values
                 .zip(cells)
@@ -147,7 +148,7 @@ fn heading_lines(text: &str) -> Vec<String> {
     let is_path = !text.contains(' ');
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_inclusive(if is_path { '.' } else { ' ' }) {
-        match lines.last_mut().filter(|line| line.chars().count() + word.trim().chars().count() <= HEADING) {
+        match lines.last_mut().filter(|line| line.chars().count() + word.trim().chars().count() <= HEADING_WRAP_WIDTH) {
             Some(line) => *line += word,
             None => lines.push(word.into()),
         }
@@ -155,8 +156,8 @@ fn heading_lines(text: &str) -> Vec<String> {
     lines.iter().map(|line| line.trim().into()).collect()
 }
 
-fn heading(text: &str, alignment: char) -> String {
-    match heading_lines(text).iter().map(|line| escaped(line)).collect::<Vec<_>>() {
+fn format_heading(text: &str, alignment: char) -> String {
+    match heading_lines(text).iter().map(|line| escape(line)).collect::<Vec<_>>() {
         lines if lines.len() < 2 => lines.concat(),
         lines => format!("\\begin{{tabular}}[b]{{@{{}}{alignment}@{{}}}}{}\\end{{tabular}}", lines.join("\\\\")),
     }
@@ -175,15 +176,15 @@ const SYMBOLS: [(&str, &str); 2] = [
 ];
 
 /// Escapes text so that it works with any LaTeX engine and font encoding.
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     // Two hyphens would become one dash.
-    String::from_iter(escape_control_chars(text).chars().map(escaped_character))
+    String::from_iter(escape_control_chars(text).chars().map(escape_char))
         .replace("--", "-{}-")
         .replace("--", "-{}-")
         .replace('–', "--")
 }
 
-fn escaped_character(character: char) -> String {
+fn escape_char(character: char) -> String {
     match character {
         '%' | '&' | '_' | '#' | '$' | '{' | '}' => format!("\\{character}"),
         '\\' => "\\textbackslash{}".into(),
@@ -196,11 +197,11 @@ fn escaped_character(character: char) -> String {
         '`' => "\\textasciigrave{}".into(),
         // At the start of a row, these would be arguments of the line break before it.
         '[' | ']' | '*' => format!("{{{character}}}"),
-        _ => symbol(character).unwrap_or(character.into()),
+        _ => math_symbol(character).unwrap_or(character.into()),
     }
 }
 
-fn symbol(character: char) -> Option<String> {
+fn math_symbol(character: char) -> Option<String> {
     let mut symbols = SYMBOLS.iter().flat_map(|(characters, names)| characters.chars().zip(names.split(' ')));
     let (_, name) = symbols.find(|(candidate, _)| *candidate == character)?;
     Some(format!("$\\{name}$"))

@@ -2,45 +2,45 @@
 
 use std::fmt::Write;
 
-use super::{DIM, RED, RESET, Verbosity, columns, padding, paragraph};
+use super::{DIM, RED, RESET, Verbosity, display_width, padding, write_paragraph};
 use crate::measure::humanize::pluralize;
-use crate::results::summary::SummaryOfSweep;
-use crate::view::cases::{CaseSheet, Selection};
+use crate::results::summary::SweepSummary;
+use crate::view::cases::{CaseSelection, CaseSheet};
 
 const ROWS_MAX: usize = 40;
 
-pub(super) fn cases(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) {
+pub(super) fn write(out: &mut String, sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) {
     let selection = match verbosity {
-        Verbosity::Details => Selection::All,
-        Verbosity::Answer if is_choice => Selection::WorstOfTheAnswer,
-        Verbosity::Answer => Selection::Worst,
+        Verbosity::Details => CaseSelection::All,
+        Verbosity::Summary if is_choice => CaseSelection::WorstOfRecommended,
+        Verbosity::Summary => CaseSelection::Worst,
     };
     let Some(sheet) = CaseSheet::from_sweep(sweep, selection, verbosity.item_limit(ROWS_MAX)) else { return };
     let header = [
         ["", "", "failed", "stale", "stale in", "P99", "ms   ", "recovered"].map(String::from),
         ["", "", "", "during", "recovery", "read", "write", "after"].map(String::from),
     ];
-    lines(out, header.into_iter().chain(sheet.rows.into_iter().map(|(_, cells)| cells)).collect(), width);
+    write_rows(out, header.into_iter().chain(sheet.rows.into_iter().map(|(_, cells)| cells)).collect(), width);
     out.push('\n');
     if let Some(text) = &sheet.losses {
-        paragraph(out, "  ", 4, text, width, RED);
+        write_paragraph(out, "  ", 4, text, width, RED);
     }
     for text in &sheet.findings {
-        paragraph(out, "  ", 4, text, width, "");
+        write_paragraph(out, "  ", 4, text, width, "");
     }
     for text in &[sheet.legend, sheet.assumptions] {
-        paragraph(out, "  ", 2, text, width, DIM);
+        write_paragraph(out, "  ", 2, text, width, DIM);
     }
-    if sheet.more > 0 {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(sheet.more, "more setting"));
+    if sheet.omitted_rows > 0 {
+        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(sheet.omitted_rows, "more setting"));
     }
 }
 
 /// Writes the rows with numbers aligned right. A recovery text that does not fit into its row goes below the table.
-fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
+fn write_rows(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
     let names: Vec<_> = rows.iter().map(|row| row[0].clone()).collect();
     // If the table is too wide, the columns of the name and the target are merged.
-    if rows.iter().map(|row| columns(&row[7])).max() > Some(room_for_last_column(&rows, width)) {
+    if rows.iter().map(|row| display_width(&row[7])).max() > Some(last_column_width(&rows, width)) {
         for [name, target, ..] in &mut rows {
             *name = format!("{name} {target}");
             target.clear();
@@ -48,9 +48,9 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
     }
 
     let widths = column_widths(&rows);
-    let last_width = room_for_last_column(&rows, width);
+    let last_width = last_column_width(&rows, width);
     let mut overflow = Vec::new();
-    let has_last = columns(&rows[0][7]) <= last_width;
+    let has_last = display_width(&rows[0][7]) <= last_width;
     for (row, name) in rows.iter().zip(names) {
         let mut line = String::new();
         for (index, (cell, column_width)) in
@@ -60,7 +60,7 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
             let spaces = padding(cell, column_width);
             let _ = if index < 2 { write!(line, "{cell}{spaces}") } else { write!(line, "{spaces}{cell}") };
         }
-        let fits = has_last && columns(&row[7]) <= last_width;
+        let fits = has_last && display_width(&row[7]) <= last_width;
         if !fits && !name.is_empty() && !row[7].is_empty() {
             overflow.push(format!("{name}: {}", row[7]));
         }
@@ -74,7 +74,7 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
         let _ = writeln!(out, "{}", format!("{line}  {last}").trim_end());
     }
     if !overflow.is_empty() {
-        paragraph(out, "  ", 4, &format!("Recovery of {}", overflow.join("; ")), width, "");
+        write_paragraph(out, "  ", 4, &format!("Recovery of {}", overflow.join("; ")), width, "");
     }
 }
 
@@ -82,10 +82,10 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
 const GAPS: [usize; 7] = [2, 1, 2, 2, 2, 2, 1];
 
 fn column_widths(rows: &[[String; 8]]) -> [usize; 7] {
-    std::array::from_fn(|index| rows.iter().map(|row| columns(&row[index])).max().unwrap_or(0))
+    std::array::from_fn(|index| rows.iter().map(|row| display_width(&row[index])).max().unwrap_or(0))
 }
 
-fn room_for_last_column(rows: &[[String; 8]], width: usize) -> usize {
+fn last_column_width(rows: &[[String; 8]], width: usize) -> usize {
     let mut used = 2;
     for (column, gap) in column_widths(rows).into_iter().zip(GAPS) {
         if column > 0 {

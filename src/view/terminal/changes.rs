@@ -2,47 +2,57 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, columns, notices, paragraph};
+use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, display_width, write_notices, write_paragraph};
 use crate::campaign::Status;
 use crate::measure::humanize::pluralize;
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::scenario::text::escape_control_chars;
-use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, replays};
+use crate::view::compare_wording::{
+    change_cells, comparison_heading, comparison_verdict, partition_rows, replay_commands,
+};
 
-const ROWS_ON_A_SCREEN: usize = 8;
-const NOTES_ON_A_SCREEN: usize = 3;
+const ROWS_MAX: usize = 8;
+const NOTES_MAX: usize = 3;
 /// A verdict with fewer than this many columns left gets a line of its own.
-const VERDICT_MIN: usize = 20;
+const VERDICT_WIDTH_MIN: usize = 20;
 
 /// Renders a comparison `width` columns wide.
-pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
+pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
     let (color, symbol) = match changes.status() {
         Status::Violated | Status::Failed => (RED, "✗"),
         Status::Inconclusive => (YELLOW, "?"),
         Status::Passed => (GREEN, "✓"),
     };
-    paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &escape_control_chars(&answer(changes)), width, BOLD);
-    paragraph(&mut out, "  ", 2, &heading(changes, verbosity.item_limit(3)), width, "");
-    let (mut visible, unchanged) = changed_and_unchanged_rows(changes);
-    let omitted_suffix = if visible.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
+    write_paragraph(
+        &mut out,
+        &format!("{color}{symbol}{RESET} "),
+        2,
+        &escape_control_chars(&comparison_verdict(changes)),
+        width,
+        BOLD,
+    );
+    write_paragraph(&mut out, "  ", 2, &comparison_heading(changes, verbosity.item_limit(3)), width, "");
+    let (mut visible, unchanged) = partition_rows(changes);
+    let omitted_suffix = if visible.len() > ROWS_MAX { "" } else { ", with no change seen" };
     let row_count = visible.len() + unchanged.len();
-    if row_count <= verbosity.item_limit(ROWS_ON_A_SCREEN) {
+    if row_count <= verbosity.item_limit(ROWS_MAX) {
         visible.extend(unchanged);
     }
-    visible.truncate(verbosity.item_limit(ROWS_ON_A_SCREEN));
+    visible.truncate(verbosity.item_limit(ROWS_MAX));
     let header = if !visible.is_empty() { Some((["", "old", "new", ""].map(String::from), "")) } else { None };
-    let rows =
-        visible.iter().map(|row| (cells(row).map(|cell| escape_control_chars(&cell).into()), style(row.verdict)));
+    let rows = visible
+        .iter()
+        .map(|row| (change_cells(row).map(|cell| escape_control_chars(&cell).into()), verdict_style(row.verdict)));
     let rows: Vec<([String; 4], &str)> = header.into_iter().chain(rows).collect();
     let [name_width, old_width, new_width] =
-        [0, 1, 2].map(|index| rows.iter().map(|(row, _)| columns(&row[index])).max().unwrap_or(0));
+        [0, 1, 2].map(|index| rows.iter().map(|(row, _)| display_width(&row[index])).max().unwrap_or(0));
     for ([name, old, new, verdict], style) in &rows {
         let line = format!("  {name:name_width$}  {old:old_width$}  {new:new_width$}  ");
-        match columns(&line) {
+        match display_width(&line) {
             _ if verdict.is_empty() => _ = writeln!(out, "{}", line.trim_end()),
-            used if used + VERDICT_MIN <= width => paragraph(&mut out, &line, used, verdict, width, style),
-            _ => paragraph(&mut out, &format!("{}\n      ", line.trim_end()), 6, verdict, width, style),
+            used if used + VERDICT_WIDTH_MIN <= width => write_paragraph(&mut out, &line, used, verdict, width, style),
+            _ => write_paragraph(&mut out, &format!("{}\n      ", line.trim_end()), 6, verdict, width, style),
         }
     }
     if let omitted_count @ 1.. = row_count - visible.len() {
@@ -51,18 +61,18 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     }
     out.push('\n');
     if changes.status() != Status::Violated || verbosity == Verbosity::Details {
-        changes.caveat().inspect(|text| paragraph(&mut out, "  ", 2, text, width, ""));
+        changes.caveat().inspect(|text| write_paragraph(&mut out, "  ", 2, text, width, ""));
     }
-    super::omissions(&mut out, &changes.left_out, width);
-    notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_ON_A_SCREEN)), width);
-    if let omitted_count @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_ON_A_SCREEN)) {
+    super::write_omissions(&mut out, &changes.left_out, width);
+    write_notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_MAX)), width);
+    if let omitted_count @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_MAX)) {
         let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(omitted_count, "more note"));
     }
-    replays(&visible).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
+    replay_commands(&visible).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
     out.trim_end().to_string() + "\n"
 }
 
-fn style(verdict: ChangeVerdict) -> &'static str {
+fn verdict_style(verdict: ChangeVerdict) -> &'static str {
     match verdict {
         ChangeVerdict::Worse => RED,
         ChangeVerdict::Undecided | ChangeVerdict::TooRare => YELLOW,

@@ -1,6 +1,6 @@
 //! Builds the one-line facts below a run's operations table.
 
-use super::{RED, RESET, Verbosity, YELLOW, paragraph};
+use super::{RED, RESET, Verbosity, YELLOW, write_paragraph};
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
@@ -8,10 +8,10 @@ use crate::measure::humanize::{capitalize, compact_number, duration_ms, percent,
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::results::overview::{BusiestNode, RunOverview};
 use crate::results::summary::replicas::SyncState;
-use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
-use crate::view::form::Contents;
+use crate::results::summary::{FaultOutcome, SingleRunSummary, Value};
+use crate::view::form::DetailLevel;
 use crate::view::replicas;
-use crate::view::topics::{self, listed_counts};
+use crate::view::topics::{self, format_nonzero_counts};
 
 const NOT_RECOVERED: &str = "not yet recovered when the run ended";
 
@@ -19,8 +19,8 @@ const NOT_RECOVERED: &str = "not yet recovered when the run ended";
 type Facts = Vec<(String, String)>;
 
 /// Returns a run's facts. The short output covers only client behaviour and active mechanisms.
-pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
-    let mut facts = if verbosity == Verbosity::Details { losses(run) } else { Facts::new() };
+pub(super) fn run_facts(run: &SingleRunSummary, verbosity: Verbosity) -> Facts {
+    let mut facts = if verbosity == Verbosity::Details { harm_facts(run) } else { Facts::new() };
     for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
         let fraction = |level: &LevelName| {
             Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
@@ -31,26 +31,26 @@ pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
         }
     }
     if let Some(overview) = &run.overview {
-        facts.extend(further_requests(overview, verbosity));
+        facts.extend(extra_request_facts(overview, verbosity));
     }
-    if verbosity == Verbosity::Answer {
-        facts.extend(topics::lines(run, Contents::Usual));
+    if verbosity == Verbosity::Summary {
+        facts.extend(topics::lines(run, DetailLevel::Standard));
         return facts;
     }
 
-    facts.extend(topics::lines(run, Contents::All));
+    facts.extend(topics::lines(run, DetailLevel::Full));
     if let Some(overview) = &run.overview {
-        facts.extend(busiest_nodes(overview));
+        facts.extend(busiest_node_facts(overview));
     }
     if let Some(fraction) = run.metric(&Metric::NetworkUtilization) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(fraction))));
     }
-    facts.extend(run.faults.iter().map(|outcome| (format!("fault {}", outcome.step), fault(run, outcome))));
+    facts.extend(run.faults.iter().map(|outcome| (format!("fault {}", outcome.step), describe_fault(run, outcome))));
     facts
 }
 
 /// Returns the metrics that the short output shows for any run that measures them.
-pub(super) fn queries(run: &SummaryOfRun) -> impl Iterator<Item = Query> {
+pub(super) fn displayed_queries(run: &SingleRunSummary) -> impl Iterator<Item = Query> {
     let recovery_metric = run.script.is_empty().then_some(Metric::SyncTime);
     recovery_metric.into_iter().chain([Metric::MovementTime]).map(|metric| Query { metric, narrow: Default::default() })
 }
@@ -60,36 +60,36 @@ pub(super) fn write(out: &mut String, facts: &[(String, String)], terminal_width
     let label_width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     out.push('\n');
     for (name, text) in facts {
-        paragraph(out, &format!("  {name:<label_width$}  "), label_width + 4, text, terminal_width, "");
+        write_paragraph(out, &format!("  {name:<label_width$}  "), label_width + 4, text, terminal_width, "");
     }
 }
 
 /// Lists the counts by reason, or `0` if all counts are zero.
-fn by_reason<'a>(reasons: impl Iterator<Item = (&'a str, Option<f64>)>) -> String {
+fn format_by_reason<'a>(reasons: impl Iterator<Item = (&'a str, Option<f64>)>) -> String {
     let nonzero = reasons.filter_map(|(reason, count)| Some((reason, count.filter(|count| *count > 0.0)?)));
     let nonzero: Vec<String> =
         nonzero.map(|(reason, count)| format!("{} {}", compact_number(count), reason.replace('_', " "))).collect();
     if nonzero.is_empty() { "0".into() } else { format!("{RED}{}{RESET}", nonzero.join(", ")) }
 }
 
-pub(super) fn failures(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
-    by_reason(
+pub(super) fn format_failures(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
+    format_by_reason(
         FailureReason::ALL.iter().map(|reason| (reason.word(), metric_value(Metric::Failures(MetricOp::Ops, *reason)))),
     )
 }
 
-pub(super) fn lost_writes(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
-    by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), metric_value(cause.metric()))))
+pub(super) fn format_lost_writes(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
+    format_by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), metric_value(cause.metric()))))
 }
 
 /// Returns the facts on failures, lost writes and stale reads, with their reasons.
-fn losses(run: &SummaryOfRun) -> Facts {
+fn harm_facts(run: &SingleRunSummary) -> Facts {
     let mut facts = Facts::new();
     let metric_value = |metric: Metric| run.metric(&metric);
     if metric_value(Metric::Count(MetricOp::Ops)) > Some(0.0) {
         let applied = metric_value(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
         let applied = applied.map(|writes| format!("; {} took effect", pluralize(writes, "failed write")));
-        facts.push(("failed".into(), failures(metric_value) + &applied.unwrap_or_default()));
+        facts.push(("failed".into(), format_failures(metric_value) + &applied.unwrap_or_default()));
     }
     facts.extend(harm_fact(
         "unfinished",
@@ -97,8 +97,8 @@ fn losses(run: &SummaryOfRun) -> Facts {
         " had neither a response nor a timeout",
     ));
     // Lost writes are not measured without the checker or an acknowledged write, so the line is then omitted.
-    facts.extend(metric_value(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(metric_value))));
-    for kind in CheckHarmKind::others() {
+    facts.extend(metric_value(Metric::LostWrites).map(|_| ("lost writes".into(), format_lost_writes(metric_value))));
+    for kind in CheckHarmKind::non_headline() {
         facts.extend(harm_fact(kind.declaration().noun[1], kind.total(&|metric| metric_value(metric.clone())), ""));
     }
     if metric_value(Metric::DivergentKeysLasting).is_none() {
@@ -121,7 +121,7 @@ fn harm_fact(name: &str, count: Option<f64>, suffix: &str) -> Option<(String, St
 }
 
 /// Returns the facts on retries and hedges. The detailed output adds coordinators' hedged reads and shed requests.
-fn further_requests(overview: &RunOverview, verbosity: Verbosity) -> Facts {
+fn extra_request_facts(overview: &RunOverview, verbosity: Verbosity) -> Facts {
     let requests = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
     let mut lines = vec![
         ("retries", vec![(requests("retries"), "sent"), (requests("retries_denied"), "denied by the budget")]),
@@ -132,10 +132,10 @@ fn further_requests(overview: &RunOverview, verbosity: Verbosity) -> Facts {
         let refused = (requests("queue_refused"), "refused by a full queue");
         lines.push(("shed", vec![refused, (requests("queue_expired"), "expired in a queue")]));
     }
-    lines.into_iter().filter_map(|(name, counts)| Some((name.into(), listed_counts(&counts)?))).collect()
+    lines.into_iter().filter_map(|(name, counts)| Some((name.into(), format_nonzero_counts(&counts)?))).collect()
 }
 
-fn busiest_nodes(overview: &RunOverview) -> Facts {
+fn busiest_node_facts(overview: &RunOverview) -> Facts {
     let in_use =
         |busiest: &BusiestNode| format!("{}, in use {} of the time", busiest.node, percent(busiest.utilization));
     let mut facts = Facts::new();
@@ -150,14 +150,14 @@ fn busiest_nodes(overview: &RunOverview) -> Facts {
 }
 
 /// Describes how long the slowest recovery took.
-pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
+pub(super) fn describe_recovery(run: &SingleRunSummary) -> Option<String> {
     if !run.script.is_empty() {
         return None;
     }
     let mut clauses = Vec::new();
     let mut color = "";
     let times = run.faults.iter().filter_map(|fault| fault.recovered_ms);
-    match times.map(|ms| ms.number().unwrap_or(f64::INFINITY)).reduce(f64::max) {
+    match times.map(|ms| ms.as_f64().unwrap_or(f64::INFINITY)).reduce(f64::max) {
         Some(f64::INFINITY) => {
             clauses.push(NOT_RECOVERED.into());
             color = YELLOW;
@@ -180,7 +180,7 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
 }
 
 /// Describes a fault's effect, its target nodes, and how long the effect lasted.
-fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
+fn describe_fault(run: &SingleRunSummary, fault: &FaultOutcome) -> String {
     let effect = match (fault.kind.as_str(), fault.hits) {
         (_, 0) => format!("{YELLOW}had no effect{RESET}"),
         // In a sampled run, the count of hits mixes sampled messages with unsampled ones such as heartbeats, so it is
@@ -200,11 +200,16 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
     let from = duration_ms(fault.from_ms);
     let to = fault.to_ms.map_or("the end".into(), duration_ms);
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
-    format!("{nodes}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
+    format!(
+        "{nodes}{when}, {effect}{}{}{}",
+        describe_fault_failures(fault),
+        describe_recovery_time(fault),
+        describe_sync_time(fault)
+    )
 }
 
 /// Describes the operations that failed during a fault, including those that began before it or in the warm-up.
-fn failed_during(fault: &FaultOutcome) -> String {
+fn describe_fault_failures(fault: &FaultOutcome) -> String {
     let Some(failed) = fault.failures.filter(|failed| *failed > 0) else { return String::new() };
     // If this fault had no effect, other faults caused the failures.
     let prefix =
@@ -218,8 +223,8 @@ fn failed_during(fault: &FaultOutcome) -> String {
 }
 
 /// Describes `recovered.after`, the recovery time that steps and load wait for.
-fn recovered(fault: &FaultOutcome) -> String {
-    match fault.recovered_ms.map(Value::number) {
+fn describe_recovery_time(fault: &FaultOutcome) -> String {
+    match fault.recovered_ms.map(Value::as_f64) {
         None => String::new(),
         Some(None) => format!(", {YELLOW}{NOT_RECOVERED}{RESET}"),
         Some(Some(ms)) => format!(", recovered after {}", duration_ms(ms)),
@@ -227,15 +232,15 @@ fn recovered(fault: &FaultOutcome) -> String {
 }
 
 /// Describes `sync.time`, and `recovery.time` where that differs.
-fn restored(fault: &FaultOutcome) -> String {
-    let mut text = match fault.sync_ms.map(Value::number) {
+fn describe_sync_time(fault: &FaultOutcome) -> String {
+    let mut text = match fault.sync_ms.map(Value::as_f64) {
         None => String::new(),
         Some(Some(0.0)) => ", no copies missing when it ended".into(),
         Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration_ms(ms)),
         Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
     };
     if fault.recovery_ms != fault.sync_ms {
-        match fault.recovery_ms.and_then(Value::number) {
+        match fault.recovery_ms.and_then(Value::as_f64) {
             Some(ms) => text += &format!(", all copies on disk after {}", duration_ms(ms)),
             None => text += ", not all copies on disk when the run ended",
         }

@@ -4,27 +4,27 @@
 
 use std::collections::BTreeSet;
 
-use super::harms::{caveat, is_guaranteed};
-use super::{Verbosity, align, columns, table};
+use super::harms::{guarantee_caveat, is_guaranteed};
+use super::{Verbosity, display_width, new_table, render_table};
 use crate::campaign::harms::HarmKind;
 use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{OpClass, Stat};
 use crate::results::numbers::Cell;
-use crate::results::outcomes::evidence::Counted;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence, windows};
-use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
-use crate::scenario::sweep::written_name;
+use crate::results::outcomes::evidence::PercentileBasis;
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, evidence, windows};
+use crate::results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
+use crate::scenario::sweep::original_axis_name;
 use crate::view::cell::legend::NEVER;
-use crate::view::cell::{NO_DATA, text};
-use crate::view::form::labels::{Quorum, verdict_sign, window_label};
+use crate::view::cell::{NO_DATA, cell_text};
+use crate::view::form::labels::{Quorum, setting_verdict_symbol, window_label};
 use crate::view::form::measure::Measure;
-use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
+use crate::view::form::selection::MAX_SHOWN_SETTINGS;
 use crate::view::form::{legend, peer_timeouts};
-use crate::view::harm_words::SomeRuns;
-use crate::view::numbers::{failed_range, range};
-use crate::view::percentile::{name_of, p999_hint};
+use crate::view::harm_words::AffectedRuns;
+use crate::view::numbers::{format_failure_range, format_range};
+use crate::view::percentile::{p999_hint, stat_label};
 
 /// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
@@ -32,20 +32,20 @@ const PANELS_MAX: usize = 6;
 /// The grids of a sweep.
 #[derive(Clone)]
 pub(super) struct Grids<'a> {
-    sweep: &'a SummaryOfSweep,
-    r: &'a AxisOfSweep,
-    w: &'a AxisOfSweep,
+    sweep: &'a SweepSummary,
+    r: &'a AxisSummary,
+    w: &'a AxisSummary,
     /// The settings for each combination of the other axes.
-    panels: Vec<Vec<&'a SettingOfSweep>>,
+    panels: Vec<Vec<&'a SettingSummary>>,
     /// Whether there is no room for two grids side by side.
     is_narrow: bool,
     /// Whether cells have room for the number of runs with the harm.
-    counts_runs: bool,
+    shows_run_counts: bool,
 }
 
 /// Finds the axis whose label is N, R or W in every setting.
-fn axis_of(sweep: &SummaryOfSweep, quorum: Quorum) -> Option<&AxisOfSweep> {
-    let is_match = |axis: &AxisOfSweep, setting: &SettingOfSweep| {
+fn quorum_axis(sweep: &SweepSummary, quorum: Quorum) -> Option<&AxisSummary> {
+    let is_match = |axis: &AxisSummary, setting: &SettingSummary| {
         setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&quorum.value(setting)))
     };
     sweep.axes.iter().find(|axis| sweep.settings.iter().all(|setting| is_match(axis, setting)))
@@ -54,50 +54,50 @@ fn axis_of(sweep: &SummaryOfSweep, quorum: Quorum) -> Option<&AxisOfSweep> {
 impl<'a> Grids<'a> {
     /// Returns `None` unless the grids fit in `width` columns, and either R and W each take every value from 1 to N or
     /// a table would be long. A grid has no room for client groups, deletes or multi-gets.
-    pub fn from_sweep(sweep: &'a SummaryOfSweep, width: usize) -> Option<Grids<'a>> {
-        let r = axis_of(sweep, Quorum::R)?;
-        let w = axis_of(sweep, Quorum::W)?;
+    pub fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
+        let r = quorum_axis(sweep, Quorum::R)?;
+        let w = quorum_axis(sweep, Quorum::W)?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
-        let is_long = sweep.settings.len() > SETTINGS_ON_A_SCREEN && !sweep.harms.is_empty();
-        if is_flat || sweep.has_cases() || sweep.outcomes.is_empty() || sweep.outcomes.iter().any(needs_rows) {
+        let is_long = sweep.settings.len() > MAX_SHOWN_SETTINGS && !sweep.harms.is_empty();
+        if is_flat || sweep.has_cases() || sweep.outcomes.is_empty() || sweep.outcomes.iter().any(needs_table_rows) {
             return None;
         }
         if !is_long && !has_latencies_for_all_quorums(sweep) {
             return None;
         }
 
-        let empty = Grids { sweep, r, w, panels: Vec::new(), is_narrow: false, counts_runs: true };
-        let mut grids = match empty.clone().with(|_| true) {
+        let empty = Grids { sweep, r, w, panels: Vec::new(), is_narrow: false, shows_run_counts: true };
+        let mut grids = match empty.clone().with_settings(|_| true) {
             Some(grids) => grids,
             // A grid for each N says more than a few rows of a very long table.
-            None if is_long && sweep.answer.is_none() => empty.with_each_n()?,
+            None if is_long && sweep.answer.is_none() => empty.with_panel_per_n()?,
             None => return None,
         };
-        if !grids.fit_into(width) {
+        if !grids.fits_width(width) {
             grids.is_narrow = true;
         }
-        if !grids.fit_into(width) {
-            grids.counts_runs = false;
+        if !grids.fits_width(width) {
+            grids.shows_run_counts = false;
         }
-        grids.fit_into(width).then_some(grids)
+        grids.fits_width(width).then_some(grids)
     }
 
     /// Adds the settings that differ from the first only in N, R and W.
-    fn with_each_n(self) -> Option<Grids<'a>> {
-        let n = axis_of(self.sweep, Quorum::N).filter(|n| n.values.len() > 1)?;
+    fn with_panel_per_n(self) -> Option<Grids<'a>> {
+        let n = quorum_axis(self.sweep, Quorum::N).filter(|n| n.values.len() > 1)?;
         let first = &self.sweep.settings[0];
         let fixed_axes: Vec<_> = self.other_axes().filter(|axis| *axis != n.name).map(String::from).collect();
-        self.with(|setting| fixed_axes.iter().all(|axis| setting.values.get(axis) == first.values.get(axis)))
+        self.with_settings(|setting| fixed_axes.iter().all(|axis| setting.values.get(axis) == first.values.get(axis)))
     }
 
-    fn fit_into(&self, width: usize) -> bool {
-        self.text().lines().all(|line| columns(line) <= width)
+    fn fits_width(&self, width: usize) -> bool {
+        self.render().lines().all(|line| display_width(line) <= width)
     }
 
     /// Keeps only the settings that `is_shown` accepts. Returns `None` if they need too many panels.
-    fn with(mut self, is_shown: impl Fn(&SettingOfSweep) -> bool) -> Option<Grids<'a>> {
+    fn with_settings(mut self, is_shown: impl Fn(&SettingSummary) -> bool) -> Option<Grids<'a>> {
         for setting in self.sweep.settings.iter().filter(|setting| is_shown(setting)) {
-            match self.panel_of(&setting.values) {
+            match self.panel_index(&setting.values) {
                 Some(index) => self.panels[index].push(setting),
                 None if self.panels.len() == PANELS_MAX => return None,
                 None => self.panels.push(vec![setting]),
@@ -107,13 +107,13 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns whether every setting has a cell.
-    pub fn are_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
     }
 
     /// Returns whether an axis varies something other than N, R and W.
     pub fn has_other_axes(&self) -> bool {
-        let n = axis_of(self.sweep, Quorum::N);
+        let n = quorum_axis(self.sweep, Quorum::N);
         self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
     }
 
@@ -121,13 +121,13 @@ impl<'a> Grids<'a> {
         self.sweep.axes.iter().map(|axis| &axis.name[..]).filter(|name| *name != self.r.name && *name != self.w.name)
     }
 
-    fn panel_of(&self, values: &Named<String>) -> Option<usize> {
+    fn panel_index(&self, values: &Named<String>) -> Option<usize> {
         self.panels.iter().position(|panel| self.other_axes().all(|axis| panel[0].values.get(axis) == values.get(axis)))
     }
 
     /// Returns whether a combination was skipped because its R or W exceeds N.
     pub fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
-        let count = |axis: &AxisOfSweep| skipped.values.get(&axis.name)?.parse::<u32>().ok();
+        let count = |axis: &AxisSummary| skipped.values.get(&axis.name)?.parse::<u32>().ok();
         let neighbor = self
             .sweep
             .settings
@@ -137,14 +137,14 @@ impl<'a> Grids<'a> {
     }
 
     /// Renders all grids, without styles.
-    pub fn text(&self) -> String {
-        self.panels.iter().map(|panel| self.panel(panel)).collect::<Vec<_>>().join("\n")
+    pub fn render(&self) -> String {
+        self.panels.iter().map(|panel| self.render_panel(panel)).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns the legend's phrases.
     pub fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
-        let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()).collect();
+        let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.covers_all_clients()).collect();
         let mut phrases = Vec::new();
         if self.has_short_titles() {
             phrases.push(self.title(self.panels[0][0]));
@@ -152,35 +152,35 @@ impl<'a> Grids<'a> {
         if sweep.settings.iter().all(|setting| setting.runs > 1) {
             phrases.push("all seeds combined".into());
         }
-        if let Some(runs) = self.first_harm_of_some_runs() {
-            phrases.push(if self.counts_runs { runs.legend() } else { "*: only in some runs".into() });
+        if let Some(runs) = self.first_intermittent_harm() {
+            phrases.push(if self.shows_run_counts { runs.legend() } else { "*: only in some runs".into() });
         }
-        if !self.are_complete() {
+        if !self.is_complete() {
             phrases.push("other settings with --details".into());
         }
-        if self.is_calm_after() {
-            phrases.push(legend::CALM.into());
+        if self.is_unchanged_after_fault() {
+            phrases.push(legend::AFTER_UNCHANGED_NOTE.into());
         }
         phrases.extend(legend::during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()));
         if outcomes.iter().any(|outcome| outcome.failed > 0) {
             phrases.push("in a percentile, failures count as slowest".into());
         }
-        phrases.extend(legend::missing_maximum(&sweep.outcomes, &outcomes));
+        phrases.extend(legend::missing_maximum_note(&sweep.outcomes, &outcomes));
         phrases.extend(peer_timeouts::note(&sweep.outcomes, &outcomes, |_, _| true));
-        phrases.extend(legend::failing_updates(&outcomes));
+        phrases.extend(legend::failing_updates_note(&outcomes));
         if verbosity == Verbosity::Details || !self.shows_p999() {
-            phrases.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All));
+            phrases.extend(p999_hint(sweep, &sweep.outcomes, &QUORUM_OPS, PercentileBasis::All));
         }
 
-        let mut kinds = self.panels.iter().flat_map(|panel| self.rows_of(panel).concat()).map(|block| block.kind);
+        let mut kinds = self.panels.iter().flat_map(|panel| self.panel_blocks(panel).concat()).map(|block| block.kind);
         if kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep))) {
             phrases.push(NEVER.into());
         }
-        phrases.extend(caveat(sweep));
-        phrases.extend(legend::despite_overlap(sweep));
+        phrases.extend(guarantee_caveat(sweep));
+        phrases.extend(legend::quorum_overlap_note(sweep));
         if sweep.answer.is_some() {
             phrases.push("✓ within bounds, ✗ not, ? undecided".into());
-        } else if verdict_sign(sweep, 0).is_some() {
+        } else if setting_verdict_symbol(sweep, 0).is_some() {
             phrases.push("✓ passed, ✗ violated, ? inconclusive".into());
         }
         phrases
@@ -191,13 +191,13 @@ impl<'a> Grids<'a> {
         self.panels.iter().any(|panel| {
             let outcomes: Vec<_> =
                 panel.iter().filter_map(|setting| self.outcome(setting.setting, Window::Whole)).collect();
-            SIDES.into_iter().any(|class| evidence::common_percentile(&outcomes, class) == Some(Stat::P999))
+            QUORUM_OPS.into_iter().any(|class| evidence::common_percentile(&outcomes, class) == Some(Stat::P999))
         })
     }
 
-    fn first_harm_of_some_runs(&self) -> Option<SomeRuns> {
+    fn first_intermittent_harm(&self) -> Option<AffectedRuns> {
         self.panels.iter().find_map(|panel| {
-            let mut blocks = self.rows_of(panel).into_iter().flatten();
+            let mut blocks = self.panel_blocks(panel).into_iter().flatten();
             blocks.find_map(|block| panel.iter().find_map(|setting| self.harm(setting.setting, block)?.some_runs))
         })
     }
@@ -212,32 +212,32 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns a panel's windows; only the whole run if it has no fault.
-    fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Window> {
+    fn panel_windows(&self, panel: &[&'a SettingSummary]) -> Vec<Window> {
         let mut present = windows(&self.sweep.outcomes);
         present.retain(|window| panel.iter().any(|setting| self.outcome(setting.setting, *window).is_some()));
         if present.len() > 1 { present } else { vec![Window::Whole] }
     }
 
     /// Returns whether every setting is known to behave after the fault as before it, so that phase needs no grids.
-    fn is_calm_after(&self) -> bool {
+    fn is_unchanged_after_fault(&self) -> bool {
         let table = &self.sweep.outcomes;
-        let after = || table.iter().filter(|outcome| outcome.window == Window::After && outcome.is_of_all_clients());
-        after().count() > 0 && after().all(|outcome| evidence::is_calm(table, outcome))
+        let after = || table.iter().filter(|outcome| outcome.window == Window::After && outcome.covers_all_clients());
+        after().count() > 0 && after().all(|outcome| evidence::is_back_to_normal(table, outcome))
     }
 
     /// Returns a panel's grids by row: stale reads and any failures for each window, followed by any lost writes.
-    fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
+    fn panel_blocks(&self, panel: &[&'a SettingSummary]) -> Vec<Vec<Block>> {
         let has_reads = self.sweep.outcomes.iter().any(|outcome| outcome.reads > 0);
         let mut rows = Vec::new();
-        for window in self.windows_of(panel) {
-            if window == Window::After && self.is_calm_after() {
+        for window in self.panel_windows(panel) {
+            if window == Window::After && self.is_unchanged_after_fault() {
                 continue;
             }
             let stale = Block { kind: HarmKind::StaleReads, window };
             let failed = Block { kind: HarmKind::FailedOperations, window };
             if !has_reads {
                 rows.push(vec![failed]);
-            } else if self.occurs(panel, failed) {
+            } else if self.has_harm(panel, failed) {
                 rows.push(vec![stale, failed]);
             } else {
                 rows.push(vec![stale]);
@@ -250,37 +250,39 @@ impl<'a> Grids<'a> {
         }
 
         let lost = Block { kind: HarmKind::LostWrites, window: Window::Whole };
-        if self.occurs(panel, lost) {
+        if self.has_harm(panel, lost) {
             rows.push(vec![lost]);
         }
         rows
     }
 
-    fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
+    fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingSummary]) -> bool {
         let samples_needed = |window: Window, class: OpClass| {
             let outcomes: Vec<_> = panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect();
             evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency_metric(stat).samples_needed())
         };
-        let phases = self.windows_of(panel);
-        SIDES.into_iter().any(|class| {
+        let phases = self.panel_windows(panel);
+        QUORUM_OPS.into_iter().any(|class| {
             let whole_run = samples_needed(Window::Whole, class);
             phases.iter().any(|phase| samples_needed(*phase, class) < whole_run)
         })
     }
 
-    fn occurs(&self, panel: &[&SettingOfSweep], block: Block) -> bool {
-        panel.iter().any(|setting| self.harm(setting.setting, block).is_some_and(|harm| harm.share.size() > Some(0.0)))
+    fn has_harm(&self, panel: &[&SettingSummary], block: Block) -> bool {
+        panel
+            .iter()
+            .any(|setting| self.harm(setting.setting, block).is_some_and(|harm| harm.rate.magnitude() > Some(0.0)))
     }
 
-    fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
-        let block_rows = self.rows_of(panel);
+    fn render_panel(&self, panel: &[&'a SettingSummary]) -> String {
+        let block_rows = self.panel_blocks(panel);
         let mut rows = Vec::<Vec<String>>::new();
         // The verdicts cover whole runs, so they do not go in the pre-fault grid.
         let verdict_row = block_rows.iter().position(|blocks| blocks[0].window != Window::Before).unwrap_or(0);
         for (index, row_blocks) in block_rows.iter().enumerate() {
             let mut block_lines =
-                self.block(panel, row_blocks[0], row_blocks[0].kind != HarmKind::LostWrites, index == verdict_row);
-            for extra in row_blocks[1..].iter().map(|block| self.block(panel, *block, false, false)) {
+                self.block_rows(panel, row_blocks[0], row_blocks[0].kind != HarmKind::LostWrites, index == verdict_row);
+            for extra in row_blocks[1..].iter().map(|block| self.block_rows(panel, *block, false, false)) {
                 if self.is_narrow {
                     block_lines.extend(extra)
                 } else {
@@ -291,14 +293,14 @@ impl<'a> Grids<'a> {
         }
         let longest = rows.iter().map(Vec::len).max().unwrap_or(0);
         rows[0].resize(longest, String::new());
-        let text = align(table(&rows[0]).add_rows(&rows[1..]), 1);
+        let text = render_table(new_table(&rows[0]).add_rows(&rows[1..]), 1);
         text.lines().map(|line| line.trim_end().to_string() + "\n").collect()
     }
 
     /// Returns the rows of one grid, including its heading and row labels.
-    fn block(
+    fn block_rows(
         &self,
-        panel: &[&'a SettingOfSweep],
+        panel: &[&'a SettingSummary],
         block: Block,
         has_margins: bool,
         has_verdicts: bool,
@@ -307,10 +309,10 @@ impl<'a> Grids<'a> {
         let by_w = settings_by_value(panel, self.w);
         let title = self.title(panel[0]);
         let [reads, writes] =
-            SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
+            QUORUM_OPS.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
 
         let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
-        let names_window = block.kind != HarmKind::LostWrites && self.windows_of(panel) != [Window::Whole];
+        let names_window = block.kind != HarmKind::LostWrites && self.panel_windows(panel) != [Window::Whole];
         let (separator, subject) = if names_window {
             (",", window_label(block.window, self.sweep.setup.as_ref()))
         } else {
@@ -330,35 +332,34 @@ impl<'a> Grids<'a> {
         for (r, in_row) in &by_r {
             let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|setting| in_column.contains(setting)));
             let mut row = vec![format!("  R={r}")];
-            row.extend(
-                settings.map(|setting| {
-                    setting.map_or("skipped".into(), |setting| self.cell(*setting, block, has_verdicts))
-                }),
-            );
-            row.extend(reads.iter().map(|margin| margin.text(in_row)));
+            row.extend(settings.map(|setting| {
+                setting.map_or("skipped".into(), |setting| self.format_cell(*setting, block, has_verdicts))
+            }));
+            row.extend(reads.iter().map(|margin| margin.format(in_row)));
             rows.push(row);
         }
         for margin in writes {
-            let cells = by_w.iter().map(|(_, in_column)| margin.text(in_column));
+            let cells = by_w.iter().map(|(_, in_column)| margin.format(in_column));
             rows.push([format!("  {}", margin.name)].into_iter().chain(cells).collect());
         }
         rows
     }
 
-    fn title(&self, setting: &SettingOfSweep) -> String {
-        let n = axis_of(self.sweep, Quorum::N);
+    fn title(&self, setting: &SettingSummary) -> String {
+        let n = quorum_axis(self.sweep, Quorum::N);
         let others = self.other_axes().filter(|axis| n.is_none_or(|n| n.name != *axis));
-        let values = others.filter_map(|axis| Some(format!(" {}={}", written_name(axis), setting.values.get(axis)?)));
+        let values =
+            others.filter_map(|axis| Some(format!(" {}={}", original_axis_name(axis), setting.values.get(axis)?)));
         setting.n_label() + &values.collect::<String>()
     }
 
     /// Returns a window's get or put latencies: the highest percentile that all windows have samples for, so that they
     /// are comparable; a higher one if this window has it; and the maximum if a fault has too few samples for P99.
-    fn margins(&self, panel: &[&'a SettingOfSweep], class: OpClass, window: Window) -> Vec<Margin> {
+    fn margins(&self, panel: &[&'a SettingSummary], class: OpClass, window: Window) -> Vec<Margin> {
         let in_window =
             |window| panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect::<Vec<_>>();
         let window_outcomes = in_window(window);
-        let all_outcomes: Vec<_> = self.windows_of(panel).into_iter().flat_map(in_window).collect();
+        let all_outcomes: Vec<_> = self.panel_windows(panel).into_iter().flat_map(in_window).collect();
 
         let mut stats = Vec::new();
         if let Some(highest) = evidence::common_percentile(&window_outcomes, class) {
@@ -374,10 +375,11 @@ impl<'a> Grids<'a> {
         for stat in stats {
             let mut cells = vec![None; self.sweep.settings.len()];
             for outcome in &window_outcomes {
-                let cell = if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail(class, stat) };
+                let cell =
+                    if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail_latency(class, stat) };
                 cells[outcome.setting] = Some(cell);
             }
-            margins.push(Margin { name: format!("{} {}", class.as_str(), name_of(stat)), cells });
+            margins.push(Margin { name: format!("{} {}", class.as_str(), stat_label(stat)), cells });
         }
         margins
     }
@@ -389,25 +391,28 @@ impl<'a> Grids<'a> {
             HarmKind::FailedOperations => Measure::FailedOperations,
             HarmKind::LostWrites => {
                 let lost = self.sweep.harms.iter().find(|harm| harm.setting == number && harm.kind == kind)?;
-                let some_runs = SomeRuns::new(lost.runs_with, setting.runs);
-                return Some(GridHarm { share: setting.harm_cell(lost), some_runs });
+                let some_runs = AffectedRuns::new(lost.runs_with, setting.runs);
+                return Some(GridHarm { rate: setting.harm_cell(lost), some_runs });
             }
         };
         let outcome = self.outcome(number, window)?;
-        Some(GridHarm { share: measure.cell_in(outcome, setting), some_runs: measure.some_runs(outcome, setting.runs) })
+        Some(GridHarm {
+            rate: measure.setting_cell(outcome, setting),
+            some_runs: measure.affected_runs(outcome, setting.runs),
+        })
     }
 
-    fn cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
+    fn format_cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
         let format_value = |value: f64| if value == 0.0 { "0".into() } else { precise_percent(value) };
         let text = match self.harm(setting, block) {
             None => NO_DATA.into(),
-            Some(GridHarm { share: rate, some_runs: None }) => text(&rate, &format_value),
-            Some(GridHarm { share: rate, some_runs: Some(runs) }) if self.counts_runs => {
-                format!("{} {}", text(&rate, &format_value), runs.mark())
+            Some(GridHarm { rate, some_runs: None }) => cell_text(&rate, &format_value),
+            Some(GridHarm { rate, some_runs: Some(runs) }) if self.shows_run_counts => {
+                format!("{} {}", cell_text(&rate, &format_value), runs.cell_suffix())
             }
-            Some(GridHarm { share: rate, .. }) => text(&rate, &format_value) + "*",
+            Some(GridHarm { rate, .. }) => cell_text(&rate, &format_value) + "*",
         };
-        match verdict_sign(self.sweep, setting) {
+        match setting_verdict_symbol(self.sweep, setting) {
             Some(symbol) if with_verdict => format!("{text} {symbol}"),
             _ => text,
         }
@@ -416,8 +421,8 @@ impl<'a> Grids<'a> {
 
 /// The harm of one setting in one grid.
 struct GridHarm {
-    share: Cell,
-    some_runs: Option<SomeRuns>,
+    rate: Cell,
+    some_runs: Option<AffectedRuns>,
 }
 
 /// One grid of a panel.
@@ -436,29 +441,31 @@ struct Margin {
 
 impl Margin {
     /// Formats the latencies of a row's or column's settings, as a range if they differ.
-    fn text(&self, settings: &[usize]) -> String {
+    fn format(&self, settings: &[usize]) -> String {
         let cells = || settings.iter().filter_map(|setting| *self.cells.get(*setting)?);
-        let time = range(cells().filter_map(|cell| cell.value.ok())).map(|ms| format!("{ms} ms"));
-        let failed = failed_range(cells().filter_map(|cell| cell.failures())).map(|rate| format!("{rate} fail"));
+        let time = format_range(cells().filter_map(|cell| cell.value.ok())).map(|ms| format!("{ms} ms"));
+        let failed = format_failure_range(cells().filter_map(|cell| cell.dominant_failure_rate()))
+            .map(|rate| format!("{rate} fail"));
         [time, failed]
             .into_iter()
             .flatten()
             .reduce(|time, failed| format!("{time} or {failed}"))
-            .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| text(&cell, &precise_percent)))
+            .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| cell_text(&cell, &precise_percent)))
     }
 }
 
 /// Returns whether an outcome is for a client group or has operations other than reads and writes, which grids cannot
 /// show.
-fn needs_rows(outcome: &Outcome) -> bool {
+fn needs_table_rows(outcome: &Outcome) -> bool {
     let is_client_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION_PREFIX);
-    let sides = SIDES.map(|class| class.as_str());
+    let sides = QUORUM_OPS.map(|class| class.as_str());
     is_client_group || outcome.operations.iter().any(|operations| !sides.contains(&operations.op.as_str()))
 }
 
 /// Returns whether a sweep has latencies and covers every R and W from 1 to N.
-fn has_latencies_for_all_quorums(sweep: &SummaryOfSweep) -> bool {
-    let mut medians = sweep.outcomes.iter().flat_map(|outcome| SIDES.map(|class| outcome.latency(class, Stat::P50)));
+fn has_latencies_for_all_quorums(sweep: &SweepSummary) -> bool {
+    let mut medians =
+        sweep.outcomes.iter().flat_map(|outcome| QUORUM_OPS.map(|class| outcome.latency(class, Stat::P50)));
     let reads = BTreeSet::from_iter(sweep.settings.iter().map(|setting| (setting.n, setting.r)));
     let writes = BTreeSet::from_iter(sweep.settings.iter().map(|setting| (setting.n, setting.w)));
     let mut quorums = sweep.settings.iter().flat_map(|setting| (1..=setting.n).map(|size| (setting.n, size)));
@@ -467,7 +474,7 @@ fn has_latencies_for_all_quorums(sweep: &SummaryOfSweep) -> bool {
 }
 
 /// Returns each value of `axis` that occurs in `panel`, with its setting numbers.
-fn settings_by_value<'a>(panel: &[&SettingOfSweep], axis: &'a AxisOfSweep) -> Vec<(&'a String, Vec<usize>)> {
+fn settings_by_value<'a>(panel: &[&SettingSummary], axis: &'a AxisSummary) -> Vec<(&'a String, Vec<usize>)> {
     let mut groups = Vec::new();
     for value in &axis.values {
         let members = panel.iter().filter(|setting| setting.values.get(&axis.name) == Some(value));

@@ -1,16 +1,16 @@
 //! Renders a sweep's harms for the detailed output: the settings that had each harm, and an upper bound for the others.
 
-use super::facts::{failures, lost_writes};
-use super::{DIM, align, paragraph, table};
+use super::facts::{format_failures, format_lost_writes};
+use super::{DIM, new_table, render_table, write_paragraph};
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
 use crate::measure::humanize::{confidence_interval, pluralize, precise_percent, truncated_list, with_commas};
 use crate::measure::metrics::MetricOp;
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 
 /// Writes a table for each kind of harm, then their causes.
-pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize) {
     const GUARANTEED_ZERO: &str = "0, as the configuration guarantees";
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
@@ -30,10 +30,10 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
             continue;
         }
         out.push('\n');
-        out.push_str(&table_of_kind(kind, &nonzero, sweep));
+        out.push_str(&harm_table(kind, &nonzero, sweep));
         let mut notes = Vec::new();
         if let Some(harm) = weakest {
-            notes.push(format!("others: {}", zero(harm, sweep)));
+            notes.push(format!("others: {}", describe_unseen(harm, sweep)));
         } else if are_zeros_guaranteed {
             notes.push(format!("others: {GUARANTEED_ZERO}"));
         }
@@ -41,35 +41,35 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
             notes.push("~ rough: it rests on fewer than 10 runs".into());
         }
         if !notes.is_empty() {
-            paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
+            write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
         }
     }
     if let Some(weakest) = unseen.iter().min_by_key(|harm| harm.runs) {
         let kinds: Vec<&str> = unseen.iter().map(|harm| harm.kind.words()).collect();
-        lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, sweep)));
+        lines.push(format!("{}: {}", kinds.join(", "), describe_unseen(weakest, sweep)));
     }
-    lines.extend(caveat(sweep));
-    lines.extend(causes(sweep));
+    lines.extend(guarantee_caveat(sweep));
+    lines.extend(describe_causes(sweep));
     if !lines.is_empty() {
         out.push('\n');
     }
     for line in &lines {
-        paragraph(out, "  ", 2, line, width, "");
+        write_paragraph(out, "  ", 2, line, width, "");
     }
 }
 
 /// Returns whether the configuration rules out this harm.
-pub(super) fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
-    sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.in_catalogue()))
+pub(super) fn is_guaranteed(harm: &Harm, sweep: &SweepSummary) -> bool {
+    sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.to_check_kind()))
 }
 
 /// Returns a note on what the guarantees behind the zeros do not cover.
-pub(super) fn caveat(sweep: &SummaryOfSweep) -> Option<String> {
-    sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.in_catalogue()))
+pub(super) fn guarantee_caveat(sweep: &SweepSummary) -> Option<String> {
+    sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.to_check_kind()))
 }
 
 /// Describes the upper bound for a harm that was not seen, based on the setting with the fewest runs.
-fn zero(harm: &Harm, sweep: &SummaryOfSweep) -> String {
+fn describe_unseen(harm: &Harm, sweep: &SweepSummary) -> String {
     let have_more =
         sweep.harms.iter().any(|other| other.kind == harm.kind && other.total == 0 && other.runs > harm.runs);
     match (sweep.settings.len(), have_more) {
@@ -79,12 +79,12 @@ fn zero(harm: &Harm, sweep: &SummaryOfSweep) -> String {
     }
 }
 
-fn table_of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
-    let mut rows = table(&[kind.words(), "total", "in runs", "share", "95 % interval"].map(String::from));
+fn harm_table(kind: HarmKind, harms: &[&Harm], sweep: &SweepSummary) -> String {
+    let mut rows = new_table(&[kind.words(), "total", "in runs", "share", "95 % interval"].map(String::from));
     for harm in harms {
         let rough = if harm.is_rough() { "~" } else { "" };
         rows.add_row([
-            format!("#{} {}", harm.setting, sweep.name_of(harm.setting)),
+            format!("#{} {}", harm.setting, sweep.setting_name(harm.setting)),
             with_commas(harm.total),
             format!("{} of {}", with_commas(harm.runs_with as u64), with_commas(harm.runs as u64)),
             precise_percent(harm.fraction),
@@ -95,21 +95,21 @@ fn table_of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> Str
             },
         ]);
     }
-    align(&mut rows, 1)
+    render_table(&mut rows, 1)
 }
 
 /// Describes the rarer harms, and the causes of the others.
-fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
+fn describe_causes(sweep: &SweepSummary) -> Vec<String> {
     let runs = pluralize(sweep.settings.iter().map(|setting| setting.runs).sum::<usize>(), "run");
     let total = |metric: Metric| sweep.total(&metric);
-    let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
+    let reasons = [("failed", format_failures(total)), ("lost writes", format_lost_writes(total))].into_iter();
     let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
     let unfinished = unfinished.map(|count| format!("{} unfinished, over {runs}.", pluralize(count, "operation")));
-    let others = CheckHarmKind::others().filter_map(|kind| {
+    let others = CheckHarmKind::non_headline().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;
-        Some(in_worst_setting(sweep, kind).unwrap_or_else(|| {
+        Some(describe_worst_setting(sweep, kind).unwrap_or_else(|| {
             format!("{}, over {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
         }))
     });
@@ -117,7 +117,7 @@ fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
 }
 
 /// Returns a sentence such as `1 removed item came back, over 5 runs with R=1.`, or `None` for a single setting.
-fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
+fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<String> {
     if sweep.settings.len() < 2 {
         return None;
     }

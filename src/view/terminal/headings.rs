@@ -1,29 +1,29 @@
 //! Builds the column headings of a settings table, and the note on how its runs were aggregated.
 
-use super::{NO_BREAK_SPACE, wrapped};
+use super::{NO_BREAK_SPACE, wrap_text};
 use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Kind, Unit};
 use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
-use crate::view::place::{narrow_words, place_words};
+use crate::view::place::{describe_filters, describe_scope};
 
 /// A heading is wrapped at about this many columns.
-const LINE: usize = 19;
+const WRAP_WIDTH: usize = 19;
 const POOLED: &str = "pooled";
 
 pub(super) struct Headings<'a> {
-    sweep: &'a SummaryOfSweep,
+    sweep: &'a SweepSummary,
     /// The statistic named in the note. Columns with a different one say so. `None` for single runs.
-    usual: Option<&'static str>,
+    default_statistic: Option<&'static str>,
 }
 
-fn statistic(column: &Column) -> &'static str {
+fn statistic_name(column: &Column) -> &'static str {
     let is_pooled = || {
-        Percentile::in_table(column).is_some()
+        Percentile::from_table_column(column).is_some()
             || column.query().is_some_and(|query| query.metric.unit() == Unit::Fraction)
     };
     match column.average {
@@ -36,26 +36,28 @@ fn statistic(column: &Column) -> &'static str {
 
 impl<'a> Headings<'a> {
     /// Selects the default statistic. `has_outcomes` means that the table has additional, pooled columns.
-    pub fn new(sweep: &'a SummaryOfSweep, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
-        let count = |name: &&str| columns.iter().filter(|column| statistic(column) == *name).count();
-        let most_common = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
+    pub fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
+        let count = |name: &&str| columns.iter().filter(|column| statistic_name(column) == *name).count();
+        let most_common = columns.iter().rev().map(|column| statistic_name(column)).max_by_key(count);
         let default_statistic = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most_common };
         let has_seeds = sweep.settings.iter().any(|setting| setting.runs > 1);
-        Headings { sweep, usual: if has_seeds { default_statistic } else { None } }
+        Headings { sweep, default_statistic: if has_seeds { default_statistic } else { None } }
     }
 
     /// Returns a heading's lines: label and unit, window or clients, and the statistic unless the note names it.
     pub fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
-        let mut qualifier =
-            match (self.usual.filter(|default_statistic| *default_statistic != statistic(column)), statistic(column)) {
-                (None, _) => None,
-                // Mark the mean of a count so that it is not read as a total. Any other mean is as good as pooled.
-                (Some(POOLED), "mean") => {
-                    query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
-                }
-                (Some(_), name) => Some(format!("({name})")),
-            };
+        let mut qualifier = match (
+            self.default_statistic.filter(|default_statistic| *default_statistic != statistic_name(column)),
+            statistic_name(column),
+        ) {
+            (None, _) => None,
+            // Mark the mean of a count so that it is not read as a total. Any other mean is as good as pooled.
+            (Some(POOLED), "mean") => {
+                query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
+            }
+            (Some(_), name) => Some(format!("({name})")),
+        };
         // Next to per-phase columns, a whole-run average would be mistaken for the fault's.
         let blends_phases = |query: &Query| {
             query.metric.has_windows() && query.metric.kind() != Kind::Count && query.narrow.window.is_none()
@@ -63,22 +65,22 @@ impl<'a> Headings<'a> {
         if !column.asked && query.as_ref().is_some_and(blends_phases) && windows(&self.sweep.outcomes).len() > 1 {
             qualifier.get_or_insert_with(|| "(whole run)".into());
         }
-        let mut lines = match (Percentile::in_table(column), &query) {
+        let mut lines = match (Percentile::from_table_column(column), &query) {
             (Some(percentile), _) => {
                 let percentile = Percentile {
                     is_median_of_runs: false,
-                    has_failures: percentile.has_failures && self.sweep.has_failures(),
+                    includes_failures: percentile.includes_failures && self.sweep.has_failures(),
                     ..percentile
                 };
-                let mut lines = percentile.lines(" ms");
+                let mut lines = percentile.label_lines(" ms");
                 lines[0].insert_str(0, &format!("{} ", percentile.op.replace('_', "-")));
                 lines
             }
             (None, Some(query)) => {
-                let unit = if has_unit { unit_words(query.metric.unit()) } else { "" };
+                let unit = if has_unit { unit_suffix(query.metric.unit()) } else { "" };
                 let qualifier = qualifier.take_if(|_| query.narrow == Default::default()).unwrap_or_default();
                 let label = format!("{}{unit} {}", query.metric.label(), qualifier.replace(' ', NO_BREAK_SPACE));
-                wrapped(&label, LINE).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
+                wrap_text(&label, WRAP_WIDTH).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
             }
             (None, None) => {
                 let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);
@@ -86,14 +88,14 @@ impl<'a> Headings<'a> {
             }
         };
         match (&column.apart, query) {
-            (Some(scope), _) => lines.extend(place_words(scope, "")),
-            (None, query) => lines.extend(query.iter().flat_map(|query| narrow_words(&query.narrow))),
+            (Some(scope), _) => lines.extend(describe_scope(scope, "")),
+            (None, query) => lines.extend(query.iter().flat_map(|query| describe_filters(&query.narrow))),
         }
         lines.extend(qualifier);
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
-    pub fn note(&self, columns: &[&Column]) -> Vec<String> {
+    pub fn notes(&self, columns: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             pluralize(runs, "seed")
@@ -101,16 +103,16 @@ impl<'a> Headings<'a> {
             "all seeds".into()
         };
         let mut notes = Vec::new();
-        match self.usual {
+        match self.default_statistic {
             Some(POOLED) => notes.push(format!("{seeds} combined")),
             Some(statistic) => notes.push(format!("{statistic} of {seeds}")),
             None => {}
         }
 
-        let percentiles: Vec<_> = columns.iter().filter_map(|column| Percentile::in_table(column)).collect();
-        if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.has_failures) {
+        let percentiles: Vec<_> = columns.iter().filter_map(|column| Percentile::from_table_column(column)).collect();
+        if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.includes_failures) {
             let mut note = String::from("percentiles of successful requests only");
-            if percentiles.iter().any(|percentile| percentile.has_failures) {
+            if percentiles.iter().any(|percentile| percentile.includes_failures) {
                 note += &format!(", unless {WITH_FAILURES}");
             }
             notes.push(note);
@@ -122,7 +124,7 @@ impl<'a> Headings<'a> {
     }
 }
 
-fn unit_words(unit: Unit) -> &'static str {
+fn unit_suffix(unit: Unit) -> &'static str {
     match unit {
         Unit::Ms => ", ms",
         Unit::Bytes => ", bytes",

@@ -1,39 +1,39 @@
 //! Writes the warnings and notes at the end of a run's or sweep's output.
 
 use super::grid::Grids;
-use super::{RESET, Verbosity, YELLOW, notices, paragraph};
+use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
 use crate::campaign::runs::notices::kind::{HasNotices, NoticeKind};
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 use crate::view::caveats::Caveats;
-use crate::view::omissions::sentences;
+use crate::view::omissions::describe_omissions;
 
 /// Writes all warnings, most severe first, and then the notes. The short output has only the notes on how the scenario
 /// was interpreted.
 pub(super) fn write(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
     let prefix = format!("  {YELLOW}!{RESET} ");
-    for text in caveats.affecting_answer() {
-        paragraph(out, &prefix, 4, text, width, "");
+    for text in caveats.significant() {
+        write_paragraph(out, &prefix, 4, text, width, "");
     }
     let is_shown =
         |kind| verbosity == Verbosity::Details || matches!(kind, NoticeKind::Remark | NoticeKind::DerivedDefault);
-    let assumed = if verbosity == Verbosity::Details { &caveats.assumed[..] } else { &[] };
-    let visible = caveats.informing.iter().filter(|notice| is_shown(notice.kind)).map(|notice| &notice.text);
-    notices(out, "", assumed.iter().chain(visible), width);
+    let assumed = if verbosity == Verbosity::Details { &caveats.assumptions[..] } else { &[] };
+    let visible = caveats.info.iter().filter(|notice| is_shown(notice.kind)).map(|notice| &notice.text);
+    write_notices(out, "", assumed.iter().chain(visible), width);
 }
 
 /// Returns a sweep's caveats, including its skipped combinations. The short output merges those into one notice.
-pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Caveats {
-    let mut caveats = Caveats::of_sweep(sweep);
+pub(super) fn sweep_caveats(sweep: &SweepSummary, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Caveats {
+    let mut caveats = Caveats::from_sweep(sweep);
     if verbosity == Verbosity::Details {
-        caveats.informing.extend(sweep.typed_notices().into_iter().filter(|notice| notice.kind == NoticeKind::Skipped));
+        caveats.info.extend(sweep.typed_notices().into_iter().filter(|notice| notice.kind == NoticeKind::Skipped));
     } else {
-        caveats.weakening.splice(..0, skipped(sweep, grids));
+        caveats.limitations.splice(..0, skipped_notices(sweep, grids));
     }
     caveats
 }
 
 /// Describes the skipped combinations. Those with R or W above N are omitted if a grid makes that obvious.
-fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Vec<String> {
+fn skipped_notices(sweep: &SweepSummary, grids: Option<&Grids<'_>>) -> Vec<String> {
     let unexpected = sweep.skipped.iter().filter(|skipped| grids.is_none_or(|grids| !grids.exceeds_n(skipped)));
-    sentences(&unexpected.map(|skipped| skipped.omission()).collect::<Vec<_>>())
+    describe_omissions(&unexpected.map(|skipped| skipped.omission()).collect::<Vec<_>>())
 }

@@ -1,13 +1,13 @@
 //! Renders the verdict after replaying all runs of stored results.
 
 use crate::campaign::Status;
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::fmt::Write;
 
-use super::{BOLD, RESET, YELLOW, paragraph, sign};
+use super::{BOLD, RESET, YELLOW, verdict_symbol, write_paragraph};
 use crate::check::Verdict;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
-use crate::results::compare::files::{Difference, Differences};
+use crate::results::compare::files::{FileDiff, ValueMismatch};
 use crate::scenario::text::escape_control_chars;
 
 /// The maximum number of runs or values listed in the short output.
@@ -17,12 +17,12 @@ const LISTED_MAX: usize = 5;
 pub(crate) struct Reproduction {
     pub runs: usize,
     /// The setting and seed of each run whose digest has changed.
-    pub other_runs: Vec<(u32, u64)>,
+    pub mismatched_runs: Vec<(u32, u64)>,
     /// Another build may measure the same run differently, so its values do not affect the verdict.
     pub is_same_build: bool,
-    pub differences: Differences,
+    pub differences: FileDiff,
     /// The stored files that have no counterpart in the replay.
-    pub left_out: Vec<String>,
+    pub uncompared_files: Vec<String>,
     pub caveats: Vec<String>,
 }
 
@@ -31,24 +31,24 @@ pub(crate) struct Replays {
     /// The directories of the finished results.
     names: Vec<String>,
     /// In the order of `names`. Shorter if the replay was interrupted.
-    found: Vec<Reproduction>,
+    reproductions: Vec<Reproduction>,
     omissions: Vec<Omission>,
 }
 
 impl Replays {
     pub fn new(names: Vec<String>, omissions: Vec<Omission>) -> Replays {
-        Replays { names, found: Vec::new(), omissions }
+        Replays { names, reproductions: Vec::new(), omissions }
     }
 
     pub fn add(&mut self, reproduction: Reproduction) {
-        self.found.push(reproduction);
+        self.reproductions.push(reproduction);
     }
 
     /// Counts the results that were not reproduced, unfinished, not replayed, and reproduced.
     fn counts(&self) -> [usize; 4] {
-        let confirmed = self.found.iter().filter(|replay| replay.is_confirmed()).count();
-        let unfinished = self.omissions.iter().filter(|omission| omission.excuse == Excuse::None).count();
-        [self.found.len() - confirmed, unfinished, self.names.len() - self.found.len(), confirmed]
+        let confirmed = self.reproductions.iter().filter(|replay| replay.is_confirmed()).count();
+        let unfinished = self.omissions.iter().filter(|omission| omission.excuse == OmissionKind::Unexcused).count();
+        [self.reproductions.len() - confirmed, unfinished, self.names.len() - self.reproductions.len(), confirmed]
     }
 
     pub fn status(&self) -> Status {
@@ -59,12 +59,12 @@ impl Replays {
         }
     }
 
-    pub fn screen(&self, has_details: bool, width: usize) -> String {
+    pub fn render(&self, has_details: bool, width: usize) -> String {
         let mut out = String::new();
         let counts = self.counts();
         let is_suite = counts.iter().sum::<usize>() > 1;
         if is_suite {
-            let (color, symbol) = sign(match self.status() {
+            let (color, symbol) = verdict_symbol(match self.status() {
                 Status::Passed => Verdict::Held,
                 Status::Inconclusive => Verdict::NotJudged,
                 Status::Violated | Status::Failed => Verdict::Broken,
@@ -73,30 +73,32 @@ impl Replays {
             let parts = parts.filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}"));
             let text =
                 format!("{}: {}.", pluralize(counts.iter().sum::<usize>(), "result"), Vec::from_iter(parts).join(", "));
-            paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
+            write_paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
         }
-        for (name, reproduction) in self.names.iter().zip(&self.found) {
-            out += &reproduction.screen(is_suite.then_some(name), has_details, width);
+        for (name, reproduction) in self.names.iter().zip(&self.reproductions) {
+            out += &reproduction.render(is_suite.then_some(name), has_details, width);
         }
-        super::omissions(&mut out, &self.omissions, width);
+        super::write_omissions(&mut out, &self.omissions, width);
         out
     }
 }
 
 impl Reproduction {
     fn is_confirmed(&self) -> bool {
-        self.other_runs.is_empty() && (self.differences.list.is_empty() || !self.is_same_build)
+        self.mismatched_runs.is_empty() && (self.differences.differences.is_empty() || !self.is_same_build)
     }
 
     fn verdict(&self) -> String {
         let runs = pluralize(self.runs, "run");
-        let numbers = pluralize(self.differences.numbers, "number");
-        let difference = match self.differences.list.len() {
+        let numbers = pluralize(self.differences.numbers_compared, "number");
+        let difference = match self.differences.differences.len() {
             1 => "1 value differs".into(),
             count => format!("{} values differ", with_commas(count as u64)),
         };
-        match self.other_runs.len() {
-            0 if self.differences.list.is_empty() => format!("Reproduced: the digests of {runs} and all {numbers}."),
+        match self.mismatched_runs.len() {
+            0 if self.differences.differences.is_empty() => {
+                format!("Reproduced: the digests of {runs} and all {numbers}.")
+            }
             0 if self.is_same_build => format!("Not reproduced: the digests of {runs} are the same, but {difference}."),
             0 => {
                 format!("Reproduced: the digests of {runs}. {difference}, which another build may measure differently.")
@@ -106,17 +108,17 @@ impl Reproduction {
     }
 
     /// Renders the verdict and differences. `name` precedes the verdict if several results are replayed.
-    fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
-        let (color, symbol) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
+    fn render(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
+        let (color, symbol) = verdict_symbol(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
         let mut out = String::new();
         let name = name.map_or(String::new(), |name| format!("{}: ", escape_control_chars(name)));
-        paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
+        write_paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
 
         let mut lines: Vec<_> =
-            self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")).collect();
+            self.mismatched_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")).collect();
         // Runs with different digests are expected to have different values.
-        if self.other_runs.is_empty() {
-            for Difference { place, stored, now } in &self.differences.list {
+        if self.mismatched_runs.is_empty() {
+            for ValueMismatch { location: place, stored, replayed: now } in &self.differences.differences {
                 lines.push(format!("{place}: stored {stored}, now {now}"));
             }
         }
@@ -127,11 +129,18 @@ impl Reproduction {
         }
 
         for caveat in &self.caveats {
-            paragraph(&mut out, "  ", 2, caveat, width, YELLOW);
+            write_paragraph(&mut out, "  ", 2, caveat, width, YELLOW);
         }
-        if !self.left_out.is_empty() {
-            let files = truncated_list(self.left_out.iter().map(String::as_str), LISTED_MAX);
-            paragraph(&mut out, "  ", 2, &format!("Not compared: {}.", escape_control_chars(&files)), width, YELLOW);
+        if !self.uncompared_files.is_empty() {
+            let files = truncated_list(self.uncompared_files.iter().map(String::as_str), LISTED_MAX);
+            write_paragraph(
+                &mut out,
+                "  ",
+                2,
+                &format!("Not compared: {}.", escape_control_chars(&files)),
+                width,
+                YELLOW,
+            );
         }
         out
     }

@@ -2,29 +2,29 @@
 
 use std::fmt::Write;
 
-use super::operations::operations;
+use super::operations::write_operations;
 use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, notes, opening, paragraph,
-    script, settings, sheet, sign, step_label,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, notes, opening, script,
+    settings, sheet, step_label, verdict_symbol, write_paragraph,
 };
 use crate::check::Verdict;
 use crate::measure::humanize::{duration_ms, pluralize, truncated_list};
-use crate::results::summary::SummaryOfRun;
+use crate::results::summary::SingleRunSummary;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;
-use crate::view::form::{self, Contents};
+use crate::view::form::{self, DetailLevel};
 use crate::view::topics;
 
 /// The maximum number of steps listed per outcome.
 const LISTED_MAX: usize = 10;
 
 /// Renders one run `width` columns wide.
-pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
+pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
     let is_detailed = verbosity == Verbosity::Details;
-    opening::of_run(&mut out, run, width);
+    opening::write_for_run(&mut out, run, width);
     if is_detailed {
-        size(&mut out, run, width);
+        write_size(&mut out, run, width);
     }
     out.push('\n');
     if run.overview.as_ref().is_some_and(|overview| overview.sessions == 0)
@@ -33,53 +33,54 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
         && !run.has_show
     {
         let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
-        paragraph(&mut out, "  ", 2, text, width, "");
+        write_paragraph(&mut out, "  ", 2, text, width, "");
     }
-    let outcomes = form::by_phase::run_sheet(run, if is_detailed { Contents::All } else { Contents::Usual });
-    script::lines(&mut out, &Vec::from_iter(&run.script), width);
+    let outcomes = form::by_phase::run_sheet(run, if is_detailed { DetailLevel::Full } else { DetailLevel::Standard });
+    script::write_steps(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
     sheet::write(&mut out, &outcomes, width);
-    if let Some(sentence) = facts::recovery(run) {
-        paragraph(&mut out, "  ", 2, &sentence, width, "");
+    if let Some(sentence) = facts::describe_recovery(run) {
+        write_paragraph(&mut out, "  ", 2, &sentence, width, "");
     }
     if is_detailed && let Some(overview) = &run.overview {
-        operations(&mut out, run, overview, width);
+        write_operations(&mut out, run, overview, width);
     }
     let mut displayed: Vec<_> = outcomes.columns.into_iter().flat_map(|column| column.queries).collect();
     // Metrics requested with `--show` get a line even if the table has them.
-    let requested = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
+    let requested =
+        settings::run_metric_lines(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
     facts::write(&mut out, &requested, width);
-    settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
+    settings::write_settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
     if is_detailed {
-        settings::zero_note(&mut out, &run.columns, width);
+        settings::write_zero_note(&mut out, &run.columns, width);
     }
-    facts::write(&mut out, &facts::of_run(run, verbosity), width);
+    facts::write(&mut out, &facts::run_facts(run, verbosity), width);
     super::tail::write(&mut out, &form::tail::run_tables(run), width);
     out.push('\n');
     if is_detailed && run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
         let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
     }
-    steps(&mut out, run, verbosity, width);
-    displayed.extend(run.columns.iter().filter_map(|column| column.query()).chain(facts::queries(run)));
-    expectations::of_run(&mut out, run, &displayed, verbosity, width);
-    unasserted(&mut out, run, width);
-    notes::write(&mut out, &Caveats::of_run(run), verbosity, width);
-    super::without_gaps(&out) + &format!("{DIM}digest {}{RESET}\n", run.digest)
+    write_steps(&mut out, run, verbosity, width);
+    displayed.extend(run.columns.iter().filter_map(|column| column.query()).chain(facts::displayed_queries(run)));
+    expectations::write_for_run(&mut out, run, &displayed, verbosity, width);
+    write_unasserted_violations(&mut out, run, width);
+    notes::write(&mut out, &Caveats::from_run(run), verbosity, width);
+    super::collapse_blank_lines(&out) + &format!("{DIM}digest {}{RESET}\n", run.digest)
 }
 
 /// Renders a run's client outcomes and mechanism activity for a report, without styles.
-pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
+pub(in crate::view) fn render_run_outcomes(run: &SingleRunSummary, width: usize) -> String {
     let mut out = String::new();
-    sheet::write(&mut out, &form::by_phase::run_sheet(run, Contents::Usual), width);
-    if let Some(sentence) = facts::recovery(run) {
-        paragraph(&mut out, "  ", 2, &sentence, width, "");
+    sheet::write(&mut out, &form::by_phase::run_sheet(run, DetailLevel::Standard), width);
+    if let Some(sentence) = facts::describe_recovery(run) {
+        write_paragraph(&mut out, "  ", 2, &sentence, width, "");
     }
-    facts::write(&mut out, &topics::lines(run, Contents::Usual), width);
-    super::without_gaps(&super::unstyled(&out))
+    facts::write(&mut out, &topics::lines(run, DetailLevel::Standard), width);
+    super::collapse_blank_lines(&super::strip_styles(&out))
 }
 
 /// Renders the heading of a replay whose digest is compared with a stored or user-supplied digest.
-pub fn replayed(
+pub fn render_replay_verdict(
     digest: u128,
     stored: Option<u128>,
     expected: Option<u128>,
@@ -97,16 +98,16 @@ pub fn replayed(
         (None, Some(_)) => (Verdict::Held, "Reproduced: the replay has the expected digest.".into()),
         (None, None) => return String::new(),
     };
-    let (color, symbol) = sign(verdict);
+    let (color, symbol) = verdict_symbol(verdict);
     let mut out = String::new();
-    paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
+    write_paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
     for text in caveats {
-        paragraph(&mut out, "  ", 2, text, width, YELLOW);
+        write_paragraph(&mut out, "  ", 2, text, width, YELLOW);
     }
     out + "\n"
 }
 
-fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
+fn write_size(out: &mut String, run: &SingleRunSummary, width: usize) {
     let overview = run.overview.as_ref();
     let parts = [
         Some(pluralize(run.nodes.0.len(), "node")),
@@ -114,11 +115,11 @@ fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
         Some(format!("{} of virtual time", duration_ms(run.virtual_ms))),
         overview.map(|overview| pluralize(overview.events, "event")),
     ];
-    paragraph(out, "  ", 2, &parts.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
+    write_paragraph(out, "  ", 2, &parts.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
 }
 
 /// Writes the verdicts on steps. If the script is already displayed, only the reasons of failed steps are written.
-pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usize) {
+pub(super) fn write_steps(out: &mut String, run: &SingleRunSummary, verbosity: Verbosity, width: usize) {
     let steps_with = |held: Option<bool>| {
         run.steps.iter().filter(move |step| step.held == held && (run.script.is_empty() || held == Some(false)))
     };
@@ -130,18 +131,18 @@ pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, 
         } else {
             format!("steps {}", truncated_list(passed, limit))
         };
-        paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
+        write_paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
     for step in steps_with(Some(false)).take(limit) {
         let text = format!("{}: {}", step_label(&step.step, &run.script), step.broken.join("; "));
-        paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+        write_paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if let omitted_count @ 1.. = steps_with(Some(false)).skip(limit).count() {
         let _ = writeln!(out, "  {RED}✗{RESET} and {}", pluralize(omitted_count, "more step"));
     }
     for step in steps_with(None).filter(|step| step.inspects) {
         let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));
-        paragraph(
+        write_paragraph(
             out,
             &format!("  {DIM}·{RESET} "),
             4,
@@ -153,8 +154,9 @@ pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, 
 }
 
 /// Writes the violations of properties that the scenario does not assert.
-fn unasserted(out: &mut String, run: &SummaryOfRun, width: usize) {
-    let properties = run.properties.iter().filter(|property| !property.asserted && !must_break(run, &property.name));
+fn write_unasserted_violations(out: &mut String, run: &SingleRunSummary, width: usize) {
+    let properties =
+        run.properties.iter().filter(|property| !property.asserted && !expects_violation(run, &property.name));
     let violated: Vec<&str> = properties
         .clone()
         .filter(|property| property.violations > Some(0))
@@ -167,11 +169,11 @@ fn unasserted(out: &mut String, run: &SummaryOfRun, width: usize) {
             properties.count(),
             violated.join(", ")
         );
-        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
+        write_paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
     }
 }
 
-fn must_break(run: &SummaryOfRun, name: &str) -> bool {
+fn expects_violation(run: &SingleRunSummary, name: &str) -> bool {
     run.expect
         .iter()
         .any(|expectation| ExpectationKind::from_subject(expectation.subject.as_ref()) == ExpectationKind::Breaks(name))

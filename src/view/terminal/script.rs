@@ -2,22 +2,22 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, RESET, columns, paragraph, sign};
+use super::{BOLD, RESET, display_width, verdict_symbol, write_paragraph};
 use crate::check::Verdict;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::SweepSummary;
 use crate::results::summary::script::ScriptLine;
 
-pub(super) fn lines(out: &mut String, steps: &[&ScriptLine], width: usize) {
+pub(super) fn write_steps(out: &mut String, steps: &[&ScriptLine], width: usize) {
     let format_time = |line: &ScriptLine| timestamp(SimTime((line.at_ms * 1e6).round() as u64));
-    let time_width = steps.iter().map(|line| columns(&format_time(line))).max().unwrap_or(0);
+    let time_width = steps.iter().map(|line| display_width(&format_time(line))).max().unwrap_or(0);
     for line in steps {
         let (color, symbol) =
-            line.held.map_or(("", " "), |held| sign(if held { Verdict::Held } else { Verdict::Broken }));
+            line.held.map_or(("", " "), |held| verdict_symbol(if held { Verdict::Held } else { Verdict::Broken }));
         let text =
             if line.result.is_empty() { line.action.clone() } else { format!("{} → {}", line.action, line.result) };
-        paragraph(
+        write_paragraph(
             out,
             &format!("  {color}{symbol}{RESET} {:>time_width$}  ", format_time(line)),
             time_width + 8,
@@ -29,7 +29,7 @@ pub(super) fn lines(out: &mut String, steps: &[&ScriptLine], width: usize) {
 }
 
 /// Writes the script of the first setting, and for each other setting the steps whose results differ.
-pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, width: usize) {
     let mut first: &[ScriptLine] = &[];
     for setting in sweep.settings.iter().filter(|setting| !setting.script.is_empty()) {
         // A list of differences cannot show a step that is missing, or one that has moved past another.
@@ -40,8 +40,8 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
             count if count < setting.script.len() => ", where it differs from the first setting:",
             _ => ":",
         };
-        paragraph(out, "  ", 2, &format!("{}{suffix}", setting.name), width, BOLD);
-        lines(out, &differing, width);
+        write_paragraph(out, "  ", 2, &format!("{}{suffix}", setting.name), width, BOLD);
+        write_steps(out, &differing, width);
         first = if first.is_empty() { &setting.script } else { first };
     }
     if !first.is_empty() {

@@ -2,63 +2,64 @@
 
 use std::fmt::Write;
 
-use super::{DIM, RESET, columns, padding, paragraph};
+use super::{DIM, RESET, display_width, padding, write_paragraph};
 use crate::view::form::findings::Findings;
 use crate::view::form::{Sheet, SheetColumn};
 
 /// The number of spaces before a column, and before the first column of a subject or phase.
 const GAPS: [usize; 2] = [2, 3];
 /// A longer setting name gets its own line if the table needs the room.
-const LABEL_MAX: usize = 24;
+const LABEL_WIDTH_MAX: usize = 24;
 
 /// Writes the table, and below it the legend and the findings.
 pub(super) fn write(out: &mut String, sheet: &Sheet, width: usize) {
-    out.push_str(&table(sheet, width));
-    notes(out, &sheet.full_legend(), &sheet.findings, width);
+    out.push_str(&render(sheet, width));
+    write_notes(out, &sheet.full_legend(), &sheet.findings, width);
 }
 
 /// Writes a legend and findings, on one line if they fit.
-pub(super) fn notes(out: &mut String, legend: &[String], findings: &Findings, width: usize) {
+pub(super) fn write_notes(out: &mut String, legend: &[String], findings: &Findings, width: usize) {
     let legend = legend.join("; ");
     let findings = [&findings.harms[..], findings.unseen.as_slice()].concat().join(" ");
-    if !legend.is_empty() && !findings.is_empty() && columns(&legend) + columns(&findings) + 4 <= width {
+    if !legend.is_empty() && !findings.is_empty() && display_width(&legend) + display_width(&findings) + 4 <= width {
         let _ = writeln!(out, "  {DIM}{legend}.{RESET} {findings}");
         return;
     }
     for (text, style) in [(legend, DIM), (findings, "")].iter().filter(|(text, _)| !text.is_empty()) {
-        paragraph(out, "  ", 2, text, width, style);
+        write_paragraph(out, "  ", 2, text, width, style);
     }
 }
 
 /// Renders the table without styles; empty if it has no columns.
-pub(in crate::view) fn table(sheet: &Sheet, width: usize) -> String {
+pub(in crate::view) fn render(sheet: &Sheet, width: usize) -> String {
     let mut labels = vec![sheet.labels.clone()];
     labels.extend(sheet.rows.iter().map(|row| row.labels.clone()));
     let mut out = String::new();
-    let mut column_blocks = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
+    let mut column_blocks = split_into_blocks(&sheet.columns, width.saturating_sub(labels_width(&labels)));
     if column_blocks.len() > 1 {
         number_long_labels(&mut out, &mut labels, width);
-        column_blocks = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
+        column_blocks = split_into_blocks(&sheet.columns, width.saturating_sub(labels_width(&labels)));
     }
-    out + &column_blocks.into_iter().map(|block| lines(&labels, block)).collect::<Vec<_>>().join("\n")
+    out + &column_blocks.into_iter().map(|block| render_block(&labels, block)).collect::<Vec<_>>().join("\n")
 }
 
 fn label_widths(labels: &[Vec<String>]) -> Vec<usize> {
-    (0..labels[0].len()).map(|index| labels.iter().map(|row| columns(&row[index])).max().unwrap_or(0)).collect()
+    (0..labels[0].len()).map(|index| labels.iter().map(|row| display_width(&row[index])).max().unwrap_or(0)).collect()
 }
 
-fn margin(labels: &[Vec<String>]) -> usize {
+fn labels_width(labels: &[Vec<String>]) -> usize {
     label_widths(labels).iter().map(|width| width + GAPS[0]).sum()
 }
 
 /// Replaces long labels with numbers, and writes a key for them.
 fn number_long_labels(out: &mut String, labels: &mut [Vec<String>], width: usize) {
     let mut known: Vec<String> = Vec::new();
-    for label in labels[1..].iter_mut().flatten().filter(|label| columns(label) > LABEL_MAX.max(width / 3)) {
+    for label in labels[1..].iter_mut().flatten().filter(|label| display_width(label) > LABEL_WIDTH_MAX.max(width / 3))
+    {
         let name = label.split_off(label.len() - label.trim_start().len());
         let number = known.iter().position(|other| *other == name).unwrap_or(known.len());
         if number == known.len() {
-            paragraph(out, &format!("  ({}) ", number + 1), 6, &name, width, "");
+            write_paragraph(out, &format!("  ({}) ", number + 1), 6, &name, width, "");
             known.push(name);
         }
         let _ = write!(label, "({})", number + 1);
@@ -66,7 +67,7 @@ fn number_long_labels(out: &mut String, labels: &mut [Vec<String>], width: usize
 }
 
 /// Splits the columns into blocks that fit: between phases if possible, or else between subjects.
-fn blocks(sheet_columns: &[SheetColumn], max_width: usize) -> Vec<&[SheetColumn]> {
+fn split_into_blocks(sheet_columns: &[SheetColumn], max_width: usize) -> Vec<&[SheetColumn]> {
     let mut blocks = Vec::new();
     let mut rest = sheet_columns;
     while !rest.is_empty() {
@@ -81,7 +82,7 @@ fn blocks(sheet_columns: &[SheetColumn], max_width: usize) -> Vec<&[SheetColumn]
 }
 
 fn total_width(block: &[SheetColumn]) -> usize {
-    laid_out(block).iter().map(|column| column.gap + column.width).sum()
+    layout_columns(block).iter().map(|column| column.gap + column.width).sum()
 }
 
 /// Returns how many columns, up to `max_count`, precede the break: at a phase's end, or else between unrelated columns.
@@ -90,7 +91,7 @@ fn best_break(sheet_columns: &[SheetColumn], max_count: usize) -> usize {
     for end in (1..=max_count).rev() {
         let last = &sheet_columns[end - 1];
         let next = &sheet_columns[end];
-        let are_separable = !continues(last, next);
+        let are_separable = !continues_subject(last, next);
         if last.phase != next.phase || (last.phase.is_empty() && are_separable) {
             return end;
         }
@@ -102,38 +103,38 @@ fn best_break(sheet_columns: &[SheetColumn], max_count: usize) -> usize {
 }
 
 /// Returns whether a column has the same subject as the previous one, and so need not repeat it.
-fn continues(last: &SheetColumn, next: &SheetColumn) -> bool {
+fn continues_subject(last: &SheetColumn, next: &SheetColumn) -> bool {
     !next.subject.is_empty() && (&last.phase, &last.subject) == (&next.phase, &next.subject)
 }
 
-struct Placed {
+struct ColumnLayout {
     gap: usize,
     width: usize,
     heading: Vec<String>,
 }
 
-fn laid_out(sheet_columns: &[SheetColumn]) -> Vec<Placed> {
-    let mut layouts: Vec<Placed> = Vec::new();
+fn layout_columns(sheet_columns: &[SheetColumn]) -> Vec<ColumnLayout> {
+    let mut layouts: Vec<ColumnLayout> = Vec::new();
     for phase in sheet_columns.chunk_by(|a, b| a.phase == b.phase) {
         let first = layouts.len();
         for (index, column) in phase.iter().enumerate() {
-            let is_continuation = index > 0 && continues(&phase[index - 1], column);
+            let is_continuation = index > 0 && continues_subject(&phase[index - 1], column);
             let mut heading = column.name.clone();
             if !is_continuation && !column.subject.is_empty() {
                 heading[0].insert_str(0, &format!("{} ", column.subject));
             }
-            let width = heading.iter().chain(&column.cells).map(|text| columns(text)).max().unwrap_or(0);
-            layouts.push(Placed { gap: GAPS[usize::from(!is_continuation)], width, heading });
+            let width = heading.iter().chain(&column.cells).map(|text| display_width(text)).max().unwrap_or(0);
+            layouts.push(ColumnLayout { gap: GAPS[usize::from(!is_continuation)], width, heading });
         }
         let taken = layouts[first..].iter().map(|column| column.gap + column.width).sum::<usize>() - GAPS[1];
-        layouts[first].width += columns(&phase[0].phase).saturating_sub(taken);
+        layouts[first].width += display_width(&phase[0].phase).saturating_sub(taken);
     }
     layouts
 }
 
 /// Renders one block: the bottom-aligned headings, with each phase's name above its columns, and then the rows.
-fn lines(labels: &[Vec<String>], sheet_columns: &[SheetColumn]) -> String {
-    let layouts = laid_out(sheet_columns);
+fn render_block(labels: &[Vec<String>], sheet_columns: &[SheetColumn]) -> String {
+    let layouts = layout_columns(sheet_columns);
     let widths = label_widths(labels);
     let height = layouts
         .iter()
@@ -149,7 +150,7 @@ fn lines(labels: &[Vec<String>], sheet_columns: &[SheetColumn]) -> String {
     for (row, row_labels) in labels[1..].iter().enumerate() {
         if sheet_columns.iter().any(|column| !column.cells[row].is_empty()) {
             let cells =
-                layouts.iter().zip(sheet_columns).map(|(layout, column)| right_aligned(layout, &column.cells[row]));
+                layouts.iter().zip(sheet_columns).map(|(layout, column)| align_right(layout, &column.cells[row]));
             write_line(&mut out, row_labels, &widths, &String::from_iter(cells));
         }
     }
@@ -157,7 +158,7 @@ fn lines(labels: &[Vec<String>], sheet_columns: &[SheetColumn]) -> String {
 }
 
 /// Renders one heading line. A phase's name goes directly above its tallest column heading.
-fn heading_line(sheet_columns: &[SheetColumn], layouts: &[Placed], from_bottom: usize) -> String {
+fn heading_line(sheet_columns: &[SheetColumn], layouts: &[ColumnLayout], from_bottom: usize) -> String {
     let mut line = String::new();
     let mut rest = layouts;
     for phase in sheet_columns.chunk_by(|a, b| a.phase == b.phase) {
@@ -168,20 +169,23 @@ fn heading_line(sheet_columns: &[SheetColumn], layouts: &[Placed], from_bottom: 
         let tallest = phase_layouts.iter().map(|layout| layout.heading.len()).max();
         if !name.is_empty() && tallest == Some(from_bottom) {
             let phase_width = phase_layouts.iter().map(|layout| layout.gap + layout.width).sum::<usize>() - GAPS[1];
-            let name =
-                if columns(name) + 1 < phase_width { format!("{name} ") } else { format!("{name:>phase_width$}") };
+            let name = if display_width(name) + 1 < phase_width {
+                format!("{name} ")
+            } else {
+                format!("{name:>phase_width$}")
+            };
             let _ = write!(line, "{}{name:─<phase_width$}", " ".repeat(GAPS[1]));
         } else {
             for layout in phase_layouts {
                 let text = layout.heading.iter().rev().nth(from_bottom).map_or("", String::as_str);
-                line += &right_aligned(layout, text);
+                line += &align_right(layout, text);
             }
         }
     }
     line
 }
 
-fn right_aligned(layout: &Placed, text: &str) -> String {
+fn align_right(layout: &ColumnLayout, text: &str) -> String {
     padding(text, layout.gap + layout.width) + text
 }
 

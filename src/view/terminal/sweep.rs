@@ -5,29 +5,29 @@ use std::fmt::Write;
 use super::grid::Grids;
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, answer, cases, expectations, harms, notes, opening,
-    paragraph, script, settings, sheet, step_label,
+    script, settings, sheet, step_label, write_paragraph,
 };
 use crate::campaign::Status;
 use crate::campaign::advice::frontier::Frontier;
 use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
-use crate::results::summary::{SummaryOfSweep, ViolatedStep};
-use crate::view::form::{self, Contents};
+use crate::results::summary::{SweepSummary, ViolatedStep};
+use crate::view::form::{self, DetailLevel};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
-pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
-    let sweep = &*sweep.as_shown();
+pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
+    let sweep = &*sweep.for_display();
     let mut out = String::new();
-    first_lines(&mut out, sweep, is_choice, width);
+    write_header(&mut out, sweep, is_choice, width);
     out.push('\n');
     if let Some(recommendation) = &sweep.answer {
-        answer::bounds(&mut out, sweep, recommendation, is_choice, verbosity, width);
+        answer::write_bounds(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
     if let Some(precision) = &sweep.precision {
-        answer::precision(&mut out, precision, width);
+        answer::write_precision(&mut out, precision, width);
     }
-    cases::cases(&mut out, sweep, is_choice, verbosity, width);
-    script::of_sweep(&mut out, sweep, width);
+    cases::write(&mut out, sweep, is_choice, verbosity, width);
+    script::write_for_sweep(&mut out, sweep, width);
     // Grids show no intervals, which `--precision` asks for.
     let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
     let tail_tables = form::tail::sweep_tables(sweep);
@@ -36,22 +36,22 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
         super::tail::write(&mut out, &tail_tables, width);
         out.push('\n');
     }
-    let displayed = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
+    let displayed = write_metrics(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
     if !tail_leads {
         super::tail::write(&mut out, &tail_tables, width);
     }
     out.push('\n');
     if let Some(recommendation) = &sweep.answer {
-        answer::others(&mut out, sweep, recommendation, is_choice, verbosity, width);
+        answer::write_alternatives(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
     if verbosity == Verbosity::Details {
         harms::write_details(&mut out, sweep, width);
         out.push('\n');
     }
-    violated_steps(&mut out, sweep, verbosity, width);
+    write_violated_steps(&mut out, sweep, verbosity, width);
     // `choose` has its own verdicts, and its other settings have too few seeds to compare.
     if !is_choice {
-        expectations::of_sweep(&mut out, sweep, &displayed, verbosity, width);
+        expectations::write_for_sweep(&mut out, sweep, &displayed, verbosity, width);
     }
     if !is_choice && verbosity == Verbosity::Details {
         if sweep.expect.is_empty() && !sweep.has_step_expectations && !sweep.has_cases() {
@@ -61,67 +61,67 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
             write_frontier(&mut out, frontier, width);
         }
     }
-    notes::write(&mut out, &notes::of_sweep(sweep, grids.as_ref(), verbosity), verbosity, width);
-    super::without_gaps(&out)
+    notes::write(&mut out, &notes::sweep_caveats(sweep, grids.as_ref(), verbosity), verbosity, width);
+    super::collapse_blank_lines(&out)
 }
 
 /// Renders a sweep's client outcomes for a report, without styles.
-pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, width: usize) -> String {
-    let sweep = &*sweep.as_shown();
+pub(in crate::view) fn render_sweep_outcomes(sweep: &SweepSummary, is_choice: bool, width: usize) -> String {
+    let sweep = &*sweep.for_display();
     let mut out = String::new();
-    let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.are_complete());
-    numbers(&mut out, sweep, grids.as_ref(), is_choice, Verbosity::Answer, width);
-    super::without_gaps(&super::unstyled(&out))
+    let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.is_complete());
+    write_metrics(&mut out, sweep, grids.as_ref(), is_choice, Verbosity::Summary, width);
+    super::collapse_blank_lines(&super::strip_styles(&out))
 }
 
 /// Writes the verdict and the setup. A recommendation or the worst case either replaces the verdict or follows it.
-pub(super) fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
+pub(super) fn write_header(out: &mut String, sweep: &SweepSummary, is_choice: bool, width: usize) {
     let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
-    let reservation = is_choice.then(|| crate::view::omissions::reservation(&sweep.left_out));
+    let reservation = is_choice.then(|| crate::view::omissions::pass_qualifier(&sweep.left_out));
     if let Some(recommendation) = &sweep.answer {
-        answer::statement(&mut lead, recommendation, reservation.as_deref(), width);
+        answer::write_statement(&mut lead, recommendation, reservation.as_deref(), width);
     }
     if let Some(text) = &worst {
-        paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD);
+        write_paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD);
     }
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
-        return opening::of_sweep(out, sweep, &lead, width);
+        return opening::write_for_sweep(out, sweep, &lead, width);
     }
     let mut setup_lines = form::setup::sweep_lines(sweep);
     setup_lines[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
-    opening::what_ran(out, if is_choice { "" } else { sweep.shown_about() }, &setup_lines, 0, width);
+    opening::write_setup(out, if is_choice { "" } else { sweep.shown_about() }, &setup_lines, 0, width);
 }
 
 /// Writes the client outcomes and the scenario's named metrics. Returns the metrics written.
-fn numbers(
+fn write_metrics(
     out: &mut String,
-    sweep: &SummaryOfSweep,
+    sweep: &SweepSummary,
     grids: Option<&Grids<'_>>,
     is_choice: bool,
     verbosity: Verbosity,
     width: usize,
 ) -> Vec<Query> {
     let contents = match verbosity {
-        Verbosity::Details => Contents::All,
-        Verbosity::Answer if settings::has_own_table(sweep) => Contents::Harms,
-        Verbosity::Answer => Contents::Usual,
+        Verbosity::Details => DetailLevel::Full,
+        Verbosity::Summary if settings::has_custom_table(sweep) => DetailLevel::HarmsOnly,
+        Verbosity::Summary => DetailLevel::Standard,
     };
     if let Some(grids) = grids {
-        if verbosity == Verbosity::Answer {
-            return grids_and_columns(out, sweep, grids, width);
+        if verbosity == Verbosity::Summary {
+            return write_grids_and_columns(out, sweep, grids, width);
         }
         out.push_str(&grids_with_notes(sweep, grids, verbosity, width));
         out.push('\n');
     }
     let displayed = match verbosity {
-        _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
-        Verbosity::Answer if is_choice => {
+        _ if sweep.has_cases() => settings::write_requested_columns(out, sweep, false, width),
+        Verbosity::Summary if is_choice => {
             sheet::write(out, &best_setting_sheet(sweep), width);
             out.push('\n');
-            settings::only_asked(out, sweep, false, width)
+            settings::write_requested_columns(out, sweep, false, width)
         }
         _ if sweep.settings.len() == 1 => {
             let table = form::by_phase::setting_sheet(sweep, 0, contents);
@@ -131,59 +131,68 @@ fn numbers(
             // Metrics requested with `--show` get a line even if the table has them.
             let mut lines = String::new();
             let named_metrics =
-                settings::lines_of_sweep(&mut lines, sweep, if sweep.has_show { &displayed } else { &[] }, width);
+                settings::write_sweep_metrics(&mut lines, sweep, if sweep.has_show { &displayed } else { &[] }, width);
             write_in_order(out, sweep, &phases, &lines);
             [named_metrics, displayed].concat()
         }
-        _ => settings::table(out, sweep, contents, width),
+        _ => settings::write_table(out, sweep, contents, width),
     };
     if verbosity == Verbosity::Details {
-        settings::zero_note(out, &sweep.columns, width);
+        settings::write_zero_note(out, &sweep.columns, width);
         out.push('\n');
-        settings::details(out, sweep, width);
+        settings::write_details(out, sweep, width);
     }
     displayed
 }
 
 /// Builds the table for the setting that `choose` recommends, or the best so far.
-fn best_setting_sheet(sweep: &SummaryOfSweep) -> form::Sheet {
+fn best_setting_sheet(sweep: &SweepSummary) -> form::Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
     // The legend must not advise `--seeds`, which `choose` refuses for stored results.
-    let sweep = SummaryOfSweep { chooses_its_seeds: true, ..sweep.clone() };
-    let mut table = form::by_phase::setting_sheet(&sweep, best, Contents::Usual);
-    table.labels.fill(sweep.name_of(best).into());
+    let sweep = SweepSummary { chooses_its_seeds: true, ..sweep.clone() };
+    let mut table = form::by_phase::setting_sheet(&sweep, best, DetailLevel::Standard);
+    table.labels.fill(sweep.setting_name(best).into());
     table
 }
 
-fn grids_and_columns(out: &mut String, sweep: &SummaryOfSweep, grids: &Grids<'_>, width: usize) -> Vec<Query> {
+fn write_grids_and_columns(out: &mut String, sweep: &SweepSummary, grids: &Grids<'_>, width: usize) -> Vec<Query> {
     let mut table = String::new();
-    let displayed = settings::only_asked(&mut table, sweep, grids.has_other_axes() && grids.are_complete(), width);
-    write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Answer, width), &table);
+    let displayed =
+        settings::write_requested_columns(&mut table, sweep, grids.has_other_axes() && grids.is_complete(), width);
+    write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Summary, width), &table);
     displayed
 }
 
-fn grids_with_notes(sweep: &SummaryOfSweep, grids: &Grids<'_>, verbosity: Verbosity, width: usize) -> String {
-    let mut text = grids.text();
-    sheet::notes(&mut text, &grids.legend(verbosity), &form::findings::below_grids(sweep, grids.are_complete()), width);
+fn grids_with_notes(sweep: &SweepSummary, grids: &Grids<'_>, verbosity: Verbosity, width: usize) -> String {
+    let mut text = grids.render();
+    sheet::write_notes(
+        &mut text,
+        &grids.legend(verbosity),
+        &form::findings::for_grids(sweep, grids.is_complete()),
+        width,
+    );
     text
 }
 
 /// Writes the client outcomes and the named metrics, starting with whichever the sweep is about.
-fn write_in_order(out: &mut String, sweep: &SummaryOfSweep, outcomes: &str, metrics: &str) {
+fn write_in_order(out: &mut String, sweep: &SweepSummary, outcomes: &str, metrics: &str) {
     let parts = if settings::has_leading_columns(sweep) { [metrics, outcomes] } else { [outcomes, metrics] };
     out.push_str(&parts.join("\n"));
 }
 
-pub(super) fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
+pub(super) fn write_violated_steps(out: &mut String, sweep: &SweepSummary, verbosity: Verbosity, width: usize) {
     let steps = &sweep.violated_steps;
     let limit = verbosity.item_limit(3);
     for ViolatedStep { setting, seed, step } in steps.iter().take(limit) {
         let script = sweep.settings.get(*setting as usize).map_or(&[][..], |setting| &setting.script);
-        let setting_prefix =
-            if sweep.settings.len() > 1 { format!("{}, ", sweep.name_of(*setting as usize)) } else { String::new() };
+        let setting_prefix = if sweep.settings.len() > 1 {
+            format!("{}, ", sweep.setting_name(*setting as usize))
+        } else {
+            String::new()
+        };
         let text = format!("{setting_prefix}seed {seed}: {} did not come out as expected", step_label(step, script));
-        paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+        write_paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if steps.len() > limit {
         let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", pluralize(steps.len() - limit, "more run"));
@@ -195,7 +204,7 @@ fn write_frontier(out: &mut String, frontier: &Frontier, width: usize) {
     out.push('\n');
     let (color, style) = if frontier.conclusive { (GREEN, "") } else { (DIM, DIM) };
     for statement in &frontier.statements {
-        paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
+        write_paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
     }
     let texts = frontier
         .dominated
@@ -203,10 +212,10 @@ fn write_frontier(out: &mut String, frontier: &Frontier, width: usize) {
         .map(|dominated| &dominated.text)
         .chain(frontier.trade_offs.iter().map(|trade_off| &trade_off.text));
     for text in texts {
-        paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, "");
+        write_paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, "");
     }
     if !frontier.notes.is_empty() {
-        paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
+        write_paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
     }
     out.push('\n');
 }

@@ -1,17 +1,17 @@
 //! Renders the latency breakdown.
 
-use super::{paragraph, sheet};
+use super::{sheet, write_paragraph};
 use crate::view::form::tail::TailTable;
 
 pub(super) fn write(out: &mut String, tables: &[TailTable], width: usize) {
     for table in tables {
         out.push('\n');
         for text in &table.above {
-            paragraph(out, "  ", 2, text, width, "");
+            write_paragraph(out, "  ", 2, text, width, "");
         }
-        out.push_str(&sheet::table(&table.sheet, width));
+        out.push_str(&sheet::render(&table.sheet, width));
         for text in &table.below {
-            paragraph(out, "  ", 2, text, width, "");
+            write_paragraph(out, "  ", 2, text, width, "");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Renders `report --text --show TOPIC`: the header, the topic, and any violations.
 
-use super::{Verbosity, expectations, facts, notes, opening, run, settings, sweep, tail, without_gaps};
+use super::{Verbosity, collapse_blank_lines, expectations, facts, notes, opening, run, settings, sweep, tail};
 use crate::check::Verdict;
 use crate::results::settings_table::Column;
-use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::view::caveats::Caveats;
 use crate::view::form;
 
@@ -14,10 +14,10 @@ pub(crate) struct TopicView {
 }
 
 impl TopicView {
-    pub fn render_run(self, summary: &SummaryOfRun, width: usize) -> String {
+    pub fn render_run(self, summary: &SingleRunSummary, width: usize) -> String {
         let mut out = String::new();
-        opening::of_run(&mut out, summary, width);
-        facts::write(&mut out, &settings::lines_of_run(&self.columns, &[]), width);
+        opening::write_for_run(&mut out, summary, width);
+        facts::write(&mut out, &settings::run_metric_lines(&self.columns, &[]), width);
         if self.has_tail {
             tail::write(&mut out, &form::tail::run_tables(summary), width);
         }
@@ -26,31 +26,31 @@ impl TopicView {
         let mut violations = summary.clone();
         violations.steps.retain(|step| step.held == Some(false));
         violations.expect.retain(|expectation| expectation.held == Verdict::Broken);
-        run::steps(&mut out, &violations, Verbosity::Answer, width);
-        expectations::of_run(&mut out, &violations, &[], Verbosity::Answer, width);
-        finish(out, Caveats::of_run(summary), width)
+        run::write_steps(&mut out, &violations, Verbosity::Summary, width);
+        expectations::write_for_run(&mut out, &violations, &[], Verbosity::Summary, width);
+        finish(out, Caveats::from_run(summary), width)
     }
 
-    pub fn render_sweep(self, summary: &SummaryOfSweep, is_choice: bool, width: usize) -> String {
-        let mut summary = summary.as_shown().into_owned();
-        let caveats = Caveats::of_sweep(&summary);
+    pub fn render_sweep(self, summary: &SweepSummary, is_choice: bool, width: usize) -> String {
+        let mut summary = summary.for_display().into_owned();
+        let caveats = Caveats::from_sweep(&summary);
         let mut out = String::new();
-        sweep::first_lines(&mut out, &summary, is_choice, width);
+        sweep::write_header(&mut out, &summary, is_choice, width);
         out.push('\n');
 
         summary.columns = self.columns;
         summary.mechanisms.clear();
         if summary.settings.len() == 1 {
-            settings::lines_of_sweep(&mut out, &summary, &[], width);
+            settings::write_sweep_metrics(&mut out, &summary, &[], width);
         } else {
-            settings::only_asked(&mut out, &summary, false, width);
+            settings::write_requested_columns(&mut out, &summary, false, width);
         }
         if self.has_tail {
             tail::write(&mut out, &form::tail::sweep_tables(&summary), width);
         }
         out.push('\n');
 
-        sweep::violated_steps(&mut out, &summary, Verbosity::Answer, width);
+        sweep::write_violated_steps(&mut out, &summary, Verbosity::Summary, width);
         if !is_choice {
             let by_expectation = summary.expect.chunk_by(|left, right| left.expectation == right.expectation);
             let violated =
@@ -58,7 +58,7 @@ impl TopicView {
             summary.expect = violated.flatten().cloned().collect();
             // The table of bounds is not printed, so it cannot stand in for their violations.
             summary.answer = None;
-            expectations::of_sweep(&mut out, &summary, &[], Verbosity::Answer, width);
+            expectations::write_for_sweep(&mut out, &summary, &[], Verbosity::Summary, width);
         }
         finish(out, caveats, width)
     }
@@ -66,6 +66,6 @@ impl TopicView {
 
 /// Appends the warnings that invalidate the numbers.
 fn finish(mut out: String, caveats: Caveats, width: usize) -> String {
-    notes::write(&mut out, &Caveats { voiding: caveats.voiding, ..Caveats::default() }, Verbosity::Answer, width);
-    without_gaps(&out)
+    notes::write(&mut out, &Caveats { critical: caveats.critical, ..Caveats::default() }, Verbosity::Summary, width);
+    collapse_blank_lines(&out)
 }

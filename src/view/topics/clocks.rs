@@ -1,22 +1,22 @@
 //! Describes the outcome of concurrent writes: siblings under vector clocks, and losing writes under timestamps.
 
-use super::{RunNumbers, counted_as};
+use super::{TopicMetrics, format_count};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize, with_commas};
 use crate::measure::metrics::{LossCause, Stat};
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
-    let mut clauses = Vec::from_iter(siblings(run));
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
+    let mut clauses = Vec::from_iter(siblings_clause(run));
     let entries = run.count(Metric::ClockEntries(Stat::Max));
     if entries > 0 {
         if run.number(Metric::Siblings(Stat::Max)) == Some(1.0) {
             clauses.push("no read had siblings".into());
         }
-        clauses.push(format!("at most {} in a clock", counted_as(entries, "entry", "entries")));
+        clauses.push(format!("at most {} in a clock", format_count(entries, "entry", "entries")));
     }
     let truncated = run.count(Metric::ClockTruncated);
     if truncated > 0 {
-        clauses.push(format!("{} truncated", counted_as(truncated, "entry", "entries")));
+        clauses.push(format!("{} truncated", format_count(truncated, "entry", "entries")));
     }
 
     let shadowed = match run.count(Metric::ShadowedLost) {
@@ -36,7 +36,7 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     clauses
 }
 
-fn siblings(run: &RunNumbers) -> Option<String> {
+fn siblings_clause(run: &TopicMetrics) -> Option<String> {
     let mean = run.number(Metric::SiblingsWhenFound)?;
     let max = run.count(Metric::Siblings(Stat::Max));
     if max <= 1 {

@@ -1,26 +1,30 @@
 //! Describes how quickly nodes learned of faults and membership changes, and which nodes they suspected.
 
-use super::{RunNumbers, Time};
+use super::{DurationValue, TopicMetrics};
 use crate::measure::Metric;
 use crate::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::Stat;
 
-const RUNNING: [Metric; 3] = [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
+const RUNNING_NODE_SUSPICIONS: [Metric; 3] =
+    [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
-    [detection(run), suspicions(run), mistakes(run), dissemination(run)].into_iter().flatten().collect()
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
+    [detection_clause(run), suspicions_clause(run), false_suspicions_clause(run), dissemination_clause(run)]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
-fn has_fault(run: &RunNumbers, kind: &str) -> bool {
+fn has_fault(run: &TopicMetrics, kind: &str) -> bool {
     run.summary.faults.iter().any(|fault| fault.kind == kind)
 }
 
-fn detection(run: &RunNumbers) -> Option<String> {
-    let outage = outage_words(has_fault(run, "crash"), has_fault(run, "pause"));
+fn detection_clause(run: &TopicMetrics) -> Option<String> {
+    let outage = outage_label(has_fault(run, "crash"), has_fault(run, "pause"));
     match run.time(Metric::DetectionLatency(Stat::Mean)) {
-        Time::NotMeasured => None,
-        Time::Unfinished => Some(format!("the run ended before all nodes had noticed {outage}")),
-        Time::Ms(mean) => {
+        DurationValue::NotMeasured => None,
+        DurationValue::Unfinished => Some(format!("the run ended before all nodes had noticed {outage}")),
+        DurationValue::Ms(mean) => {
             let noticed = match run.number(Metric::DetectionNoticed) {
                 Some(fraction) if fraction < 1.0 => {
                     format!("{outage} was noticed by {} of the nodes", precise_percent(fraction))
@@ -36,7 +40,7 @@ fn detection(run: &RunNumbers) -> Option<String> {
     }
 }
 
-fn outage_words(has_crash: bool, has_pause: bool) -> &'static str {
+fn outage_label(has_crash: bool, has_pause: bool) -> &'static str {
     match (has_crash, has_pause) {
         (true, false) => "a crash",
         (false, true) => "a pause",
@@ -44,7 +48,7 @@ fn outage_words(has_crash: bool, has_pause: bool) -> &'static str {
     }
 }
 
-fn suspicions(run: &RunNumbers) -> Option<String> {
+fn suspicions_clause(run: &TopicMetrics) -> Option<String> {
     let conditions = [
         (Metric::SuspicionsCrashed, "due to a crash"),
         (Metric::SuspicionsPaused, "due to a pause"),
@@ -73,22 +77,22 @@ fn suspicions(run: &RunNumbers) -> Option<String> {
     had_outage.then(|| "no member suspected another".into())
 }
 
-fn mistakes(run: &RunNumbers) -> Option<String> {
+fn false_suspicions_clause(run: &TopicMetrics) -> Option<String> {
     // A node that has just come back stays suspected briefly, which is not worth reporting.
-    if RUNNING.into_iter().all(|metric| run.count(metric) == 0) {
+    if RUNNING_NODE_SUSPICIONS.into_iter().all(|metric| run.count(metric) == 0) {
         return None;
     }
     match run.time(Metric::DetectionMistake(Stat::Max)) {
-        Time::NotMeasured => None,
-        Time::Unfinished => Some("running nodes were still suspected at the end".into()),
-        Time::Ms(ms) => Some(format!("running nodes were suspected for up to {}", duration_ms(ms))),
+        DurationValue::NotMeasured => None,
+        DurationValue::Unfinished => Some("running nodes were still suspected at the end".into()),
+        DurationValue::Ms(ms) => Some(format!("running nodes were suspected for up to {}", duration_ms(ms))),
     }
 }
 
-fn dissemination(run: &RunNumbers) -> Option<String> {
+fn dissemination_clause(run: &TopicMetrics) -> Option<String> {
     match run.time(Metric::GossipConvergenceTime) {
-        Time::NotMeasured => None,
-        Time::Unfinished => Some("the run ended before all running nodes knew of the change".into()),
-        Time::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration_ms(ms))),
+        DurationValue::NotMeasured => None,
+        DurationValue::Unfinished => Some("the run ended before all running nodes knew of the change".into()),
+        DurationValue::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration_ms(ms))),
     }
 }

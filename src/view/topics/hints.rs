@@ -1,32 +1,32 @@
 //! Describes why hints were stored and what happened to them.
 
-use super::{RunNumbers, Time, listed_counts};
+use super::{DurationValue, TopicMetrics, format_nonzero_counts};
 use crate::measure::Metric;
 use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::HintTotal;
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     let total = |kind| run.count(Metric::HintsTotal(kind));
     let for_writes = total(HintTotal::ForWrites);
-    let origins = listed_counts(&[
+    let origins = format_nonzero_counts(&[
         (for_writes, "stored for writes"),
         (total(HintTotal::ByReadRepair), if for_writes > 0 { "by read repair" } else { "stored by read repair" }),
         (run.count(Metric::HintsFromWarmup), "left from the warm-up"),
     ]);
-    let outcomes = listed_counts(&[
+    let outcomes = format_nonzero_counts(&[
         (total(HintTotal::Delivered), run.terms.delivered),
         (total(HintTotal::Replaced), "replaced by newer ones"),
         (total(HintTotal::Expired), "expired"),
         (total(HintTotal::Lost), "lost"),
         (run.count(Metric::HintsPendingEnd), "pending at the end"),
     ]);
-    let not_stored = listed_counts(&[
+    let not_stored = format_nonzero_counts(&[
         (total(HintTotal::PastWindow), "never made, as the hint window had passed"),
         (total(HintTotal::Dropped), "never made, as a hint store was full"),
     ]);
 
     let mut clauses: Vec<String> = [origins, outcomes, not_stored].into_iter().flatten().collect();
-    if let Time::Ms(ms) = run.time(Metric::HintsDrainTime) {
+    if let DurationValue::Ms(ms) = run.time(Metric::HintsDrainTime) {
         clauses.push(format!("the fault's backlog was gone after {}", duration_ms(ms)));
     }
     clauses

@@ -1,22 +1,22 @@
 //! Describes what anti-entropy exchanges compared and sent.
 
-use super::{RunNumbers, counted_as};
+use super::{TopicMetrics, format_count};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas, with_unit};
 use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
 use crate::measure::metrics::Unit;
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
-    let mut clauses = Vec::from_iter(exchanges(run));
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
+    let mut clauses = Vec::from_iter(exchanges_clause(run));
     let skipped = run.count(Metric::AntiEntropyTotal(Skipped));
     if skipped > 0 {
-        let rounds = counted_as(skipped, "round was", "rounds were");
+        let rounds = format_count(skipped, "round was", "rounds were");
         clauses.push(format!("{rounds} skipped, as exchanges were still open or peers suspected"));
     }
     clauses
 }
 
-fn exchanges(run: &RunNumbers) -> Option<String> {
+fn exchanges_clause(run: &TopicMetrics) -> Option<String> {
     let total = |kind| run.count(Metric::AntiEntropyTotal(kind));
     // Equal replicas are worth reporting only after a fault.
     let found_differences = total(Hashes) > 0 || total(Keys) > 0;
@@ -26,7 +26,7 @@ fn exchanges(run: &RunNumbers) -> Option<String> {
 
     let mut text = pluralize(total(Rounds), run.terms.exchange);
     if total(Hashes) > 0 {
-        text += &format!(" compared {} and", counted_as(total(Hashes), "hash", "hashes"));
+        text += &format!(" compared {} and", format_count(total(Hashes), "hash", "hashes"));
     }
     text += &format!(" {} {}", run.terms.sent, pluralize(total(Keys), "key"));
     if total(Unneeded) > 0 {

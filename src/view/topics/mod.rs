@@ -13,18 +13,18 @@ use crate::measure::Metric;
 use crate::measure::humanize::with_commas;
 use crate::measure::metrics::{MetricOp, Topic};
 use crate::results::outcomes::OPERATIONS_MIN;
-use crate::results::summary::{SummaryOfRun, Value};
+use crate::results::summary::{SingleRunSummary, Value};
 use crate::scenario::spec::Store;
-use crate::view::form::Contents;
+use crate::view::form::DetailLevel;
 
 /// Returns the name and text of each line.
-pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, String)> {
+pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(String, String)> {
     // A short script's steps already show what happened to its keys.
-    let is_script_shown = !summary.script.is_empty() && !has_load(summary) && contents != Contents::All;
+    let is_script_shown = !summary.script.is_empty() && !has_load(summary) && contents != DetailLevel::Full;
 
     let mut lines = Vec::new();
     for &topic in Topic::ALL {
-        let run = RunNumbers { summary, topic, terms: Terms::for_run(summary) };
+        let run = TopicMetrics { summary, topic, terms: StoreTerms::for_run(summary) };
         let clauses = match topic {
             Topic::Ring => ring::clauses(&run),
             _ if is_script_shown => continue,
@@ -43,42 +43,42 @@ pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, 
 }
 
 /// The terminology of a store's own manual.
-struct Terms {
+struct StoreTerms {
     stand_ins: &'static str,
     delivered: &'static str,
     exchange: &'static str,
     sent: &'static str,
 }
 
-impl Terms {
-    fn for_run(run: &SummaryOfRun) -> Terms {
-        let dynamo = Terms { stand_ins: "stand-ins", delivered: "delivered", exchange: "exchange", sent: "sent" };
+impl StoreTerms {
+    fn for_run(run: &SingleRunSummary) -> StoreTerms {
+        let dynamo = StoreTerms { stand_ins: "stand-ins", delivered: "delivered", exchange: "exchange", sent: "sent" };
         match run.setup.as_ref().and_then(|setup| setup.store()) {
             None => dynamo,
             Some(Store::Riak3) => {
-                Terms { stand_ins: "fallback vnodes", delivered: "handed off", exchange: "AAE exchange", ..dynamo }
+                StoreTerms { stand_ins: "fallback vnodes", delivered: "handed off", exchange: "AAE exchange", ..dynamo }
             }
             Some(Store::Cassandra41 | Store::Cassandra50 | Store::ScyllaDb6) => {
-                Terms { delivered: "replayed", exchange: "repair exchange", sent: "streamed", ..dynamo }
+                StoreTerms { delivered: "replayed", exchange: "repair exchange", sent: "streamed", ..dynamo }
             }
         }
     }
 }
 
 /// The values of one topic's metrics in a run.
-struct RunNumbers<'a> {
+struct TopicMetrics<'a> {
     topic: Topic,
-    summary: &'a SummaryOfRun,
-    terms: Terms,
+    summary: &'a SingleRunSummary,
+    terms: StoreTerms,
 }
 
-enum Time {
+enum DurationValue {
     NotMeasured,
     Unfinished,
     Ms(f64),
 }
 
-impl RunNumbers<'_> {
+impl TopicMetrics<'_> {
     fn column(&self, metric: &Metric) -> String {
         debug_assert!(self.topic.metrics().contains(metric), "{:?} does not declare {metric}", self.topic);
         metric.column()
@@ -89,11 +89,11 @@ impl RunNumbers<'_> {
     }
 
     fn number(&self, metric: Metric) -> Option<f64> {
-        self.value(&metric)?.number()
+        self.value(&metric)?.as_f64()
     }
 
     fn number_during_faults(&self, metric: Metric) -> Option<f64> {
-        self.summary.windows.get("during")?.get(&self.column(&metric))?.number()
+        self.summary.windows.get("during")?.get(&self.column(&metric))?.as_f64()
     }
 
     /// Returns zero for a count that the run lacks, so callers must not print a zero.
@@ -101,20 +101,20 @@ impl RunNumbers<'_> {
         self.number(metric).unwrap_or(0.0) as u64
     }
 
-    fn time(&self, metric: Metric) -> Time {
+    fn time(&self, metric: Metric) -> DurationValue {
         match self.value(&metric) {
-            None => Time::NotMeasured,
-            Some(value) => value.number().map_or(Time::Unfinished, Time::Ms),
+            None => DurationValue::NotMeasured,
+            Some(value) => value.as_f64().map_or(DurationValue::Unfinished, DurationValue::Ms),
         }
     }
 }
 
-fn has_load(run: &SummaryOfRun) -> bool {
+fn has_load(run: &SingleRunSummary) -> bool {
     run.metric(&Metric::Count(MetricOp::Ops)) >= Some(OPERATIONS_MIN as f64)
 }
 
 /// Joins the non-zero counts with their labels. Returns `None` if all are zero.
-pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
+pub(super) fn format_nonzero_counts(counts: &[(u64, &str)]) -> Option<String> {
     let mut phrases = Vec::new();
     for &(count, label) in counts {
         if count > 0 {
@@ -125,6 +125,6 @@ pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
 }
 
 /// Formats a count with its noun: `1 copy`, `2 copies`.
-fn counted_as(count: u64, singular: &str, plural: &str) -> String {
+fn format_count(count: u64, singular: &str, plural: &str) -> String {
     format!("{} {}", with_commas(count), if count == 1 { singular } else { plural })
 }

@@ -1,10 +1,10 @@
 //! Describes how often stand-ins were used and reads repaired replicas.
 
-use super::RunNumbers;
+use super::TopicMetrics;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     let mut clauses = Vec::new();
     if let Some(fraction) = run.number(Metric::StandInsFraction)
         && fraction > 0.0

@@ -2,35 +2,35 @@
 
 use std::cmp::Ordering;
 
-use super::{RunNumbers, counted_as, has_load};
+use super::{TopicMetrics, format_count, has_load};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::LoadKind;
 
-pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     let mut clauses = Vec::new();
     // A sampled run's few keys and requests are distributed less evenly than the real ones.
     if has_load(run.summary) && run.summary.metric(&Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
-        clauses.extend(request_balance(run));
-        clauses.extend(key_balance(run));
+        clauses.extend(request_balance_clause(run));
+        clauses.extend(key_balance_clause(run));
     }
-    clauses.extend(movement(run));
+    clauses.extend(movement_clause(run));
     clauses
 }
 
-fn has_changes(run: &RunNumbers) -> bool {
+fn has_membership_changes(run: &TopicMetrics) -> bool {
     run.summary.overview.as_ref().is_some_and(|overview| overview.moved.is_some())
 }
 
-fn request_balance(run: &RunNumbers) -> Option<String> {
-    let when = if has_changes(run) { "at first " } else { "" };
+fn request_balance_clause(run: &TopicMetrics) -> Option<String> {
+    let when = if has_membership_changes(run) { "at first " } else { "" };
     let requests = compact_number(run.number(Metric::RequestImbalance)?);
-    let node = busiest_node(run, LoadKind::Load, &requests);
+    let node = busiest_node_suffix(run, LoadKind::Load, &requests);
     let mut text = format!("{when}the busiest node{node} served {requests} times the mean load");
     if let Some(by_capacity) = run.number(Metric::RequestImbalanceByCapacity).map(compact_number)
         && by_capacity != requests
     {
-        let node = busiest_node(run, LoadKind::LoadPerCapacity, &by_capacity);
+        let node = busiest_node_suffix(run, LoadKind::LoadPerCapacity, &by_capacity);
         text += &format!(", the busiest for its capacity{node} {by_capacity} times");
     }
     Some(text)
@@ -38,19 +38,19 @@ fn request_balance(run: &RunNumbers) -> Option<String> {
 
 /// Returns the busiest node's name in parentheses. It is empty if the loads are equal, or if membership changes,
 /// because per-node load is only known for the whole run.
-fn busiest_node(run: &RunNumbers, kind: LoadKind, imbalance: &str) -> String {
+fn busiest_node_suffix(run: &TopicMetrics, kind: LoadKind, imbalance: &str) -> String {
     let column = Metric::LoadShare(kind).column();
-    let shares = run.summary.nodes.0.iter().filter_map(|(name, numbers)| Some((name, numbers.get(&column)?.number()?)));
+    let shares = run.summary.nodes.0.iter().filter_map(|(name, numbers)| Some((name, numbers.get(&column)?.as_f64()?)));
     match shares.max_by(|(_, a), (_, b)| a.total_cmp(b)) {
-        Some((name, _)) if !has_changes(run) && imbalance != "1" => format!(" ({name})"),
+        Some((name, _)) if !has_membership_changes(run) && imbalance != "1" => format!(" ({name})"),
         _ => String::new(),
     }
 }
 
-fn key_balance(run: &RunNumbers) -> Option<String> {
+fn key_balance_clause(run: &TopicMetrics) -> Option<String> {
     let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(compact_number);
     let keys = imbalance(LoadKind::Stored)?;
-    if !has_changes(run) {
+    if !has_membership_changes(run) {
         return Some(format!("the fullest has {keys} times the mean keys"));
     }
     // Former owners may still hold their copies.
@@ -58,10 +58,10 @@ fn key_balance(run: &RunNumbers) -> Option<String> {
     Some(format!("the fullest node ends with {keys} times the mean keys ({ownership} by ownership)"))
 }
 
-fn movement(run: &RunNumbers) -> Option<String> {
+fn movement_clause(run: &TopicMetrics) -> Option<String> {
     let moved = run.summary.overview.as_ref()?.moved.as_ref()?;
     let copies = run.number(Metric::MovementTotalKeys)? as u64;
-    let sent = format!("{} {}", counted_as(copies, "copy was", "copies were"), run.terms.sent);
+    let sent = format!("{} {}", format_count(copies, "copy was", "copies were"), run.terms.sent);
     if moved.incomplete > 0 {
         return Some(format!("{} not complete when the run ended; {sent}", pluralize(moved.incomplete, "change")));
     }

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::generator::{self, one_in, pick};
 use crate::common::{Folder, folder, load_file, search_size};
-use crate::protocol::metamorphic::generator::Draws;
+use crate::protocol::metamorphic::generator::CaseRng;
 
 /// The `duration` of generated scenarios.
 const LOAD_MS: u64 = 1_500;
@@ -25,51 +25,52 @@ struct Experiment {
     traces: Vec<(String, String)>,
 }
 
-type Respelling = fn(&mut Draws, &mut Experiment);
+type Rewrite = fn(&mut CaseRng, &mut Experiment);
 
-const RESPELLINGS: [(&str, Respelling); 8] = [
-    ("a repeat written out", write_repeats_out),
-    ("restart for for", restart_crashes),
-    ("after for at", wait_for_steps),
-    ("a trace for a mix", trace_mixes),
-    ("other units", in_microseconds),
-    ("other names", rename),
-    ("another order", reverse),
-    ("a preset expanded", expand),
+const REWRITES: [(&str, Rewrite); 8] = [
+    ("a repeat written out", unroll_repeats),
+    ("restart for for", use_explicit_restarts),
+    ("after for at", use_relative_times),
+    ("a trace for a mix", replace_mixes_with_traces),
+    ("other units", convert_to_microseconds),
+    ("other names", rename_steps_and_clients),
+    ("another order", reverse_order),
+    ("a preset expanded", expand_preset),
 ];
 
-fn ms(time: &Json) -> Option<u64> {
+fn parse_ms(time: &Json) -> Option<u64> {
     time.as_str()?.strip_suffix("ms")?.parse().ok()
 }
 
-fn time(ms: u64) -> Json {
+fn format_ms(ms: u64) -> Json {
     format!("{ms}ms").into()
 }
 
-fn list<'a>(experiment: &'a mut Experiment, name: &str) -> &'a mut Vec<Json> {
+fn array_mut<'a>(experiment: &'a mut Experiment, name: &str) -> &'a mut Vec<Json> {
     experiment.file[name].as_array_mut().expect("it is a list")
 }
 
-fn remove(object: &mut Json, field: &str) -> Option<Json> {
+fn remove_field(object: &mut Json, field: &str) -> Option<Json> {
     object.as_object_mut().expect("it is an object").remove(field)
 }
 
 /// Generates a valid scenario with scripted operations and with faults that repeat, outlast the load or never end.
-fn draw(draws: &mut Draws) -> Experiment {
+fn random_experiment(draws: &mut CaseRng) -> Experiment {
     let files = std::iter::repeat_with(|| {
-        let target = draws.one_of(&[Property::NoLostAcknowledgedWrites, Property::Linearizable, Property::Regular]);
-        let mut file = generator::scenario(draws, target);
+        let target = draws.choose(&[Property::NoLostAcknowledgedWrites, Property::Linearizable, Property::Regular]);
+        let mut file = generator::random_scenario(draws, target);
         let script = file["script"].as_array_mut().expect("it is a list");
-        for _ in 0..draws.number(1..=3) {
+        for _ in 0..draws.in_range(1..=3) {
             let mut step = pick(draws, generator::FAULTS);
-            step["at"] = draws.ms(0..=1_200).into();
-            match draws.number(1..=8) {
+            step["at"] = draws.duration_ms(0..=1_200).into();
+            match draws.in_range(1..=8) {
                 1 => {}
                 2 => step["for"] = "3600000ms".into(),
                 3 | 4 => {
-                    (step["for"], step["repeat"]) = (draws.ms(50..=200).into(), json!({ "every": "200ms", "times": 2 }))
+                    (step["for"], step["repeat"]) =
+                        (draws.duration_ms(50..=200).into(), json!({ "every": "200ms", "times": 2 }))
                 }
-                _ => step["for"] = draws.ms(50..=400).into(),
+                _ => step["for"] = draws.duration_ms(50..=400).into(),
             }
             script.push(step);
         }
@@ -81,64 +82,65 @@ fn draw(draws: &mut Draws) -> Experiment {
     Experiment { file: files.take(2_000).find(is_valid).expect("some scenario is valid"), traces: Vec::new() }
 }
 
-fn write_repeats_out(_: &mut Draws, experiment: &mut Experiment) {
+fn unroll_repeats(_: &mut CaseRng, experiment: &mut Experiment) {
     let mut later = Vec::new();
-    for step in list(experiment, "script") {
-        let Some(repeat) = remove(step, "repeat") else { continue };
+    for step in array_mut(experiment, "script") {
+        let Some(repeat) = remove_field(step, "repeat") else { continue };
         let mut second = step.clone();
         second["name"] = format!("{}_again", step["name"].as_str().unwrap()).into();
-        second["at"] = time(ms(&step["at"]).unwrap() + ms(&repeat["every"]).unwrap());
+        second["at"] = format_ms(parse_ms(&step["at"]).unwrap() + parse_ms(&repeat["every"]).unwrap());
         later.push(second);
     }
-    list(experiment, "script").extend(later);
+    array_mut(experiment, "script").extend(later);
 }
 
-fn restart_crashes(_: &mut Draws, experiment: &mut Experiment) {
-    let (script, mut restarts) = (list(experiment, "script"), Vec::new());
+fn use_explicit_restarts(_: &mut CaseRng, experiment: &mut Experiment) {
+    let (script, mut restarts) = (array_mut(experiment, "script"), Vec::new());
     // A restart would also end another crash that overlaps.
     if script.iter().any(|step| step.get("crash").is_some() && step.get("repeat").is_some()) {
         return;
     }
     for step in script.iter_mut().filter(|step| step.get("crash").is_some()) {
-        let end = ms(&step["at"]).zip(ms(&step["for"])).map(|(at, duration)| at + duration);
+        let end = parse_ms(&step["at"]).zip(parse_ms(&step["for"])).map(|(at, duration)| at + duration);
         if let Some(end) = end.filter(|end| *end < LOAD_MS) {
-            remove(step, "for");
-            restarts.push(json!({ "at": time(end), "restart": { "nodes": step["crash"]["nodes"] } }));
+            remove_field(step, "for");
+            restarts.push(json!({ "at": format_ms(end), "restart": { "nodes": step["crash"]["nodes"] } }));
         }
     }
     script.extend(restarts);
 }
 
-fn wait_for_steps(draws: &mut Draws, experiment: &mut Experiment) {
-    generator::wait_for_faults(draws, list(experiment, "script"));
+fn use_relative_times(draws: &mut CaseRng, experiment: &mut Experiment) {
+    generator::anchor_steps_to_faults(draws, array_mut(experiment, "script"));
 }
 
-fn trace_mixes(draws: &mut Draws, experiment: &mut Experiment) {
+fn replace_mixes_with_traces(draws: &mut CaseRng, experiment: &mut Experiment) {
     let mut traces = Vec::new();
     // Sequential trace rows may outlast a TTL of minutes, which a closed-loop group never does.
     let has_lifetime = experiment.file.to_string().contains("2min");
-    for group in
-        list(experiment, "clients").iter_mut().filter(|group| !has_lifetime || group["arrival"]["open"].is_object())
+    for group in array_mut(experiment, "clients")
+        .iter_mut()
+        .filter(|group| !has_lifetime || group["arrival"]["open"].is_object())
     {
-        traces.extend(generator::replay_as_trace(draws, group));
+        traces.extend(generator::replace_mix_with_trace(draws, group));
     }
     experiment.traces.extend(traces);
 }
 
-fn in_microseconds(_: &mut Draws, experiment: &mut Experiment) {
+fn convert_to_microseconds(_: &mut CaseRng, experiment: &mut Experiment) {
     fn convert(json: &mut Json) {
         match json {
             Json::Array(items) => items.iter_mut().for_each(convert),
             Json::Object(fields) => fields.values_mut().for_each(convert),
-            _ => *json = ms(json).map_or(json.clone(), |ms| format!("{}us", 1_000 * ms).into()),
+            _ => *json = parse_ms(json).map_or(json.clone(), |ms| format!("{}us", 1_000 * ms).into()),
         }
     }
     convert(&mut experiment.file);
 }
 
-fn rename(_: &mut Draws, experiment: &mut Experiment) {
+fn rename_steps_and_clients(_: &mut CaseRng, experiment: &mut Experiment) {
     for name in ["script", "clients"] {
-        for member in list(experiment, name) {
+        for member in array_mut(experiment, name) {
             for field in ["name", "after", "client"] {
                 if let Some(old) = member[field].as_str() {
                     member[field] = format!("other_{old}").into();
@@ -148,16 +150,16 @@ fn rename(_: &mut Draws, experiment: &mut Experiment) {
     }
 }
 
-fn reverse(_: &mut Draws, experiment: &mut Experiment) {
-    list(experiment, "clients").reverse();
+fn reverse_order(_: &mut CaseRng, experiment: &mut Experiment) {
+    array_mut(experiment, "clients").reverse();
     // A step must follow the one that it waits for.
-    let script = list(experiment, "script");
+    let script = array_mut(experiment, "script");
     let waiting = Vec::from_iter(script.extract_if(.., |step| step.get("after").is_some()));
     script.reverse();
     script.extend(waiting);
 }
 
-fn expand(_: &mut Draws, experiment: &mut Experiment) {
+fn expand_preset(_: &mut CaseRng, experiment: &mut Experiment) {
     let saved = experiment.save();
     if let Ok(text) = Scenario::load(saved.join("s.json")).and_then(|scenario| scenario.expanded()) {
         experiment.file = text.parse().expect("it is JSON");
@@ -193,10 +195,10 @@ fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
 fn search(pairs: std::ops::RangeInclusive<u64>) {
     let (mut found, mut compared, count) = (BTreeMap::new(), 0, pairs.clone().count());
     for number in pairs {
-        let mut draws = Draws::new(number);
-        let first = draw(&mut draws);
+        let mut draws = CaseRng::new(number);
+        let first = random_experiment(&mut draws);
         let (mut second, mut applied) = (first.clone(), Vec::new());
-        for (index, (name, rewrite)) in RESPELLINGS.into_iter().enumerate() {
+        for (index, (name, rewrite)) in REWRITES.into_iter().enumerate() {
             if index as u64 == number % 8 || one_in(&mut draws, 4) {
                 rewrite(&mut draws, &mut second);
                 applied.push(name);
@@ -212,7 +214,7 @@ fn search(pairs: std::ops::RangeInclusive<u64>) {
 
 #[test]
 #[ignore = "slow: a search"]
-fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
+fn equivalent_scenarios_have_same_guarantees_and_faults() {
     // Check that differences are detected at all; otherwise the search would pass vacuously.
     let file = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "10/s" }] });
     let healthy = Experiment { file, traces: Vec::new() };
@@ -226,6 +228,6 @@ fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
 
 #[test]
 #[ignore = "too slow for CI: 4,000 runs"]
-fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults_in_2100_seeds() {
+fn equivalent_scenarios_have_same_guarantees_and_faults_in_2100_seeds() {
     search(1_001..=3_100);
 }

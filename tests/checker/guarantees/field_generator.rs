@@ -10,27 +10,27 @@ use std::sync::LazyLock;
 use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 use serde_json::{Value as Json, json};
 
-use super::generator::{Switch, flip, one_in, pick};
-use crate::commands::check::random_scenarios::{SEEDS, add_said};
-use crate::protocol::metamorphic::generator::Draws;
+use super::generator::{RandomOption, apply_random_options, one_in, pick};
+use crate::commands::check::random_scenarios::{SEEDS, collect_value_paths};
+use crate::protocol::metamorphic::generator::CaseRng;
 
 /// The path of a section, such as `cluster.hints`, and a value for it.
 type Section = (String, Json);
 
 /// Up to 30 example sections for each field and keyword that the profile generates.
-static OF_THE_PROFILE: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
+static PROFILE_SECTIONS: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
     let (source, mut by_word) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
     for seed in 1..=SEEDS {
         let mut file = json!({});
         for (path, value) in swarm.drawn(seed) {
-            *field(&mut file, &path.replace("users.", "").replace("readers.", "")) = value.to_json();
+            *field_mut(&mut file, &path.replace("users.", "").replace("readers.", "")) = value.to_json();
         }
         for top in ["cluster", "network", "clients", "chaos"] {
             for (name, value) in file[top].as_object().into_iter().flatten().filter(|(name, _)| *name != "nodes") {
                 let path = format!("{top}.{name}");
                 let mut words = BTreeSet::from([path.clone()]);
-                add_said(value, &path, &mut words);
+                collect_value_paths(value, &path, &mut words);
                 for word in words.into_iter().filter(|word| !word.contains(|c: char| c.is_ascii_digit())) {
                     let examples = by_word.entry(word).or_default();
                     examples.extend((examples.len() < 30).then(|| (path.clone(), value.clone())));
@@ -42,7 +42,7 @@ static OF_THE_PROFILE: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
 });
 
 /// Options that the profile omits, and options that fill queues.
-const OTHERS: &[Switch] = &[
+const EXTRA_OPTIONS: &[RandomOption] = &[
     ("warmup", 20, r#"["500ms"]"#),
     ("duration", 40, r#"[{"after_recovery":"500ms","at_most":"3s"}]"#),
     (
@@ -69,13 +69,13 @@ const OTHERS: &[Switch] = &[
     ("cluster.ring", 40, r#"[{"owners":["n1","n2","n3","n4","n5"]}]"#),
 ];
 
-const OF_THE_FIRST_GROUP: &[Switch] = &[
+const FIRST_GROUP_OPTIONS: &[RandomOption] = &[
     ("count", 4, "[8]"),
     ("operations", 2, "[40]"),
     ("failures_known", 30, r#"[{"by_effects":{"driver":"java-3"}}, {"by_effects":{"driver":"java-4"}}]"#),
 ];
 
-const OF_AN_OPERATION: &[Switch] = &[
+const OPERATION_OPTIONS: &[RandomOption] = &[
     ("via", 4, r#"["n1"]"#),
     ("timeout", 4, r#"["5ms", "never"]"#),
     ("quorum", 10, r#"["sloppy", "strict"]"#),
@@ -115,7 +115,7 @@ const STEPS: &str = r#"[
      {"at":"900ms","client":"ann","get":{"key":"k1","n":4,"r":3,"quorum":"strict"}}]]"#;
 
 /// Returns the field at `path`. A non-object along the path, such as `"on"`, is replaced by an object.
-fn field<'a>(file: &'a mut Json, path: &str) -> &'a mut Json {
+fn field_mut<'a>(file: &'a mut Json, path: &str) -> &'a mut Json {
     path.split('.').fold(file, |parent, name| {
         if !parent.is_object() {
             *parent = json!({});
@@ -124,22 +124,22 @@ fn field<'a>(file: &'a mut Json, path: &str) -> &'a mut Json {
     })
 }
 
-fn add_section(draws: &mut Draws, file: &mut Json) {
-    let sections = &OF_THE_PROFILE[draws.number(0..=OF_THE_PROFILE.len() as u32 - 1) as usize];
-    let (path, mut value) = draws.one_of(sections);
+fn add_section(draws: &mut CaseRng, file: &mut Json) {
+    let sections = &PROFILE_SECTIONS[draws.in_range(0..=PROFILE_SECTIONS.len() as u32 - 1) as usize];
+    let (path, mut value) = draws.choose(sections);
     if path.starts_with("chaos") && value.get("every").is_some() {
         value["every"] = "400ms".into();
         value.get_mut("for").into_iter().for_each(|duration| *duration = "200ms".into());
     }
     *match path.strip_prefix("clients.") {
-        Some(subpath) => field(&mut file["clients"][0], subpath),
-        None => field(file, &path),
+        Some(subpath) => field_mut(&mut file["clients"][0], subpath),
+        None => field_mut(file, &path),
     } = value;
 }
 
-fn durations<'a>(value: &'a mut Json, found: &mut Vec<&'a mut String>) {
+fn collect_durations<'a>(value: &'a mut Json, found: &mut Vec<&'a mut String>) {
     match value {
-        Json::Object(fields) => fields.values_mut().for_each(|value| durations(value, found)),
+        Json::Object(fields) => fields.values_mut().for_each(|value| collect_durations(value, found)),
         Json::String(text) if text.starts_with(char::is_numeric) && text.ends_with('s') && !text.contains('/') => {
             found.push(text)
         }
@@ -148,31 +148,31 @@ fn durations<'a>(value: &'a mut Json, found: &mut Vec<&'a mut String>) {
 }
 
 /// Multiplies one duration of the cluster or the network by 20, so that it outlasts a timeout or `settle`.
-fn stretch(draws: &mut Draws, file: &mut Json) {
+fn stretch_duration(draws: &mut CaseRng, file: &mut Json) {
     let mut found = Vec::new();
-    durations(&mut file[draws.one_of(&["cluster", "cluster", "network"])], &mut found);
+    collect_durations(&mut file[draws.choose(&["cluster", "cluster", "network"])], &mut found);
     if let Some(last) = found.len().checked_sub(1) {
-        let text = &mut *found[draws.number(0..=last as u32) as usize];
+        let text = &mut *found[draws.in_range(0..=last as u32) as usize];
         let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap());
         *text = format!("{}{unit}", (number.parse::<f64>().unwrap() * 20.0).ceil());
     }
 }
 
-pub fn vary(draws: &mut Draws, file: &mut Json) {
-    file["version"] = draws.number(1..=2).into();
+pub fn vary_fields(draws: &mut CaseRng, file: &mut Json) {
+    file["version"] = draws.in_range(1..=2).into();
     // Otherwise most time goes into checking linearizability with several writers, which is never guaranteed.
     file["measure"] = json!({ "check_budget": 2_000, "until_settled": true });
-    flip(draws, file, OTHERS);
-    flip(draws, &mut file["clients"][0], OF_THE_FIRST_GROUP);
+    apply_random_options(draws, file, EXTRA_OPTIONS);
+    apply_random_options(draws, &mut file["clients"][0], FIRST_GROUP_OPTIONS);
     for step in file["script"].as_array_mut().unwrap().iter_mut().filter_map(Json::as_object_mut) {
         let operations = step.iter_mut().filter(|(action, _)| ["get", "put", "delete"].contains(&action.as_str()));
-        operations.for_each(|(_, operation)| flip(draws, operation, OF_AN_OPERATION));
+        operations.for_each(|(_, operation)| apply_random_options(draws, operation, OPERATION_OPTIONS));
     }
-    (0..draws.number(0..=4)).for_each(|_| add_section(draws, file));
+    (0..draws.in_range(0..=4)).for_each(|_| add_section(draws, file));
     if one_in(draws, 3) {
         file["script"].as_array_mut().unwrap().append(pick(draws, STEPS).as_array_mut().unwrap());
     }
     if one_in(draws, 3) {
-        stretch(draws, file);
+        stretch_duration(draws, file);
     }
 }

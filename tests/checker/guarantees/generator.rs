@@ -4,15 +4,15 @@
 use dynamo_sim::check::Property;
 use serde_json::{Value as Json, json};
 
-use crate::protocol::metamorphic::generator::{Draws, STORES};
+use crate::protocol::metamorphic::generator::{CaseRng, STORES};
 
 /// `(path, n, values)`: in one of `n` scenarios, the field at `path` is set to an element of the JSON list `values`.
-pub type Switch = (&'static str, u32, &'static str);
+pub type RandomOption = (&'static str, u32, &'static str);
 
 const DELAYS: &str = r#"["1ms", {"exponential":{"mean":"3ms"}}, {"lognormal":{"median":"1ms","p99":"60ms"}},
     {"lognormal":{"median":"3ms","p99":"300ms"}}]"#;
 
-const OF_ANY_CLUSTER: &[Switch] = &[
+const COMMON_OPTIONS: &[RandomOption] = &[
     ("network.within_region", 1, DELAYS),
     ("network.client", 2, DELAYS),
     ("network.duplicate", 10, "[0.02, 0.3]"),
@@ -38,7 +38,7 @@ const OF_ANY_CLUSTER: &[Switch] = &[
     ("cluster.reads.not_found", 20, r#"["waits", "majority"]"#),
 ];
 
-const WITHOUT_A_STORE: &[Switch] = &[
+const NO_PRESET_OPTIONS: &[RandomOption] = &[
     ("cluster.versioning", 1, r#"["dotted", "dotted", "dotted", "vector_clock", "vector_clock", "last_write_wins"]"#),
     (
         "cluster.versioning",
@@ -72,7 +72,7 @@ const WITHOUT_A_STORE: &[Switch] = &[
     ("cluster.coordination.own_copy", 3, r#"["first"]"#),
 ];
 
-const OF_A_GROUP: &[Switch] = &[
+const GROUP_OPTIONS: &[RandomOption] = &[
     ("arrival", 5, r#"[{"open":{"rate":"60/s"}}]"#),
     ("one_at_a_time", 4, "[true]"),
     ("count", 5, "[2, 3]"),
@@ -94,15 +94,15 @@ pub const FAULTS: &str = r#"[{"crash":{"nodes":"n1"}}, {"pause":{"nodes":"n2"}},
     {"slow":{"nodes":"n1","storage":30,"network":30}}, {"disk_error":{"nodes":"n3","on":"both","chance":0.5}},
     {"link":{"between":["n1","n2"],"loss":0.3,"duplicate":0.3}}, {"skew":{"nodes":"n1","by":"5min"}}]"#;
 
-pub fn pick(draws: &mut Draws, list: &str) -> Json {
-    draws.choice(list.parse().expect("the list is JSON"))
+pub fn pick(draws: &mut CaseRng, list: &str) -> Json {
+    draws.choose_json(list.parse().expect("the list is JSON"))
 }
 
-pub fn one_in(draws: &mut Draws, count: u32) -> bool {
-    draws.number(1..=count) == 1
+pub fn one_in(draws: &mut CaseRng, count: u32) -> bool {
+    draws.in_range(1..=count) == 1
 }
 
-pub fn flip(draws: &mut Draws, object: &mut Json, options: &[Switch]) {
+pub fn apply_random_options(draws: &mut CaseRng, object: &mut Json, options: &[RandomOption]) {
     for &(path, rarity, values) in options {
         if one_in(draws, rarity) {
             *path.split('.').fold(&mut *object, |object, name| &mut object[name]) = pick(draws, values);
@@ -111,20 +111,20 @@ pub fn flip(draws: &mut Draws, object: &mut Json, options: &[Switch]) {
 }
 
 /// Sets random R and W, nearly always with R + W = N + 1.
-fn quorums(draws: &mut Draws, object: &mut Json, n: u32) {
-    let r = if one_in(draws, 3) { draws.number(1..=n) } else { n / 2 + 1 };
-    let w = if one_in(draws, 8) { draws.number(1..=n) } else { n + 1 - r };
+fn set_random_quorums(draws: &mut CaseRng, object: &mut Json, n: u32) {
+    let r = if one_in(draws, 3) { draws.in_range(1..=n) } else { n / 2 + 1 };
+    let w = if one_in(draws, 8) { draws.in_range(1..=n) } else { n + 1 - r };
     (object["r"], object["w"]) = (r.into(), w.into());
 }
 
-fn group(draws: &mut Draws, name: &str, mix: Json, data: &Json) -> Json {
+fn random_group(draws: &mut CaseRng, name: &str, mix: Json, data: &Json) -> Json {
     let mut group = json!({ "name": name, "arrival": { "closed": { "think": "3ms" } }, "mix": mix, "data": data,
         "keys": { "uniform": { "count": 1 } } });
-    flip(draws, &mut group, OF_A_GROUP);
+    apply_random_options(draws, &mut group, GROUP_OPTIONS);
     if one_in(draws, 6) {
-        let n = draws.number(2..=5);
+        let n = draws.in_range(2..=5);
         group["n"] = n.into();
-        quorums(draws, &mut group, n);
+        set_random_quorums(draws, &mut group, n);
         if one_in(draws, 2) {
             (group["r"], group["w"], group["key_prefix"]) = (1.into(), n.into(), name.into());
         }
@@ -132,7 +132,7 @@ fn group(draws: &mut Draws, name: &str, mix: Json, data: &Json) -> Json {
     group
 }
 
-fn clients(draws: &mut Draws, has_one_writer: bool) -> Json {
+fn random_clients(draws: &mut CaseRng, has_one_writer: bool) -> Json {
     let data = pick(draws, r#"["blob", "blob", "blob", "set", {"set":{"merge":"or_set"}}, "counter"]"#);
     let mut mixes = vec![("first", pick(draws, MIXES))];
     if data.is_object() && one_in(draws, 2) {
@@ -140,14 +140,14 @@ fn clients(draws: &mut Draws, has_one_writer: bool) -> Json {
     }
     mixes.extend(one_in(draws, 2).then(|| ("readers", json!({ "get": 1 }))));
     mixes.extend((!has_one_writer && one_in(draws, 2)).then(|| ("second", pick(draws, MIXES))));
-    mixes.into_iter().map(|(name, mix)| group(draws, name, mix, &data)).collect()
+    mixes.into_iter().map(|(name, mix)| random_group(draws, name, mix, &data)).collect()
 }
 
-fn script(draws: &mut Draws) -> Json {
+fn random_script(draws: &mut CaseRng) -> Json {
     let mut steps = Vec::new();
     while one_in(draws, 4) {
         let mut step = pick(draws, FAULTS);
-        (step["at"], step["for"]) = (draws.ms(0..=800).into(), draws.ms(50..=700).into());
+        (step["at"], step["for"]) = (draws.duration_ms(0..=800).into(), draws.duration_ms(50..=700).into());
         steps.push(step);
     }
     if one_in(draws, 16) {
@@ -163,16 +163,17 @@ const OPERATIONS: &str = r#"[{"get":{"key":"k1"}}, {"put":{"key":"k1","value":"a
     {"put":{"key":"k1","value":"b","context":"none"}}, {"put":{"key":"x","value":"c"}}, {"get":{"key":"x"}}]"#;
 
 /// Adds a few operations of scripted clients to some scripts.
-pub fn add_operations(draws: &mut Draws, script: &mut Vec<Json>) {
-    for _ in 0..draws.one_of(&[0, 0, 1, 2, 4]) {
+pub fn add_operations(draws: &mut CaseRng, script: &mut Vec<Json>) {
+    for _ in 0..draws.choose(&[0, 0, 1, 2, 4]) {
         let mut step = pick(draws, OPERATIONS);
-        (step["at"], step["client"]) = (draws.ms(0..=1_400).into(), draws.one_of(&["ann", "ann", "bob"]).into());
+        (step["at"], step["client"]) =
+            (draws.duration_ms(0..=1_400).into(), draws.choose(&["ann", "ann", "bob"]).into());
         script.push(step);
     }
 }
 
 /// Rewrites most steps to use `after` an earlier fault instead of `at`, keeping their start times.
-pub fn wait_for_faults(draws: &mut Draws, script: &mut [Json]) {
+pub fn anchor_steps_to_faults(draws: &mut CaseRng, script: &mut [Json]) {
     let ms = |time: &Json| time.as_str()?.strip_suffix("ms")?.parse::<u32>().ok();
     let mut ends: Vec<(Json, u32)> = Vec::new();
     for step in script {
@@ -187,7 +188,7 @@ pub fn wait_for_faults(draws: &mut Draws, script: &mut [Json]) {
 }
 
 /// Replaces a group's mix by a trace with the same operation kinds, keys and sessions. Returns its name and text.
-pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, String)> {
+pub fn replace_mix_with_trace(draws: &mut CaseRng, group: &mut Json) -> Option<(String, String)> {
     let kinds: Vec<_> = group["mix"].as_object()?.keys().cloned().collect();
     let prefix = group["key_prefix"].as_str().unwrap_or("k");
     let keys: Vec<String> = match group["keys"]["uniform"]["count"].as_u64() {
@@ -199,7 +200,7 @@ pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, S
     }
     let (sessions, mut text) = (group["count"].as_u64().unwrap_or(1) as usize, String::from("at_ms,op,key,client\n"));
     for row in 0..140 {
-        let kind = kinds.get(row).cloned().unwrap_or_else(|| draws.one_of(&kinds));
+        let kind = kinds.get(row).cloned().unwrap_or_else(|| draws.choose(&kinds));
         text += &format!("{},{kind},{},c{}\n", 10 * row, keys[row % keys.len()], row % sessions);
     }
     let (file, overlaps) = (format!("{}.csv", group["name"].as_str()?), group["arrival"].get("open").is_some());
@@ -209,7 +210,7 @@ pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, S
 }
 
 /// Adds traces, scripted operations and `after` to a scenario, and makes some faults outlast it. Returns the traces.
-pub fn vary_spelling(draws: &mut Draws, file: &mut Json) -> Vec<(String, String)> {
+pub fn vary_notation(draws: &mut CaseRng, file: &mut Json) -> Vec<(String, String)> {
     let script = file["script"].as_array_mut().expect("a list");
     if one_in(draws, 3) {
         script.insert(0, json!({ "at": "0ms", "for": "1ms", "pause": { "nodes": "spare" } }));
@@ -219,10 +220,12 @@ pub fn vary_spelling(draws: &mut Draws, file: &mut Json) -> Vec<(String, String)
     }
     add_operations(draws, script);
     script.iter_mut().enumerate().for_each(|(number, step)| step["name"] = format!("s{number}").into());
-    wait_for_faults(draws, script);
+    anchor_steps_to_faults(draws, script);
     let mut traces = Vec::new();
     for group in file["clients"].as_array_mut().expect("a list") {
-        let Some((name, text)) = one_in(draws, 2).then(|| replay_as_trace(draws, group)).flatten() else { continue };
+        let Some((name, text)) = one_in(draws, 2).then(|| replace_mix_with_trace(draws, group)).flatten() else {
+            continue;
+        };
         let is_anonymous = one_in(draws, 3);
         if is_anonymous {
             group.as_object_mut().expect("a group is an object").remove("trace_overlaps");
@@ -235,7 +238,7 @@ pub fn vary_spelling(draws: &mut Draws, file: &mut Json) -> Vec<(String, String)
 }
 
 /// Spreads the cluster over two regions. Local quorums overlap only while all requests stay in one region.
-fn two_regions(draws: &mut Draws, file: &mut Json) {
+fn use_two_regions(draws: &mut CaseRng, file: &mut Json) {
     const LEVELS: &str = r#"["local_quorum", "local_quorum", "quorum", "each_quorum"]"#;
     file["network"]["between_regions"] = "8ms".into();
     let cluster = &mut file["cluster"];
@@ -254,42 +257,42 @@ fn two_regions(draws: &mut Draws, file: &mut Json) {
 }
 
 /// Generates a scenario that has a fair chance of guaranteeing `target`. It may be invalid.
-pub fn scenario(draws: &mut Draws, target: Property) -> Json {
+pub fn random_scenario(draws: &mut CaseRng, target: Property) -> Json {
     let is_rare = target == Property::Linearizable;
-    let count = draws.number(4..=6);
+    let count = draws.in_range(4..=6);
     let mut nodes: Vec<_> = (1..=count).map(|node| json!({ "name": format!("n{node}") })).collect();
     if one_in(draws, 12) {
-        nodes[0]["capacity"] = draws.one_of(&[0.1, 0.005]).into();
+        nodes[0]["capacity"] = draws.choose(&[0.1, 0.005]).into();
     }
     nodes.push(json!({ "name": "spare", "member": false }));
     let mut file = json!({ "version": 1, "seed": draws.seed, "duration": "1500ms", "settle": "12s",
         "cluster": { "nodes": nodes, "placement": { "by_capacity": false } },
-        "clients": clients(draws, is_rare), "script": script(draws), "expect": [{ "property": "all" }] });
+        "clients": random_clients(draws, is_rare), "script": random_script(draws), "expect": [{ "property": "all" }] });
     let cluster = &mut file["cluster"];
     // No preset guarantees more than durability and the contracts of its mechanisms.
     if matches!(target, Property::NoLostAcknowledgedWrites | Property::NoInventedValues) && one_in(draws, 2) {
-        quorums(draws, &mut cluster["replication"], 3);
-        let store = draws.one_of(&STORES[1..]);
+        set_random_quorums(draws, &mut cluster["replication"], 3);
+        let store = draws.choose(&STORES[1..]);
         if store == Some("riak-3") && one_in(draws, 2) {
             let primaries = json!({ "count": 2, "of": "owners" });
             cluster["replication"] = json!({ "r": primaries, "w": primaries });
         }
         file["store"] = store.into();
     } else {
-        let n = draws.one_of(&[1, 2, 3, 3, 3, 3, 4, 5]).min(count);
+        let n = draws.choose(&[1, 2, 3, 3, 3, 3, 4, 5]).min(count);
         cluster["replication"] = json!({ "n": n, "quorum": "strict" });
-        quorums(draws, &mut cluster["replication"], n);
+        set_random_quorums(draws, &mut cluster["replication"], n);
         cluster["ring"] = json!({ "equal_partitions": { "per_node": 3 } });
         cluster["read_repair"] = json!({ "mode": "blocking" });
         cluster["anti_entropy"] = json!({ "every": "600ms" });
         cluster["hints"] = json!({ "scan_every": "1s" });
         cluster["membership"] = json!({ "gossip_every": "600ms" });
-        flip(draws, &mut file, WITHOUT_A_STORE);
+        apply_random_options(draws, &mut file, NO_PRESET_OPTIONS);
     }
     if one_in(draws, 8) {
-        two_regions(draws, &mut file);
+        use_two_regions(draws, &mut file);
     }
-    flip(draws, &mut file, OF_ANY_CLUSTER);
+    apply_random_options(draws, &mut file, COMMON_OPTIONS);
     // Only a writer that never times out is sure not to be concurrent with itself.
     if one_in(draws, if is_rare { 2 } else { 5 }) {
         let coordination = &mut file["cluster"]["coordination"];
@@ -300,7 +303,7 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
 }
 
 /// Biases a scenario towards rare guarantees: linearizability, and no loss under last write wins.
-pub fn favour(draws: &mut Draws, file: &mut Json, target: Property) {
+pub fn bias_towards(draws: &mut CaseRng, file: &mut Json, target: Property) {
     let Some(first) = file["clients"][0].as_object_mut().filter(|first| first.contains_key("mix")) else { return };
     if target == Property::Linearizable {
         first.retain(|field, _| !["count", "context"].contains(&field.as_str()));

@@ -10,9 +10,9 @@ use dynamo_sim::scenario::spec::{Action, Spec, Versioning};
 use dynamo_sim::scenario::{Loaded, load};
 
 use super::{field_generator, generator};
-use crate::commands::check::random_scenarios::{add_said, assert_covers_the_format};
+use crate::commands::check::random_scenarios::{assert_covers_schema, collect_value_paths};
 use crate::common::{entries, load_file, root, search_size, write};
-use crate::protocol::metamorphic::generator::Draws;
+use crate::protocol::metamorphic::generator::CaseRng;
 use dynamo_sim::kernel::time::Span;
 use dynamo_sim::measure::Metric;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -32,24 +32,28 @@ const TARGETS: [Property; 7] = [
 ];
 
 /// The number of seeds for a near miss: a scenario that violated a property that it does not guarantee.
-const SEEDS_IF_CLOSE: u64 = 6;
+const SEEDS_IF_NEAR_MISS: u64 = 6;
 const SEEDS: u64 = 2;
 
 /// Scenarios from this number on also have traces, scripted operations and `after`.
-const VARIED_FROM: u64 = 100_000;
+const FIRST_WITH_VARIED_NOTATION: u64 = 100_000;
 
 /// Scenarios from this number on may have any field, and get the shortest `settle` that the rules consider enough.
-const EVERY_FIELD_FROM: u64 = 1_000_000;
+const FIRST_WITH_ALL_FIELDS: u64 = 1_000_000;
 const SETTLE_SECONDS: [u64; 10] = [2, 4, 6, 8, 12, 16, 20, 30, 45, 60];
 
-fn drawn_source(number: u64) -> (Memory, Loaded) {
-    let (mut draws, target) = (Draws::new(number), TARGETS[number as usize % TARGETS.len()]);
+fn generate_scenario(number: u64) -> (Memory, Loaded) {
+    let (mut draws, target) = (CaseRng::new(number), TARGETS[number as usize % TARGETS.len()]);
     let sources = std::iter::repeat_with(|| {
-        let mut file = generator::scenario(&mut draws, target);
-        let traces = if number < VARIED_FROM { Vec::new() } else { generator::vary_spelling(&mut draws, &mut file) };
-        if number >= EVERY_FIELD_FROM {
-            generator::favour(&mut draws, &mut file, target);
-            field_generator::vary(&mut draws, &mut file);
+        let mut file = generator::random_scenario(&mut draws, target);
+        let traces = if number < FIRST_WITH_VARIED_NOTATION {
+            Vec::new()
+        } else {
+            generator::vary_notation(&mut draws, &mut file)
+        };
+        if number >= FIRST_WITH_ALL_FIELDS {
+            generator::bias_towards(&mut draws, &mut file, target);
+            field_generator::vary_fields(&mut draws, &mut file);
             file["settle"] = "60s".into();
         }
         let files = traces.into_iter().map(|(name, text)| (name, text.into_bytes())).collect();
@@ -58,10 +62,10 @@ fn drawn_source(number: u64) -> (Memory, Loaded) {
     let mut valid = sources.take(4_000).filter_map(|source| load(&source, &[]).ok().map(|loaded| (source, loaded)));
     let found = valid.find(|(_, loaded)| loaded.settings[0].spec.guarantee(target) == Guarantee::Guaranteed);
     let (mut source, loaded) = found.expect("some scenario claims it");
-    if number < EVERY_FIELD_FROM {
+    if number < FIRST_WITH_ALL_FIELDS {
         return (source, loaded);
     }
-    let eventual = draws.one_of(&[Property::HintsFindOwners, Property::NothingLeaks, Property::NewestWriteWins]);
+    let eventual = draws.choose(&[Property::HintsFindOwners, Property::NothingLeaks, Property::NewestWriteWins]);
     let mut spec = loaded.base;
     let seconds = SETTLE_SECONDS.into_iter().find(|seconds| {
         spec.settle = Span::from_secs(*seconds);
@@ -78,7 +82,7 @@ fn violation(run: &RunResult, property: Property) -> Option<&str> {
 
 /// Returns whether all properties agree on which write is newer. Linearizability may order concurrent writes freely,
 /// while the others use timestamps. Stale reads are detected by dots, which some settings reuse.
-fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
+fn has_unambiguous_write_order(spec: &Spec, run: &RunResult) -> bool {
     let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
     let has_one_writer =
         spec.guarantee(Property::Linearizable) == Guarantee::NotGuaranteed(Threat::TimestampsDecide.reason());
@@ -91,7 +95,7 @@ fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
 /// Linearizability compares values, and the others compare clocks. It sees no clock truncation and treats all
 /// tombstones as one value, so a timed-out delete permits a read of an older tombstone. Scripted puts may have equal
 /// values too.
-fn differs_by_clocks(spec: &Spec, run: &RunResult, property: Property) -> bool {
+fn may_differ_from_linearizability(spec: &Spec, run: &RunResult, property: Property) -> bool {
     let truncates = spec.guarantee(Property::TruncationDropsOldest) == Guarantee::Guaranteed;
     let deletes =
         run.measured.as_ref().unwrap().value(&Metric::from_path("delete.count").unwrap(), &Default::default());
@@ -102,7 +106,8 @@ fn differs_by_clocks(spec: &Spec, run: &RunResult, property: Property) -> bool {
 
 fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
     let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
-    let is_linearizable = run.findings[&Property::Linearizable] == Finding::Held && has_one_order(spec, run);
+    let is_linearizable =
+        run.findings[&Property::Linearizable] == Finding::Held && has_unambiguous_write_order(spec, run);
     for (property, example) in
         Property::ALL.iter().filter_map(|&candidate| Some((candidate, violation(run, candidate)?)))
     {
@@ -110,7 +115,7 @@ fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
             found.push(format!("{} is guaranteed: {example}", property.name()));
         } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
             && is_linearizable
-            && !differs_by_clocks(spec, run, property)
+            && !may_differ_from_linearizability(spec, run, property)
         {
             found.push(format!("{} follows from linearizable: {example}", property.name()));
         }
@@ -126,9 +131,9 @@ fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
 fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
     let (mut runs, mut found) = (0, BTreeMap::new());
     for number in scenarios {
-        let (source, loaded) = drawn_source(number);
+        let (source, loaded) = generate_scenario(number);
         let campaign = Campaign::new(loaded, None).unwrap().with_unasserted();
-        for seed in number..number + SEEDS_IF_CLOSE {
+        for seed in number..number + SEEDS_IF_NEAR_MISS {
             // Some validation rules depend on what the seed samples.
             let Ok((config, _)) = campaign.config(0, seed) else { continue };
             let run = catch_unwind(AssertUnwindSafe(|| simulate(&config, 0, &campaign.wanted, true)));
@@ -157,7 +162,7 @@ fn no_random_scenario_violates_a_guaranteed_property() {
     // The listed scenarios exposed rare cases: a redirected write, a cleanup, a merged tombstone, a reaped value,
     // backlogs, and a duplicate that overtakes its original in storage.
     search(
-        (EVERY_FIELD_FROM..EVERY_FIELD_FROM + search_size(30, 140))
+        (FIRST_WITH_ALL_FIELDS..FIRST_WITH_ALL_FIELDS + search_size(30, 140))
             .chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409, 201_508]),
     );
 }
@@ -165,14 +170,14 @@ fn no_random_scenario_violates_a_guaranteed_property() {
 /// Each directory is named after its first seed.
 #[test]
 #[ignore = "slow"]
-fn the_scenarios_that_the_search_has_found_contradict_nothing() {
+fn saved_counterexamples_have_no_contradictions() {
     for directory in entries(root().join("tests/data/contradictions")) {
         let first: u64 = directory.file_name().unwrap().to_str().unwrap().parse().unwrap();
         let campaign =
             Campaign::new(load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]), None)
                 .unwrap()
                 .with_unasserted();
-        for seed in first..first + SEEDS_IF_CLOSE {
+        for seed in first..first + SEEDS_IF_NEAR_MISS {
             let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.wanted, true);
             assert_eq!(contradictions(&campaign, &run), [""; 0], "seed {seed}");
         }
@@ -188,12 +193,12 @@ fn none_of_many_random_scenarios_violates_a_guaranteed_property() {
             let (first, last) = range.split_once("..").expect("DRAWN_SCENARIOS is FIRST..LAST");
             search(first.parse().unwrap()..=last.parse().unwrap());
         }
-        Err(_) => assert!(search(EVERY_FIELD_FROM..EVERY_FIELD_FROM + 8_000) >= 15_000),
+        Err(_) => assert!(search(FIRST_WITH_ALL_FIELDS..FIRST_WITH_ALL_FIELDS + 8_000) >= 15_000),
     }
 }
 
 /// The fields that the search never generates, including their subfields, grouped by reason.
-const NOT_DRAWN: &[(&str, &[&str])] = &[
+const UNGENERATED_FIELDS: &[(&str, &[&str])] = &[
     (
         "it does not change a run",
         &[
@@ -264,15 +269,15 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
 
 #[test]
 #[ignore = "slow"]
-fn the_search_draws_every_field_or_lists_it_with_a_reason() {
+fn generator_covers_every_field_or_lists_an_exemption() {
     let mut covered = BTreeSet::new();
     for number in 0..6_000 {
-        let (mut draws, mut words) = (Draws::new(number), BTreeSet::new());
-        let mut file = generator::scenario(&mut draws, Property::NoInventedValues);
+        let (mut draws, mut words) = (CaseRng::new(number), BTreeSet::new());
+        let mut file = generator::random_scenario(&mut draws, Property::NoInventedValues);
         let files =
-            generator::vary_spelling(&mut draws, &mut file).into_iter().map(|(name, text)| (name, text.into_bytes()));
-        field_generator::vary(&mut draws, &mut file);
-        add_said(&file, "", &mut words);
+            generator::vary_notation(&mut draws, &mut file).into_iter().map(|(name, text)| (name, text.into_bytes()));
+        field_generator::vary_fields(&mut draws, &mut file);
+        collect_value_paths(&file, "", &mut words);
         let source = Memory { files: files.collect(), ..Memory::new("drawn.json", &format!("{file:#}")) };
         if words.difference(&covered).any(|word| !word.contains(char::is_numeric) || !word.ends_with('s'))
             && load(&source, &[]).is_ok()
@@ -280,13 +285,13 @@ fn the_search_draws_every_field_or_lists_it_with_a_reason() {
             covered.extend(words);
         }
     }
-    assert_covers_the_format(&covered, NOT_DRAWN, "tests/checker/guarantees/field_generator.rs");
+    assert_covers_schema(&covered, UNGENERATED_FIELDS, "tests/checker/guarantees/field_generator.rs");
 }
 
 /// These seeds have a hint that hides another, truncated clocks, a hint request as a timer fires, and a late leave.
 #[test]
-fn rare_seeds_of_check_violate_nothing() {
+fn rare_chaos_seeds_violate_nothing() {
     for (seed, code) in [(910_747, 0), (911_047, 0), (911_390, 0), (912_399, 3)] {
-        crate::common::folder(&[]).exits(&format!("run --chaos --seed {seed}"), code, &[]);
+        crate::common::folder(&[]).assert_exit(&format!("run --chaos --seed {seed}"), code, &[]);
     }
 }

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::read_json;
 
-const OF_HARMS: [Property; 4] =
+const HARM_PROPERTIES: [Property; 4] =
     [Property::NoLostAcknowledgedWrites, Property::Regular, Property::ReadYourWrites, Property::MergesKeepItems];
 
 fn names(list: &Json) -> impl Iterator<Item = &str> {
@@ -18,19 +18,19 @@ fn names(list: &Json) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn each_condition_that_voids_a_guarantee_has_an_example_scenario_or_a_reason_for_none() {
+fn every_precondition_has_an_example_or_exemption() {
     let file = read_json("tests/data/witnesses.json");
     let rows = file["threats"].as_array().unwrap().iter();
     let listed =
         rows.flat_map(|row| names(&row["violates"]).map(|property| (property, row["threat"].as_str().unwrap())));
     let expected =
-        OF_HARMS.iter().flat_map(|property| property.threats().map(|threat| (property.name(), threat.name())));
+        HARM_PROPERTIES.iter().flat_map(|property| property.threats().map(|threat| (property.name(), threat.name())));
     assert_eq!(BTreeSet::from_iter(listed), BTreeSet::from_iter(expected));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_example_of_each_condition_that_voids_a_guarantee_violates_it_for_that_reason_alone() {
+fn each_example_violates_only_its_own_precondition() {
     let file = read_json("tests/data/witnesses.json");
     for row in file["threats"].as_array().unwrap().iter().filter(|row| row["none"].is_null()) {
         let expect: Json = names(&row["violates"]).map(|name| json!({ "property": name, "must": "break" })).collect();

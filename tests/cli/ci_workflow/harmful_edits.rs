@@ -50,7 +50,7 @@ fn write_tests(project: &Project) -> Result<(), String> {
         }
         for command in commands {
             let count_before = project.tests().len();
-            let (_, output) = project.run_printed(command);
+            let (_, output) = project.run_report_command(command);
             if project.tests().len() == count_before {
                 return Err(format!("{command} wrote no test:\n{output}"));
             }
@@ -59,8 +59,8 @@ fn write_tests(project: &Project) -> Result<(), String> {
     if project.tests().is_empty() { Err("no check fails".into()) } else { Ok(()) }
 }
 
-fn follow_route(name: &str, edit: &str) -> Result<(), String> {
-    let project = Project::named(name);
+fn verify_edit_yields_tests(name: &str, edit: &str) -> Result<(), String> {
+    let project = Project::from_fixture(name);
     project.edit(edit);
     write_tests(&project)?;
 
@@ -86,10 +86,10 @@ fn follow_route(name: &str, edit: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn assert_lasting_tests(edits: &[(&str, &str)]) {
+fn assert_edits_yield_tests(edits: &[(&str, &str)]) {
     let mut failures = Vec::new();
     for (name, edit) in edits {
-        if let Err(reason) = follow_route(name, edit) {
+        if let Err(reason) = verify_edit_yields_tests(name, edit) {
             failures.push(format!("{name} with {edit}: {reason}"));
         }
     }
@@ -98,20 +98,20 @@ fn assert_lasting_tests(edits: &[(&str, &str)]) {
 
 #[test]
 #[ignore = "slow"]
-fn a_harmful_edit_of_each_project_becomes_a_lasting_test() {
-    assert_lasting_tests(&HARMFUL_EDITS[..EDITS_IN_CI]);
+fn harmful_edit_of_each_project_yields_regression_test() {
+    assert_edits_yield_tests(&HARMFUL_EDITS[..EDITS_IN_CI]);
 }
 
 #[test]
 #[ignore = "too slow for CI: two checks and a shrink for each edit"]
-fn all_other_harmful_edits_become_lasting_tests() {
-    assert_lasting_tests(&HARMFUL_EDITS[EDITS_IN_CI..]);
+fn remaining_harmful_edits_yield_regression_tests() {
+    assert_edits_yield_tests(&HARMFUL_EDITS[EDITS_IN_CI..]);
 }
 
 #[test]
 #[ignore = "too slow for CI: 80 seeds for each project"]
-fn the_projects_pass_without_an_edit() {
+fn unedited_projects_pass_check() {
     for (name, _) in &HARMFUL_EDITS[..EDITS_IN_CI] {
-        Project::named(name).folder.ok(&format!("check {STEADY} {}", CHECKS[0]));
+        Project::from_fixture(name).folder.run_ok(&format!("check {STEADY} {}", CHECKS[0]));
     }
 }

@@ -7,31 +7,32 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::{exits, run};
+use crate::common::outcomes::{assert_exit, run};
 use crate::common::{
-    Dice, Folder, copy, entries, first_lines, folder, forge, one_line, printed, search_size, status, text,
+    Folder, TestRng, combined_output, copy, entries, first_lines, folder, one_line, replace_result_file, search_size,
+    status, text,
 };
 
 const FORMATS: [&str; 4] = ["text", "json", "junit", "markdown"];
 
 /// Maps an injected failure and a command to sample output that passed without mentioning the failure.
-type Found = BTreeMap<String, String>;
+type SilentPasses = BTreeMap<String, String>;
 
-fn green_scenario(dice: &mut Dice) -> Json {
+fn passing_scenario(rng: &mut TestRng) -> Json {
     let expectations = [json!("lost.writes = 0"), json!("no_lost_acknowledged_writes"), json!("stale.reads <= 0")];
     json!({
-        "version": dice.between(1, 2), "duration": "1s", "settle": "1s",
-        "cluster": { "nodes": dice.between(3, 4), "versioning": "dotted", "replication": { "quorum": "strict" } },
+        "version": rng.between(1, 2), "duration": "1s", "settle": "1s",
+        "cluster": { "nodes": rng.between(3, 4), "versioning": "dotted", "replication": { "quorum": "strict" } },
         "network": { "within_region": "1ms" },
         "chaos": [],
         "clients": [{ "rate": "60/s", "keys": 2, "mix": { "get": 1, "put": 1 } }],
-        "expect": expectations[..dice.between(1, 3) as usize],
-        "sweep": if dice.between(0, 1) == 0 { json!({}) } else { json!({ "axes": { "r": [2, 3] } }) },
+        "expect": expectations[..rng.between(1, 3) as usize],
+        "sweep": if rng.between(0, 1) == 0 { json!({}) } else { json!({ "axes": { "r": [2, 3] } }) },
     })
 }
 
 /// Makes a scenario require something false. Returns the word that identifies the violation in reports.
-fn plant(kind: u64, scenario: &mut Json) -> &'static str {
+fn inject_violation(kind: u64, scenario: &mut Json) -> &'static str {
     let (axis, none) = (json!({ "sweep": { "axes": { "r": [2, 3] } } }), json!({}));
     let few_gets = |field: &str, value: Json| json!({ "metric": "get.count", "below": 1, field: value });
     let (word, expectation, fields) = match kind {
@@ -76,23 +77,23 @@ fn plant(kind: u64, scenario: &mut Json) -> &'static str {
     word
 }
 
-const PLANTS: u64 = 14;
+const VIOLATION_KINDS: u64 = 14;
 
 /// Writes a scenario as `x.json`, with a random subset of its fields moved to a base file.
-fn write_split(folder: &Folder, dice: &mut Dice, scenario: &Json) {
+fn write_split(folder: &Folder, rng: &mut TestRng, scenario: &Json) {
     let (mut derived, mut base) = (json!({ "extends": "bases/base.json" }), json!({}));
     for (name, value) in scenario.as_object().unwrap() {
-        (if dice.between(0, 1) == 0 { &mut derived } else { &mut base })[name] = value.clone();
+        (if rng.between(0, 1) == 0 { &mut derived } else { &mut base })[name] = value.clone();
     }
     folder.write("x.json", derived.to_string());
     folder.write("bases/base.json", base.to_string());
 }
 
 /// Returns whether a report says that the item identified by `word` was not checked.
-fn names(output: &Output, format: &str, word: &str) -> bool {
+fn reports_unchecked(output: &Output, format: &str, word: &str) -> bool {
     let report = text(if format == "csv" { &output.stderr } else { &output.stdout });
     match format {
-        "json" => is_listed(&serde_json::from_str(&report).unwrap_or_default(), word),
+        "json" => json_lists_unchecked(&serde_json::from_str(&report).unwrap_or_default(), word),
         "junit" => report.split("<testcase").any(|case| {
             case.split("</testcase>").next().is_some_and(|body| body.contains("<skipped") && body.contains(word))
         }),
@@ -103,28 +104,34 @@ fn names(output: &Output, format: &str, word: &str) -> bool {
     }
 }
 
-fn is_listed(json: &Json, word: &str) -> bool {
+fn json_lists_unchecked(json: &Json, word: &str) -> bool {
     match json {
         Json::Object(fields) => fields.iter().any(|(name, value)| match name.as_str() {
             "left_out" => value.to_string().contains(word),
             "skipped" => value.to_string().replace("\":\"", "=").contains(word),
-            _ => is_listed(value, word),
+            _ => json_lists_unchecked(value, word),
         }),
-        Json::Array(items) => items.iter().any(|item| is_listed(item, word)),
+        Json::Array(items) => items.iter().any(|item| json_lists_unchecked(item, word)),
         _ => false,
     }
 }
 
-fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word): (&str, &str), found: &mut Found) {
+fn record_silent_passes(
+    folder: &Folder,
+    command: &str,
+    formats: &[&str],
+    (planted, word): (&str, &str),
+    found: &mut SilentPasses,
+) {
     for format in formats {
         let option = if formats.len() > 1 { format!("--format {format}") } else { String::new() };
         let output = run(folder, &format!("{command} {option}"));
-        assert!(status(&output) < 4, "{planted}, {command}: {}", printed(&output));
-        if status(&output) == 0 && !names(&output, format, word) {
+        assert!(status(&output) < 4, "{planted}, {command}: {}", combined_output(&output));
+        if status(&output) == 0 && !reports_unchecked(&output, format, word) {
             let verb: Vec<_> = command.split(' ').filter(|word| !word.starts_with('-') || word.len() > 10).collect();
             found
                 .entry(format!("{planted}: {} as {format}", verb.join(" ")))
-                .or_insert_with(|| first_lines(12, &printed(&output)));
+                .or_insert_with(|| first_lines(12, &combined_output(&output)));
         }
         // Only a pass can be silent, and other tests show that the format does not change the exit status.
         if status(&output) != 0 && search_size(true, false) {
@@ -133,53 +140,55 @@ fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word)
     }
 }
 
-fn sabotage_a_scenario(number: u64, found: &mut Found) {
-    let (mut dice, folder) = (Dice::new(number), folder(&[]));
-    let mut scenario = green_scenario(&mut dice);
+fn inject_into_scenario(number: u64, found: &mut SilentPasses) {
+    let (mut rng, folder) = (TestRng::new(number), folder(&[]));
+    let mut scenario = passing_scenario(&mut rng);
     folder.write("green.json", scenario.to_string());
-    exits(&folder, "run green.json", 0, &[]);
-    let kind = number % PLANTS;
-    let word = plant(kind, &mut scenario);
-    write_split(&folder, &mut dice, &scenario);
+    assert_exit(&folder, "run green.json", 0, &[]);
+    let kind = number % VIOLATION_KINDS;
+    let word = inject_violation(kind, &mut scenario);
+    write_split(&folder, &mut rng, &scenario);
     let planted = (&*format!("plant {kind}"), word);
     let valid = run(&folder, "validate x.json");
-    assert_eq!(status(&valid), 0, "{}: {}", planted.0, printed(&valid));
+    assert_eq!(status(&valid), 0, "{}: {}", planted.0, combined_output(&valid));
     let with_csv = [&FORMATS[..], &["csv"]].concat();
     let mut commands = vec!["run x.json", "sweep x.json --seeds 2"];
     // `choose` does check a property that cannot hold in one setting: it picks another setting.
     commands.extend((kind != 11).then_some("choose x.json --budget 5"));
     // Drills replace the axes, and say so.
     commands.extend((kind < 11).then_some("drill x.json node-down=1s"));
-    commands.iter().for_each(|command| try_formats(&folder, &format!("{command} --force"), &with_csv, planted, found));
-    let files = dice.pick(&["x.json", "x.json", "green.json x.json", "x.json green.json"]);
+    commands
+        .iter()
+        .for_each(|command| record_silent_passes(&folder, &format!("{command} --force"), &with_csv, planted, found));
+    let files = rng.pick(&["x.json", "x.json", "green.json x.json", "x.json green.json"]);
     for command in ["check FILES --seeds 2", "check FILES --exhaustive --faults 0", "run green.json x.json --force"] {
-        try_formats(&folder, &command.replace("FILES", files), &FORMATS, planted, found);
+        record_silent_passes(&folder, &command.replace("FILES", files), &FORMATS, planted, found);
     }
 }
 
 /// Stores the results of `a.json` and `b.json` under `side` in the given layout. Returns the directory for `b.json`.
-fn store(folder: &Folder, side: &str, layout: u64) -> String {
+fn store_results(folder: &Folder, side: &str, layout: u64) -> String {
     let places = [("a", "b"), ("a/sweep", "b/sweep"), ("a", "b/sweep"), ("a/sweep", "more/of/b"), ("a", "a/b")];
     let (a, b) = places[layout as usize % places.len()];
-    exits(folder, &format!("sweep a.json --seeds 5 -o {side}/{a}"), 0, &[]);
-    exits(folder, &format!("sweep b.json --seeds 5 -o {side}/{b} --force"), 0, &[]);
+    assert_exit(folder, &format!("sweep a.json --seeds 5 -o {side}/{a}"), 0, &[]);
+    assert_exit(folder, &format!("sweep b.json --seeds 5 -o {side}/{b} --force"), 0, &[]);
     if layout >= 5 {
-        exits(folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
+        assert_exit(folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
     }
     format!("{side}/{b}")
 }
 
-fn sabotage_results(number: u64, found: &mut Found) {
-    let (mut dice, folder) = (Dice::new(number), folder(&[]));
-    let mut scenario = green_scenario(&mut dice);
+fn inject_into_results(number: u64, found: &mut SilentPasses) {
+    let (mut rng, folder) = (TestRng::new(number), folder(&[]));
+    let mut scenario = passing_scenario(&mut rng);
     folder.write("a.json", scenario.to_string());
     scenario["about"] = "Another scenario.".into();
     folder.write("b.json", scenario.to_string());
-    let (layout, kind) = (dice.between(0, 9), number % 7);
-    let old = store(&folder, "old", layout);
+    let (layout, kind) = (rng.between(0, 9), number % 7);
+    let old = store_results(&folder, "old", layout);
     copy(&folder.join("old"), &folder.join("new"));
-    exits(&folder, "compare old new", 0, &[]);
-    let (new, side) = (old.replacen("old", "new", 1), dice.pick(&["old", "new"]));
+    assert_exit(&folder, "compare old new", 0, &[]);
+    let (new, side) = (old.replacen("old", "new", 1), rng.pick(&["old", "new"]));
     let target = if side == "old" { &old } else { &new };
     let remove = |name: &str| fs::remove_dir_all(folder.join(name)).unwrap();
     let mut commands = vec!["compare old new".to_string(), format!("replay {side}")];
@@ -191,12 +200,16 @@ fn sabotage_results(number: u64, found: &mut Found) {
             commands.pop();
         }
         1 | 2 => {
-            let (name, directory) = (dice.pick(&["runs.csv", "summary.csv", "latency.csv"]), folder.join(target));
+            let (name, directory) = (rng.pick(&["runs.csv", "summary.csv", "latency.csv"]), folder.join(target));
             let edited = folder.read(&format!("{target}/{name}")).trim_end().to_string() + "1\n";
             if kind == 1 {
                 folder.write(&format!("{target}/{name}"), edited);
             } else {
-                forge(&directory, "runs.csv", &with_a_greater_count(&folder.read(&format!("{target}/runs.csv"))));
+                replace_result_file(
+                    &directory,
+                    "runs.csv",
+                    &inflate_get_count(&folder.read(&format!("{target}/runs.csv"))),
+                );
                 commands.remove(0);
             }
         }
@@ -208,7 +221,7 @@ fn sabotage_results(number: u64, found: &mut Found) {
         4 => fs::remove_file(folder.join(target).join("manifest.json")).unwrap(),
         5 => {
             remove(target);
-            exits(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {target}"), 0, &[]);
+            assert_exit(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {target}"), 0, &[]);
         }
         _ => {
             entries(folder.join(target)).iter().for_each(|file| fs::remove_file(file).unwrap());
@@ -218,12 +231,12 @@ fn sabotage_results(number: u64, found: &mut Found) {
     let planted = (&*format!("results {kind}"), target.as_str());
     for command in commands {
         let formats = if command.starts_with("compare") { &FORMATS[..] } else { &FORMATS[..1] };
-        try_formats(&folder, &command, formats, planted, found);
+        record_silent_passes(&folder, &command, formats, planted, found);
     }
 }
 
 /// Returns the table with a digit appended to the first run's `get.count`.
-fn with_a_greater_count(table: &str) -> String {
+fn inflate_get_count(table: &str) -> String {
     let mut rows: Vec<_> = table.lines().map(|line| line.split(',').map(String::from).collect::<Vec<_>>()).collect();
     let column = rows[0].iter().position(|name| name == "get.count").unwrap();
     rows[1][column].push('1');
@@ -231,9 +244,9 @@ fn with_a_greater_count(table: &str) -> String {
 }
 
 #[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
-fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
+fn assert_no_silent_passes(inputs: u64, sabotage: fn(u64, &mut SilentPasses)) {
     let inputs = std::env::var("SABOTAGE_INPUTS").map_or(inputs, |total| total.parse::<u64>().expect("a count") / 2);
-    let mut found = Found::new();
+    let mut found = SilentPasses::new();
     (0..inputs).for_each(|number| sabotage(number, &mut found));
     let first = found.values().next().cloned().unwrap_or_default();
     assert!(
@@ -245,12 +258,12 @@ fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
 
 #[test]
 #[ignore = "slow: a search"]
-fn no_command_is_green_and_silent_about_a_planted_violation() {
-    assert_nothing_is_found(PLANTS, sabotage_a_scenario);
+fn no_command_silently_passes_injected_violation() {
+    assert_no_silent_passes(VIOLATION_KINDS, inject_into_scenario);
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn no_command_is_green_and_silent_about_sabotaged_results() {
-    assert_nothing_is_found(7, sabotage_results);
+fn no_command_silently_passes_corrupted_results() {
+    assert_no_silent_passes(7, inject_into_results);
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, json_files, printed, read_json, run, status};
+use crate::common::{Folder, combined_output, folder, json_files, read_json, run, status};
 
 pub const STEADY: &str = "scenarios/steady.json";
 
@@ -24,7 +24,7 @@ pub struct Project {
 
 impl Project {
     /// Loads a project from `tests/data/projects`.
-    pub fn named(name: &str) -> Project {
+    pub fn from_fixture(name: &str) -> Project {
         Project::new(read_json(format!("tests/data/projects/{name}.json")))
     }
 
@@ -55,11 +55,11 @@ impl Project {
     pub fn run_test(&self, test: &str, edits: &str) -> (i32, String) {
         self.edit(edits);
         let output = self.folder.run(&format!("run {test} --force"));
-        (status(&output), printed(&output))
+        (status(&output), combined_output(&output))
     }
 
     /// Runs a command from a report, whose arguments may be in single quotes.
-    pub fn run_printed(&self, command: &str) -> (i32, String) {
+    pub fn run_report_command(&self, command: &str) -> (i32, String) {
         let mut words = Vec::new();
         for (index, part) in command.split('\'').enumerate() {
             if index % 2 == 1 {
@@ -69,7 +69,7 @@ impl Project {
             }
         }
         let output = run(&words[1..], self.folder.path());
-        (status(&output), printed(&output))
+        (status(&output), combined_output(&output))
     }
 
     /// Returns the paths of the regression tests written next to the scenario.

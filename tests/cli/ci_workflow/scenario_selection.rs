@@ -5,19 +5,19 @@ use crate::common::gate_scenarios;
 const PAIR: &str = "project/s/steady.json project/s/chaos.json";
 
 #[test]
-fn every_format_says_that_faults_were_added() {
+fn every_format_reports_added_faults() {
     let dir = gate_scenarios();
     for files in ["plain.json", "plain.json node.json"] {
         for format in ["text", "markdown", "junit"] {
-            dir.exits(&format!("check {files} --seeds 1 --format {format}"), 0, &["added"]);
+            dir.assert_exit(&format!("check {files} --seeds 1 --format {format}"), 0, &["added"]);
         }
-        dir.exits(&format!("check {files} --seeds 1 --format json"), 0, &[r#""faults_added": true"#]);
+        dir.assert_exit(&format!("check {files} --seeds 1 --format json"), 0, &[r#""faults_added": true"#]);
     }
-    assert!(!dir.ok("check plain.json node.json --seeds 1 --as-is").contains("added"));
+    assert!(!dir.run_ok("check plain.json node.json --seeds 1 --as-is").contains("added"));
 }
 
 #[test]
-fn chaos_can_be_off() {
+fn chaos_off_disables_fault_injection() {
     let check = gate_scenarios().json_output("check project/s/steady.json --seeds 1 --set chaos=off", 0);
     assert_eq!(check["faults_added"], false);
     assert_eq!(check["faults"]["tried"], serde_json::json!({}));
@@ -26,16 +26,16 @@ fn chaos_can_be_off() {
 
 #[test]
 #[ignore = "slow"]
-fn a_check_can_leave_the_sla_to_a_plain_run() {
+fn skip_sla_ignores_latency_bounds_but_checks_safety() {
     let dir = gate_scenarios();
-    dir.exits(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
-    dir.exits(&format!("check {PAIR} --seeds 10 --skip-sla"), 0, &["get.latency.p99 below 10ms", "not judged"]);
+    dir.assert_exit(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
+    dir.assert_exit(&format!("check {PAIR} --seeds 10 --skip-sla"), 0, &["get.latency.p99 below 10ms", "not judged"]);
     let weak = r#"--set r=1 --set w=1 --set expect=["stale.reads=0","get.latency.p50<1ns"]"#;
-    dir.exits(&format!("check plain.json --seeds 10 --skip-sla {weak}"), 1, &["stale reads"]);
+    dir.assert_exit(&format!("check plain.json --seeds 10 --skip-sla {weak}"), 1, &["stale reads"]);
 }
 
 #[test]
-fn a_suite_of_stories_skips_a_file_with_only_an_sla_unless_all_are_such() {
+fn exhaustive_suite_skips_sla_only_files_unless_none_remain() {
     let dir = gate_scenarios();
     for (name, expectation) in [
         ("sla", "get.latency.p50 < 1s"),
@@ -46,7 +46,11 @@ fn a_suite_of_stories_skips_a_file_with_only_an_sla_unless_all_are_such() {
         dir.write(&format!("{name}.json"), format!(r#"{{ "extends": "plain.json", "expect": ["{expectation}"] }}"#));
     }
     for (other, status) in [("safe", 0), ("rate", 3), ("untested", 3)] {
-        dir.exits(&format!("check sla.json {other}.json --exhaustive --faults 0"), status, &["– sla.json", "skipped"]);
+        dir.assert_exit(
+            &format!("check sla.json {other}.json --exhaustive --faults 0"),
+            status,
+            &["– sla.json", "skipped"],
+        );
     }
-    dir.exits("check sla.json rate.json --exhaustive --format junit", 3, &["<error"]);
+    dir.assert_exit("check sla.json rate.json --exhaustive --format junit", 3, &["<error"]);
 }

@@ -3,32 +3,32 @@
 use serde_json::Value as Json;
 
 use crate::common::advice::{CRASH, between, project};
-use crate::common::{assert_has_all, assert_line, printed};
+use crate::common::{assert_has_all, assert_line, combined_output};
 
 const CHECK: &str = "check x.json --set clients.app.rate=20/s";
 const MORE_SEEDS: &str = "--seeds";
 
 /// Runs `check` and returns its advice for each fault class that it did not try.
-fn untried(options: &str) -> Json {
-    let report: Json = serde_json::from_str(&project().ok(&format!("{CHECK} --format json {options}"))).unwrap();
+fn untried_faults(options: &str) -> Json {
+    let report: Json = serde_json::from_str(&project().run_ok(&format!("{CHECK} --format json {options}"))).unwrap();
     report["faults"]["not_tried"].clone()
 }
 
 #[test]
-fn after_the_advice_for_an_untried_fault_only_chance_can_keep_it_away() {
+fn advice_for_untried_fault_enables_it() {
     for cause in [
         &format!("--set {CRASH}"),
         r#"--set chaos={"present":0,"down_at_once":0,"faults":["link"]}"#,
         r#"--set cluster.spares=2 --set chaos.present=1 --set script=[{"at":"1s","crash":"n7"}]"#,
     ] {
-        for (fault, advice) in untried(&format!("--seeds 1 {cause}")).as_object().unwrap() {
+        for (fault, advice) in untried_faults(&format!("--seeds 1 {cause}")).as_object().unwrap() {
             let advice = advice.as_str().unwrap();
             let remedy = match advice.strip_prefix(r#"in "script": "#) {
                 Some(step) => format!("--set script=[{}]", step.replace(' ', "")),
                 None if advice.starts_with("--set") => advice.replace('\'', ""),
                 None => continue,
             };
-            if let Some(next) = untried(&format!("--seeds 1 {cause} {remedy}"))[fault].as_str() {
+            if let Some(next) = untried_faults(&format!("--seeds 1 {cause} {remedy}"))[fault].as_str() {
                 assert!(next.contains(MORE_SEEDS) || next.contains("no effect"), "{cause} {remedy}: {next}");
             }
         }
@@ -36,50 +36,50 @@ fn after_the_advice_for_an_untried_fault_only_chance_can_keep_it_away() {
 }
 
 #[test]
-fn the_usual_faults_come_without_as_is_and_with_more_seeds() {
-    assert_has_all(&untried("--seeds 1 --as-is")["pause"].to_string(), &["--as-is"]);
-    assert_has_all(&untried("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
-    assert_eq!(untried("--seeds 15")["pause"], Json::Null);
+fn default_faults_need_more_seeds_and_no_as_is() {
+    assert_has_all(&untried_faults("--seeds 1 --as-is")["pause"].to_string(), &["--as-is"]);
+    assert_has_all(&untried_faults("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
+    assert_eq!(untried_faults("--seeds 15")["pause"], Json::Null);
 }
 
 #[test]
-fn a_search_that_runs_out_of_stories_decides_with_fewer_faults_or_a_larger_budget() {
+fn exhausted_search_suggests_fewer_faults_or_larger_budget() {
     let folder = project();
     let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"]"#;
-    let output = folder.exits(&format!("{search} --budget 5"), 3, &[]);
-    folder.ok(&format!("{search} --budget 5 {}", between(&output, "or take ", ".")));
-    folder.exits(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
+    let output = folder.assert_exit(&format!("{search} --budget 5"), 3, &[]);
+    folder.run_ok(&format!("{search} --budget 5 {}", between(&output, "or take ", ".")));
+    folder.assert_exit(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
 }
 
 #[test]
-fn the_named_drill_takes_down_what_a_check_has_spared() {
+fn suggested_drill_covers_untried_rack_or_region_failure() {
     for (domain, cluster) in [
         ("rack", "--set cluster.racks=3"),
         ("region", r#"--set cluster.regions=["us","eu"] --set network.between_regions=5ms"#),
     ] {
         let options = format!("--seeds 1 --set cluster.nodes=6 {cluster}");
-        let advice = untried(&options)[domain].to_string();
+        let advice = untried_faults(&options)[domain].to_string();
         let drill = between(&advice, "the drill ", " ");
-        project().exits(&format!("drill x.json {drill} {options} --set clients.app.rate=5/s"), 0, &[drill]);
+        project().assert_exit(&format!("drill x.json {drill} {options} --set clients.app.rate=5/s"), 0, &[drill]);
     }
 }
 
 #[test]
-fn a_passed_check_goes_on_to_stories_and_a_failed_one_is_reduced() {
+fn suggests_exhaustive_after_pass_and_shrink_after_failure() {
     let folder = project();
     let durable = format!(r#"{CHECK} --set expect=["no_lost_acknowledged_writes"]"#);
-    folder.exits(&format!("{durable} --seeds 1"), 0, &["--exhaustive tries"]);
-    folder.ok(&format!("{durable} --exhaustive --faults 0"));
+    folder.assert_exit(&format!("{durable} --seeds 1"), 0, &["--exhaustive tries"]);
+    folder.run_ok(&format!("{durable} --exhaustive --faults 0"));
 
     let failed = folder.run(r#"check x.json --seeds 3 --set r=1 --set w=1 --set expect=["read_your_writes"]"#);
-    let reduce = between(&printed(&failed), "reduce  dynamo-sim ", "\n").replace('\'', "");
-    folder.exits(&format!("{reduce} --budget 5"), 0, &["read_your_writes"]);
+    let reduce = between(&combined_output(&failed), "reduce  dynamo-sim ", "\n").replace('\'', "");
+    folder.assert_exit(&format!("{reduce} --budget 5"), 0, &["read_your_writes"]);
 }
 
 #[test]
-fn more_seeds_find_the_cause_of_a_rare_harm() {
+fn more_seeds_find_cause_of_rare_harm() {
     const UNKNOWN: &str = "not known";
     let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict");
-    assert_line(&project().screen(&format!("{check} --seeds 1"), 0), &[UNKNOWN, "rare", MORE_SEEDS]);
-    assert!(!project().exits(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains(UNKNOWN));
+    assert_line(&project().run_expecting(&format!("{check} --seeds 1"), 0), &[UNKNOWN, "rare", MORE_SEEDS]);
+    assert!(!project().assert_exit(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains(UNKNOWN));
 }

@@ -3,9 +3,9 @@
 
 use serde_json::{Value as Json, json};
 
-use super::harms::{harm, printed_json};
+use super::harms::{find_harm, run_json};
 use super::json_output;
-use crate::common::{copy_of, folder, folder_with_scenario, text};
+use crate::common::{copy_fixtures, folder, folder_with_scenario, text};
 
 /// Only `reports` can read stale data: 1 + 2 is not greater than N = 3, and 2 + 2 is. Lost messages make it frequent.
 const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6s",
@@ -40,13 +40,13 @@ const OVERLOADED: &str = r#"{ "version": 1, "duration": "3s",
   "script": [ { "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } } ] }"#;
 
 #[test]
-fn a_weak_consistency_level_is_named_as_cause_and_the_printed_fix_works() {
+fn blames_weak_consistency_level_and_suggests_working_fix() {
     let directory = folder(&[("levels.json", LEVELS)]);
     let command = "check levels.json --seeds 6";
-    let screen = directory.exits(&format!("{command} -j 1"), 1, &["gone with --set clients.reports.r=quorum ("]);
-    let parallel = directory.exits(&format!("{command} -j 2"), 1, &[]);
+    let screen = directory.assert_exit(&format!("{command} -j 1"), 1, &["gone with --set clients.reports.r=quorum ("]);
+    let parallel = directory.assert_exit(&format!("{command} -j 2"), 1, &[]);
     assert_eq!(screen.split("digest").next(), parallel.split("digest").next());
-    directory.exits(
+    directory.assert_exit(
         &format!("{command} -j 1 --set clients.reports.r=quorum"),
         0,
         &["Not seen: lost writes, stale reads"],
@@ -55,59 +55,59 @@ fn a_weak_consistency_level_is_named_as_cause_and_the_printed_fix_works() {
 
 #[test]
 #[ignore = "slow"]
-fn check_blames_stale_reads_on_tombstone_expiry_and_not_on_consistency_levels() {
+fn blames_stale_reads_on_tombstone_expiry_not_levels() {
     let directory = folder(&[("riak.json", RIAK)]);
-    let check = printed_json(&directory, "check riak.json --seeds 700001..700008");
-    let set = &harm(&check, "stale_reads")["gone_with"]["set"];
+    let check = run_json(&directory, "check riak.json --seeds 700001..700008");
+    let set = &find_harm(&check, "stale_reads")["gone_with"]["set"];
     assert_eq!(set["cluster.deletes.tombstone.keep"], "forever", "{check}");
     assert!(set["cluster.replication.r"].is_null() && set["cluster.replication.w"].is_null(), "{set}");
     assert!(check["experiment_runs"].as_u64().is_some_and(|runs| runs <= 50), "{check}");
 }
 
 #[test]
-fn two_joint_causes_are_named_and_an_unrelated_setting_is_not() {
+fn names_joint_causes_but_no_unrelated_setting() {
     let directory = folder(&[("two.json", TWO_CAUSES)]);
-    let check = printed_json(&directory, "check two.json --seeds 2");
+    let check = run_json(&directory, "check two.json --seeds 2");
     let both = json!({ "cluster.replication.r": "quorum", "cluster.replication.w": "quorum", "cluster.replication.quorum": "strict" });
-    let fix = &harm(&check, "stale_reads")["gone_with"];
+    let fix = &find_harm(&check, "stale_reads")["gone_with"];
     assert_eq!((&fix["set"], &fix["after"]), (&both, &json!(0)), "{check}");
 }
 
 #[test]
-fn check_names_the_cause_but_no_fix_for_a_single_anomaly_and_seeks_none_without_anomalies() {
+fn single_anomaly_gets_no_fix_and_clean_run_no_experiments() {
     let once = r#"{ "version": 1, "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1 } }, "script": [
       { "at": "0s", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] } },
       { "at": "50ms", "client": "y", "get": { "key": "K", "via": "B", "reaches": ["B"] } } ] }"#;
     let directory = folder(&[("once.json", once), ("slow.json", OVERLOADED)]);
     let check =
-        printed_json(&directory, "check once.json --seeds 1 --set cluster.coordination.write_coordinator=contacted");
-    let stale = harm(&check, "stale_reads");
+        run_json(&directory, "check once.json --seeds 1 --set cluster.coordination.write_coordinator=contacted");
+    let stale = find_harm(&check, "stale_reads");
     assert!(stale["cause"].as_str().is_some_and(|cause| cause.contains("need not overlap")), "{check}");
     assert_eq!((&stale["total"], &stale["gone_with"]), (&json!(1), &json!(null)));
-    let quiescent = printed_json(&directory, "check slow.json --seeds 1 --set cluster.storage.read=0s");
+    let quiescent = run_json(&directory, "check slow.json --seeds 1 --set cluster.storage.read=0s");
     assert_eq!((&quiescent["harms"], &quiescent["experiment_runs"]), (&json!([]), &json!(0)));
 }
 
 #[test]
 fn failures_from_overload_are_not_blamed_on_concurrent_faults() {
     let directory = folder(&[("slow.json", OVERLOADED)]);
-    let check = printed_json(&directory, "check slow.json --seeds 1");
-    let failed = harm(&check, "failed_operations");
+    let check = run_json(&directory, "check slow.json --seeds 1");
+    let failed = find_harm(&check, "failed_operations");
     let [total, operations] = ["total", "operations"].map(|key| failed["without_faults"][key].as_f64().expect(key));
     assert!((0.42..0.56).contains(&(total / operations)), "{check}");
     assert_eq!(failed["gone_with"]["set"], json!({ "cluster.storage.workers": "unlimited" }), "{check}");
-    directory.exits("check slow.json --seeds 1 --details", 0, &["; also without faults ("]);
+    directory.assert_exit("check slow.json --seeds 1 --details", 0, &["; also without faults ("]);
 }
 
-fn cause(check: &Json, kind: &str) -> String {
+fn harm_cause(check: &Json, kind: &str) -> String {
     let harm = check["harms"].as_array().unwrap().iter().find(|harm| harm["kind"] == kind);
     harm.unwrap_or_else(|| panic!("no {kind}: {check}"))["cause"].as_str().unwrap().into()
 }
 
 #[test]
-fn check_blames_anomalies_of_a_sequential_client_on_clock_skew_and_not_on_concurrency() {
+fn blames_sequential_client_anomalies_on_clock_skew() {
     for (name, kind) in [("skew-cause", "stale_reads"), ("lww", "lost_writes")] {
-        let cause = cause(
+        let cause = harm_cause(
             &json_output(&folder_with_scenario(&format!("check/{name}")), "check s.json --seeds 3 --set duration=4s"),
             kind,
         );
@@ -116,10 +116,10 @@ fn check_blames_anomalies_of_a_sequential_client_on_clock_skew_and_not_on_concur
 }
 
 #[test]
-fn the_fault_that_causes_timeouts_is_named_and_an_unrelated_one_is_not() {
+fn blames_timeouts_on_responsible_fault_only() {
     let script =
         r#"[{"at":"1s","for":"2s","pause":{"nodes":"n1"}},{"at":"0s","for":"1s","slow":{"nodes":"n2","network":2}}]"#;
-    let cause = cause(
+    let cause = harm_cause(
         &json_output(
             &folder_with_scenario("compare/regressions/dilute"),
             &format!("check s.json --seeds 2 --set script={script}"),
@@ -130,9 +130,9 @@ fn the_fault_that_causes_timeouts_is_named_and_an_unrelated_one_is_not() {
 }
 
 #[test]
-fn a_cause_is_found_even_if_it_is_an_axis_of_the_sweep() {
+fn finds_cause_that_is_a_sweep_axis() {
     let [with_sweep, without_sweep] = ["", " --set sweep=null --set cluster.replication.r=1"].map(|set| {
-        cause(
+        harm_cause(
             &json_output(&folder_with_scenario("check/axis-cause"), &format!("check s.json --as-is --seeds 3{set}")),
             "stale_reads",
         )
@@ -142,17 +142,18 @@ fn a_cause_is_found_even_if_it_is_an_axis_of_the_sweep() {
 
 #[test]
 #[ignore = "slow"]
-fn resurrected_cart_items_are_blamed_on_the_union_of_siblings() {
+fn blames_resurrected_items_on_sibling_union() {
     assert!(
-        cause(&json_output(&folder(&[]), "check chaos --seeds 1"), "returning_deletes").contains("union of siblings")
+        harm_cause(&json_output(&folder(&[]), "check chaos --seeds 1"), "returning_deletes")
+            .contains("union of siblings")
     );
 }
 
 #[test]
 #[ignore = "slow"]
-fn each_violation_of_a_check_has_a_cause_and_a_command() {
+fn each_violation_has_cause_and_repeat_command() {
     let one = "--set cluster.replication.r=one --set cluster.replication.w=one";
-    let output = copy_of(&["check"]).run(&format!("check ci.json --seeds 20 {one}"));
+    let output = copy_fixtures(&["check"]).run(&format!("check ci.json --seeds 20 {one}"));
     let screen = text(&output.stdout);
     let count = |word: &str| screen.lines().filter(|line| line.trim_start().starts_with(word)).count();
     assert!(screen.lines().next().unwrap().contains("read-your-writes"), "the commonest leads: {screen}");

@@ -13,7 +13,7 @@ const WEAK: &str = r#"{ "version": 1, "duration": "1s",
 
 #[test]
 #[ignore = "slow"]
-fn seeds_judged_in_separate_batches_give_the_result_of_a_local_check() {
+fn batched_check_matches_local_check() {
     let folder = folder(&[("weak.json", WEAK)]);
     for scenario in [Scenario::load(folder.join("weak.json")).unwrap(), Scenario::profile()] {
         let scenario = scenario.seeds(4..=6);
@@ -26,7 +26,7 @@ fn seeds_judged_in_separate_batches_give_the_result_of_a_local_check() {
 }
 
 #[test]
-fn a_batched_check_refuses_missing_duplicate_corrupt_or_foreign_seed_results() {
+fn rejects_missing_duplicate_corrupt_or_foreign_records() {
     let plan = |last| Scenario::profile().seeds(1..=last).plan_check(&CheckOptions::default()).unwrap();
     let (record, foreign) = (plan(1).judge(&[1]).unwrap().remove(0), plan(2).judge(&[1]).unwrap());
     let mut damaged = record.clone();

@@ -3,7 +3,7 @@
 use dynamo_sim::cluster::config::{Action, Fault};
 use serde_json::{Value as Json, json};
 
-use super::harms::{harm, printed_json};
+use super::harms::{find_harm, run_json};
 use crate::common::{assert_line, config, folder};
 
 /// Clients assign timestamps. A clock that steps back by 2 s gives the later of two writes the older timestamp.
@@ -17,16 +17,16 @@ const SKEW: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "3s"
   "expect": [ { "metric": "stale.reads", "equals": 0 } ] }"#;
 
 /// Returns the `faults` report of `check` for `steps`, with nine members, four spares, and clients that stop after 2 s.
-fn faults_of(steps: &str) -> Json {
+fn fault_report(steps: &str) -> Json {
     let text = format!(
         r#"{{ "version": 1, "duration": "10s", "cluster": {{ "nodes": 9, "spares": 4 }}, "script": [{steps}],
           "clients": [ {{ "name": "app", "operations": 20, "arrival": {{ "closed": {{ "think": "100ms" }} }} }} ] }}"#
     );
-    printed_json(&folder(&[("a.json", &text)]), "check a.json --seeds 1")["faults"].clone()
+    run_json(&folder(&[("a.json", &text)]), "check a.json --seeds 1")["faults"].clone()
 }
 
 #[test]
-fn clock_skew_is_injected_into_the_clocks_that_assign_timestamps() {
+fn skew_targets_clocks_that_assign_timestamps() {
     let skewed = |set: &[(&str, &str)]| {
         let steps = config(SKEW, set, 1).steps;
         let Action::Fault(Fault::Skew { nodes, clients, .. }) = &steps[0].action else { panic!("{steps:?}") };
@@ -38,20 +38,20 @@ fn clock_skew_is_injected_into_the_clocks_that_assign_timestamps() {
 
     let directory = folder(&[("skew.json", SKEW)]);
     let tried = "Faults tried";
-    let effective = directory.screen("check skew.json --seeds 1 -j 1 --details", 1);
+    let effective = directory.run_expecting("check skew.json --seeds 1 -j 1 --details", 1);
     assert_line(&effective, &[tried, "clock skew", "1 run"]);
     assert_line(&effective, &["cause clock skew"]);
 
-    let ineffective = directory.screen("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
+    let ineffective = directory.run_expecting("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
     assert_line(&ineffective, &["No fault", "effect"]);
     assert_line(&ineffective, &["clock skew", "no effect"]);
     assert!(!ineffective.contains(tried), "{ineffective}");
 }
 
 #[test]
-fn a_fault_that_affects_no_operation_and_no_data_does_not_count_as_tried() {
+fn ineffective_fault_does_not_count_as_tried() {
     let tried =
-        |at: &str, fault: &str| faults_of(&format!(r#"{{ "at": "{at}", "for": "3s", {fault} }}"#))["tried"].clone();
+        |at: &str, fault: &str| fault_report(&format!(r#"{{ "at": "{at}", "for": "3s", {fault} }}"#))["tried"].clone();
     let cut = r#""cut": { "between": [["n1", "n2"], ["n3", "n4", "n5", "n6", "n7", "n8", "n9"]] }"#;
     assert_eq!((tried("1s", cut), tried("6s", cut)), (json!({ "cut": 1 }), json!({})));
     assert_eq!(tried("1s", r#""crash": { "nodes": "n13", "disk": "lost" }"#), json!({}));
@@ -61,19 +61,19 @@ fn a_fault_that_affects_no_operation_and_no_data_does_not_count_as_tried() {
 }
 
 #[test]
-fn only_ring_members_count_towards_the_nodes_down_at_once() {
-    let all = faults_of(r#"{ "at": "1s", "for": "1s", "crash": { "nodes": "all" } }"#);
+fn down_at_once_counts_only_ring_members() {
+    let all = fault_report(r#"{ "at": "1s", "for": "1s", "crash": { "nodes": "all" } }"#);
     assert_eq!((&all["down_at_once"], all["not_tried"].get("outage")), (&json!(9), None));
     let third = r#"{ "at": "8s", "for": "1s", "crash": { "nodes": ["n3", "n4"] } }"#;
     for back in [r#""replace": { "node": "n2", "with": "n10", "via": "n1" }"#, r#""restart": { "nodes": "n2" }"#] {
         let steps =
             format!(r#"{{ "at": "1s", "crash": {{ "nodes": ["n2", "n11"] }} }}, {{ "at": "2s", {back} }}, {third}"#);
-        assert_eq!(faults_of(&steps)["down_at_once"], 2, "{back}");
+        assert_eq!(fault_report(&steps)["down_at_once"], 2, "{back}");
     }
 }
 
 #[test]
-fn check_says_if_it_tried_node_failures_but_no_rack_failure() {
+fn reports_untried_rack_failures() {
     // With three replicas in two racks, one rack holds two replicas of each key, and no quorum survives its failure.
     let racks = r#"{ "version": 1, "duration": "4s", "settle": "2s",
       "cluster": { "nodes": [ { "name": "a", "count": 4, "rack": "a" }, { "name": "b", "count": 2, "rack": "b" } ],
@@ -82,17 +82,17 @@ fn check_says_if_it_tried_node_failures_but_no_rack_failure() {
       "chaos": { "present": 1, "down_at_once": 1, "pause": "off", "cut": "off", "slow": "off", "link": "off" },
       "expect": [ { "metric": "ops.success", "at_least": 0.99 } ] }"#;
     let directory = folder(&[("racks.json", racks)]);
-    directory.exits("check racks.json --seeds 2 -j 1 --details", 0, &["each whole rack the drill rack-down"]);
+    directory.assert_exit("check racks.json --seeds 2 -j 1 --details", 0, &["each whole rack the drill rack-down"]);
     let down = |rack: &str, at: &str| format!(r#"{{"at":"{at}","for":"1s","crash":{{"nodes":"rack:{rack}"}}}}"#);
     for (steps, is_left_out) in [(down("b", "1s"), true), ([down("a", "1s"), down("b", "2500ms")].join(","), false)] {
         let check =
-            printed_json(&directory, &format!("check racks.json --seeds 1 --set chaos=null --set script=[{steps}]"));
+            run_json(&directory, &format!("check racks.json --seeds 1 --set chaos=null --set script=[{steps}]"));
         assert_eq!(check["faults"]["not_tried"].get("rack").is_some(), is_left_out, "{check}");
     }
 }
 
 #[test]
-fn a_client_group_that_all_faults_missed_is_named_with_options_to_hit_it() {
+fn suggests_options_for_client_group_that_faults_missed() {
     // Writes to all three owners fail while any of them is down, but the job lasts for a 120th of the run.
     let job = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2/s" } }, "mix": { "get": 1 } },
@@ -100,9 +100,9 @@ fn a_client_group_that_all_faults_missed_is_named_with_options_to_hit_it() {
       "chaos": { "present": 1, "crash": "off", "pause": "off", "slow": "off", "link": "off" },
       "expect": [ { "metric": "put.success", "equals": 1 } ] }"#;
     let directory = folder(&[("job.json", job)]);
-    let check = printed_json(&directory, "check job.json --seeds 4");
+    let check = run_json(&directory, "check job.json --seeds 4");
     let options = check["faults"]["not_tried"]["clients.import"].as_str().unwrap_or_else(|| panic!("{check}"));
-    let aimed = printed_json(&directory, &format!("check job.json --seeds 4 {options}"));
+    let aimed = run_json(&directory, &format!("check job.json --seeds 4 {options}"));
     assert_eq!((&check["seeds"]["failing"], aimed["faults"]["not_tried"].get("clients.import")), (&json!(0), None));
-    assert!(aimed["seeds"]["failing"] != 0 && !harm(&aimed, "failed_operations").is_null(), "{aimed}");
+    assert!(aimed["seeds"]["failing"] != 0 && !find_harm(&aimed, "failed_operations").is_null(), "{aimed}");
 }

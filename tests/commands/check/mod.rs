@@ -24,24 +24,25 @@ use dynamo_sim::{Host, Progress, Scenario};
 use serde_json::Value as Json;
 
 use crate::common::{
-    Folder, assert_has_all, assert_line, copy_of, first_lines, folder, folder_with_scenario, read, run, status, text,
+    Folder, assert_has_all, assert_line, copy_fixtures, first_lines, folder, folder_with_scenario, read, run, status,
+    text,
 };
 
 /// A user scenario without faults, with an expectation that random faults violate.
-const OWN: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
+const NO_FAULTS: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } } } ],
   "expect": [ { "metric": "faults.hits", "equals": 0 } ] }"#;
 
 /// All nodes crash and never restart.
-const DEAD: &str = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 },
+const ALL_NODES_DOWN: &str = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "5/s" } } } ],
   "script": [ { "at": "2s", "crash": { "nodes": "all" } } ],
   "expect": [ { "metric": "ops.count", "above": 0 }, { "property": "lists_are_distinct" } ] }"#;
 
-const STEP: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
+const FAILING_STEP: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
   "script": [ { "name": "r", "at": "0ms", "client": "z", "get": { "key": "K", "via": "A" }, "expect": { "values": ["v1"] } } ] }"#;
 
-fn json(output: &Output) -> Json {
+fn parse_stdout(output: &Output) -> Json {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {}", text(&output.stderr)))
 }
 
@@ -50,7 +51,7 @@ fn json_output(folder: &Folder, command: &str) -> Json {
 }
 
 #[test]
-fn five_seeds_of_the_default_profile_give_the_same_output_with_any_number_of_jobs() {
+fn default_profile_output_is_independent_of_job_count() {
     let directory = folder(&[]);
     let serial = run(&["check", "--seeds", "16..20", "--details", "-j", "1"], directory.path());
     let parallel = run(&["check", "--seeds", "16..20", "--details", "-j", "2"], directory.path());
@@ -71,13 +72,13 @@ fn five_seeds_of_the_default_profile_give_the_same_output_with_any_number_of_job
 
 #[test]
 #[ignore = "slow"]
-fn run_with_chaos_reproduces_the_digest_of_a_checked_seed() {
-    let directory = folder(&[("own.json", OWN)]);
+fn run_with_chaos_reproduces_checked_digest() {
+    let directory = folder(&[("own.json", NO_FAULTS)]);
     for (file, seed) in [(None, 7), (None, 8), (Some("own.json"), 7)] {
         let range = format!("{seed}..{seed}");
         let mut check = vec!["check", "--format", "json", "--seeds", &range];
         check.extend(file);
-        let report = json(&run(&check, directory.path()));
+        let report = parse_stdout(&run(&check, directory.path()));
         if let Some(failure) = report["failing"].get(0) {
             assert!(failure["drawn"].as_object().is_some_and(|drawn| !drawn.is_empty()), "{failure}");
         }
@@ -85,27 +86,27 @@ fn run_with_chaos_reproduces_the_digest_of_a_checked_seed() {
         let out = format!("out-{}-{seed}", file.unwrap_or("none"));
         let mut rerun = vec!["run", "--chaos", "--seed", &seed, "--format", "json", "--out", &out];
         rerun.extend(file);
-        let rerun = json(&run(&rerun, directory.path()));
+        let rerun = parse_stdout(&run(&rerun, directory.path()));
         assert_eq!(report["digest"], rerun["digest"], "{file:?} {seed}");
         let plain = ["run", "own.json", "--seed", &seed, "--format", "json", "--out", "plain", "--force"];
-        assert_ne!(json(&run(&plain, directory.path()))["digest"], rerun["digest"], "chaos makes a difference");
+        assert_ne!(parse_stdout(&run(&plain, directory.path()))["digest"], rerun["digest"], "chaos makes a difference");
     }
 }
 
 #[test]
-fn the_command_of_a_failing_seed_leaves_earlier_results_alone() {
-    let directory = folder(&[("own.json", &OWN.replace("20s", "2s"))]);
-    directory.ok("run own.json --set expect=[]");
+fn chaos_run_does_not_overwrite_earlier_results() {
+    let directory = folder(&[("own.json", &NO_FAULTS.replace("20s", "2s"))]);
+    directory.run_ok("run own.json --set expect=[]");
     let plain = directory.files("results/own/run-1");
     for (nodes, out_dir) in [(5, "run-1-chaos-1"), (4, "run-1-chaos-2")] {
         let command = format!("run own.json --chaos --seed 1 --set expect=[] --set cluster.nodes={nodes}");
-        directory.exits(&command, 0, &[out_dir]);
+        directory.assert_exit(&command, 0, &[out_dir]);
     }
     assert_eq!(directory.files("results/own/run-1"), plain);
 }
 
 #[test]
-fn progress_counts_a_seed_before_the_next_one_runs() {
+fn progress_counts_each_seed_before_next_starts() {
     /// The number of finished seeds, and its value when a run last reported progress.
     #[derive(Default)]
     struct Watcher(AtomicU64, AtomicU64);
@@ -122,15 +123,15 @@ fn progress_counts_a_seed_before_the_next_one_runs() {
             }
         }
     }
-    let (directory, watcher) = (folder(&[("step.json", STEP)]), Arc::new(Watcher::default()));
+    let (directory, watcher) = (folder(&[("step.json", FAILING_STEP)]), Arc::new(Watcher::default()));
     let scenario = Scenario::load(directory.join("step.json")).expect("it is valid");
     scenario.seeds(1..=3).host(watcher.clone()).check().expect("it runs");
     assert_eq!((watcher.0.load(Relaxed), watcher.1.load(Relaxed)), (3, 2));
 }
 
 #[test]
-fn a_violated_expectation_is_reported_with_a_command_that_reproduces_it() {
-    let directory = folder(&[("own.json", OWN), ("step.json", STEP)]);
+fn violation_is_reported_with_reproducing_command() {
+    let directory = folder(&[("own.json", NO_FAULTS), ("step.json", FAILING_STEP)]);
     let path = directory.path();
     let broken = run(&["check", "own.json", "--seeds", "1..8", "--set", "cluster.nodes=4"], path);
     let printed = text(&broken.stdout);
@@ -164,8 +165,8 @@ fn a_violated_expectation_is_reported_with_a_command_that_reproduces_it() {
 }
 
 #[test]
-fn a_ci_system_reads_each_property_as_a_test_case() {
-    let directory = folder(&[("own.json", OWN)]);
+fn junit_report_has_test_case_per_property() {
+    let directory = folder(&[("own.json", NO_FAULTS)]);
     let more = r#"expect=[{"metric":"faults.hits","equals":0},{"metric":"ops.count","above":0},{"metric":"get.latency.p9999","below":"1h"},{"property":"lists_are_distinct"}]"#;
     let output = run(&["check", "own.json", "--seeds", "1..3", "--format", "junit", "--set", more], directory.path());
     let xml = text(&output.stdout);
@@ -186,8 +187,13 @@ fn a_ci_system_reads_each_property_as_a_test_case() {
 }
 
 #[test]
-fn a_junit_report_is_green_only_with_exit_status_0() {
-    let directory = folder(&[("own.json", OWN), ("dead.json", DEAD), ("step.json", STEP), ("bad.json", "{ <")]);
+fn junit_report_passes_only_with_exit_status_0() {
+    let directory = folder(&[
+        ("own.json", NO_FAULTS),
+        ("dead.json", ALL_NODES_DOWN),
+        ("step.json", FAILING_STEP),
+        ("bad.json", "{ <"),
+    ]);
     let report = |arguments: &[&str]| {
         let output = run(&[&["check", "--format", "junit"], arguments].concat(), directory.path());
         let xml = text(&output.stdout);
@@ -214,7 +220,8 @@ fn coverage_points_can_be_used_in_expectations() {
     let marks = r#"{ "metric": "marks.hint_stored", "above": 0 }, { "metric": "marks.hint_delivered", "above": 0 },
       { "metric": "marks.true_suspicion", "above": 0 }, { "metric": "marks.hint_expired", "equals": 0 }"#;
     let crash = r#""script": [ { "at": "5s", "for": "5s", "crash": { "nodes": "n1" } } ], "expect""#;
-    let scenario = OWN.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
+    let scenario =
+        NO_FAULTS.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
     let scenario = scenario.replace(r#""get""#, r#""put""#).replace(r#""settle": "5s""#, r#""settle": "15s""#);
     let directory = folder(&[("own.json", &scenario)]);
     let output = run(&["run", "own.json", "--set", "clients.users.mix.update=1"], directory.path());
@@ -223,7 +230,7 @@ fn coverage_points_can_be_used_in_expectations() {
 
 #[test]
 fn liveness_is_inconclusive_if_all_nodes_stay_down() {
-    let directory = folder(&[("dead.json", DEAD)]);
+    let directory = folder(&[("dead.json", ALL_NODES_DOWN)]);
     let output = run(&["check", "dead.json", "--seeds", "1..2"], directory.path());
     let printed = text(&output.stdout);
     assert_eq!(status(&output), 3, "{printed}{}", text(&output.stderr));
@@ -231,13 +238,13 @@ fn liveness_is_inconclusive_if_all_nodes_stay_down() {
 }
 
 #[test]
-fn bad_usage_is_refused() {
+fn invalid_usage_is_rejected() {
     let directory = folder(&[
-        ("own.json", OWN),
-        ("mark.json", &OWN.replace("faults.hits", "marks.hint_store")),
+        ("own.json", NO_FAULTS),
+        ("mark.json", &NO_FAULTS.replace("faults.hits", "marks.hint_store")),
         (
             "never.json",
-            &OWN.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, r#"{ "property": "newest_write_wins" }"#),
+            &NO_FAULTS.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, r#"{ "property": "newest_write_wins" }"#),
         ),
     ]);
     let refused = |arguments: &[&str], expected: &str| {
@@ -266,7 +273,7 @@ fn bad_usage_is_refused() {
 }
 
 #[test]
-fn the_default_scenario_of_check_equals_check_json_and_injects_every_class_of_fault() {
+fn default_profile_matches_file_and_injects_every_fault_class() {
     let file = read("scenarios/check.json");
     let source = swarm::built_in();
     assert_eq!(source.text, file);
@@ -293,7 +300,7 @@ fn list_describes_every_coverage_point() {
 /// In this seed, a former owner redirects a write to a suspected pending replica that had not been contacted. Its
 /// response replaces the former owner's, so the two count once.
 #[test]
-fn a_redirect_to_a_pending_replica_raises_no_false_alarm() {
+fn redirect_to_pending_replica_is_not_a_violation() {
     let directory = folder(&[]);
     let output = run(&["run", "--chaos", "--seed", "301", "--set", "store=cassandra-4.1"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
@@ -301,7 +308,7 @@ fn a_redirect_to_a_pending_replica_raises_no_false_alarm() {
 
 #[test]
 #[ignore = "slow"]
-fn check_audits_invariants_on_some_seeds_and_all_failing_ones_without_changing_results() {
+fn audits_sampled_and_failing_seeds_without_changing_results() {
     let check = |expect: &str| {
         json_output(
             &folder_with_scenario("compare/regressions/gate"),
@@ -318,7 +325,7 @@ fn check_audits_invariants_on_some_seeds_and_all_failing_ones_without_changing_r
 
 #[test]
 #[ignore = "slow"]
-fn a_check_begins_with_its_verdict_and_fits_a_screen() {
+fn output_starts_with_verdict_and_fits_20_lines() {
     for (quorum, first, details) in
         [("strict", "✓ Passed", &["both expectations", "5 runs"][..]), ("sloppy", "✗ Failed", &["stale reads"])]
     {
@@ -331,6 +338,10 @@ fn a_check_begins_with_its_verdict_and_fits_a_screen() {
 }
 
 #[test]
-fn check_reports_that_it_replaces_a_settle_time_of_zero_with_600_seconds() {
-    copy_of(&["compare/groups"]).exits("check strict.json --seeds 1 --set settle=0s", 0, &["`settle` is 0s", "600s"]);
+fn reports_replacing_zero_settle_time_with_600_seconds() {
+    copy_fixtures(&["compare/groups"]).assert_exit(
+        "check strict.json --seeds 1 --set settle=0s",
+        0,
+        &["`settle` is 0s", "600s"],
+    );
 }

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 pub const SEEDS: u64 = 3_000;
 
 /// Paths that no seed generates, grouped by reason. Each path also covers its descendants.
-const NOT_DRAWN: &[(&str, &[&str])] = &[
+const NOT_GENERATED: &[(&str, &[&str])] = &[
     (
         "it does not change a run",
         &[
@@ -135,85 +135,86 @@ fn is_leaf(definition: &str) -> bool {
     definition.starts_with("DistSpec") || ["Selector", "Duration", "Name", "Level", "Need"].contains(&definition)
 }
 
-fn below(path: &str, name: &str) -> String {
+fn join_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.into() } else { format!("{path}.{name}") }
 }
 
 /// The paths of all fields and keywords in the schema, and the subset that are defaults.
 #[derive(Default)]
-struct Format {
+struct SchemaPaths {
     paths: BTreeSet<String>,
     defaults: BTreeSet<String>,
 }
 
-impl Format {
-    fn add(&mut self, root: &Json, schema: &Json, path: &str) {
+impl SchemaPaths {
+    fn collect(&mut self, root: &Json, schema: &Json, path: &str) {
         if let Some(name) =
             schema["$ref"].as_str().and_then(|reference| reference.rsplit('/').next()).filter(|name| !is_leaf(name))
         {
-            self.add(root, &root["$defs"][name], path);
+            self.collect(root, &root["$defs"][name], path);
         }
         for choice in ["oneOf", "anyOf", "allOf"].iter().filter_map(|kind| schema[kind].as_array()).flatten() {
-            self.add(root, choice, path);
+            self.collect(root, choice, path);
         }
         let words = schema["enum"].as_array().into_iter().flatten().chain([&schema["const"]]);
-        self.paths.extend(words.filter_map(Json::as_str).filter(|word| *word != "on").map(|word| below(path, word)));
+        self.paths
+            .extend(words.filter_map(Json::as_str).filter(|word| *word != "on").map(|word| join_path(path, word)));
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-            let path = below(path, name);
-            self.add(root, field, &path);
-            add_said(&field["default"], &path, &mut self.defaults);
+            let path = join_path(path, name);
+            self.collect(root, field, &path);
+            collect_value_paths(&field["default"], &path, &mut self.defaults);
             self.paths.insert(path);
         }
         for element in [&schema["items"], &schema["additionalProperties"]].into_iter().filter(|child| child.is_object())
         {
-            self.add(root, element, path);
+            self.collect(root, element, path);
         }
     }
 }
 
 /// Adds the path of every field and keyword in `value` to `paths`, prefixed with `path`.
-pub fn add_said(value: &Json, path: &str, paths: &mut BTreeSet<String>) {
+pub fn collect_value_paths(value: &Json, path: &str, paths: &mut BTreeSet<String>) {
     match value {
-        Json::String(word) => _ = paths.insert(below(path, word)),
-        Json::Array(elements) => elements.iter().for_each(|element| add_said(element, path, paths)),
+        Json::String(word) => _ = paths.insert(join_path(path, word)),
+        Json::Array(elements) => elements.iter().for_each(|element| collect_value_paths(element, path, paths)),
         Json::Object(named) if path == "windows" && !named.contains_key("from") => {
-            named.values().for_each(|window| add_said(window, path, paths))
+            named.values().for_each(|window| collect_value_paths(window, path, paths))
         }
         Json::Object(fields) => {
             for (name, value) in fields {
-                paths.insert(below(path, name));
-                add_said(value, &below(path, name), paths);
+                paths.insert(join_path(path, name));
+                collect_value_paths(value, &join_path(path, name), paths);
             }
         }
         _ => {}
     }
 }
 
-fn drawn() -> BTreeSet<String> {
+fn generated_paths() -> BTreeSet<String> {
     let source = built_in();
     let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
     let mut paths = BTreeSet::new();
-    add_said(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut paths);
+    collect_value_paths(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut paths);
     for (path, value) in (1..=SEEDS).flat_map(|seed| swarm.drawn(seed)) {
         let mut prefix = String::new();
         for name in path.split('.').filter(|name| !["users", "readers"].contains(name)) {
-            prefix = below(&prefix, name);
+            prefix = join_path(&prefix, name);
             paths.insert(prefix.clone());
         }
-        add_said(&value.to_json(), &prefix, &mut paths);
+        collect_value_paths(&value.to_json(), &prefix, &mut paths);
     }
     paths
 }
 
 #[test]
 #[ignore = "slow"]
-fn random_scenarios_cover_every_field_or_list_it_with_a_reason() {
-    assert_covers_the_format(&drawn(), NOT_DRAWN, "src/scenario/swarm/variety.rs");
+fn random_scenarios_cover_every_field_not_exempted() {
+    assert_covers_schema(&generated_paths(), NOT_GENERATED, "src/scenario/swarm/variety.rs");
 }
 
-pub fn assert_covers_the_format(generated: &BTreeSet<String>, exempt: &[(&str, &[&str])], generator: &str) {
-    let (root, mut format) = (schema(), Format::default());
-    format.add(&root, &root, "");
+pub fn assert_covers_schema(generated: &BTreeSet<String>, exempt: &[(&str, &[&str])], generator: &str) {
+    let (root, mut format) = (schema(), SchemaPaths::default());
+    format.collect(&root, &root, "");
     let is_below = |path: &str, prefix: &str| {
         path.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
     };

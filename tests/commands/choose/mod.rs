@@ -19,25 +19,25 @@ const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
   "clients": [ { "name": "users", "count": 10, "arrival": { "open": { "rate": "500/s" } },
     "keys": { "uniform": { "count": 2 } }, "mix": { "get": 0.5, "put": 0.5 } } ],
   "expect": [ { "metric": "get.count", "above": 1000000 } ] }"#;
-const FRESH: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
+const CHOOSE_FRESH_READS: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
 const AXIS: &str =
     r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}] --require ops.success>0.5"#;
 
 /// Part of the note that reports runs reused from earlier results.
 const REUSED: &str = "taken from";
 
-fn quick() -> Folder {
+fn quick_folder() -> Folder {
     folder(&[("quick.json", QUICK)])
 }
 
-fn opened(dir: &Folder, directory: &str) -> Results {
+fn open_results(dir: &Folder, directory: &str) -> Results {
     Results::open(dir.join(directory)).expect("it opens")
 }
 
 /// A host that requests a stop after the given number of run progress reports.
-struct Impatient(AtomicUsize);
+struct StopAfterRuns(AtomicUsize);
 
-impl Host for Impatient {
+impl Host for StopAfterRuns {
     fn threads(&self) -> usize {
         1
     }
@@ -55,9 +55,9 @@ impl Host for Impatient {
 
 /// Counts the progress reports that expect 45 runs (index 0) and those that do not (index 1).
 #[derive(Default)]
-struct Waiting([AtomicUsize; 2]);
+struct ProgressCounter([AtomicUsize; 2]);
 
-impl Host for Waiting {
+impl Host for ProgressCounter {
     fn progress(&self, progress: Progress<'_>) {
         if let Progress::Runs { expected, .. } = progress {
             self.0[usize::from(expected != 45)].fetch_add(1, Ordering::Relaxed);
@@ -66,8 +66,8 @@ impl Host for Waiting {
 }
 
 #[test]
-fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
-    let host = Arc::new(Waiting::default());
+fn progress_assumes_one_setting_uses_whole_budget() {
+    let host = Arc::new(ProgressCounter::default());
     let scenario =
         Scenario::from_text(QUICK).unwrap().axis("r", "cluster.replication.r", [1, 2]).unwrap().host(host.clone());
     let chosen = scenario.require("get.latency.p50<9ms").unwrap().budget(40).choose().unwrap();
@@ -79,51 +79,51 @@ fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
 
 #[test]
 #[ignore = "slow"]
-fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still_win() {
-    let dir = quick();
-    let output = dir.screen(FRESH, 0);
+fn adds_seeds_only_to_quorums_that_can_win() {
+    let dir = quick_folder();
+    let output = dir.run_expecting(CHOOSE_FRESH_READS, 0);
     assert_line(&output, &["✓ N=2 R=1 W=2", "cheapest", "not confirmed", "N=2 R=2 W=1"]);
     assert_has_all(&one_line(&output), &["get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
-    let results = opened(&dir, "results/quick/choose");
+    let results = open_results(&dir, "results/quick/choose");
     let answer = results.answer().expect("it was chosen");
     let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
     assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12]), "a bound is met only at the budget");
     assert!(seeds(Fit::Undecided).len() >= 5 && seeds(Fit::Undecided).iter().all(|seeds| *seeds == 5));
     assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
     assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
-    dir.ok("plot results/quick/choose --format svg");
-    dir.ok("report results/quick/choose");
-    let by_writes = format!("{FRESH} --by put.latency.p50");
-    let output = dir.screen(&by_writes, 0);
+    dir.run_ok("plot results/quick/choose --format svg");
+    dir.run_ok("report results/quick/choose");
+    let by_writes = format!("{CHOOSE_FRESH_READS} --by put.latency.p50");
+    let output = dir.run_expecting(&by_writes, 0);
     assert_line(&output, &["✓ N=3 R=3 W=1", "lowest", "put.latency.p50"]);
     assert_line(&output, &[REUSED]);
-    dir.exits(
-        &format!("{FRESH} --set cluster.replication.n=3 -o three"),
+    dir.assert_exit(
+        &format!("{CHOOSE_FRESH_READS} --set cluster.replication.n=3 -o three"),
         0,
         &["6 settings", "N=3 R=1 W=3 is the cheapest"],
     );
 }
 
 #[test]
-fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
-    let dir = quick();
-    dir.exits(
+fn exit_status_reports_whether_any_setting_meets_bounds() {
+    let dir = quick_folder();
+    dir.assert_exit(
         "choose quick.json --set n=2 -o own --details",
         1,
         &["No setting meets the bound", "× 5 seeds", "get.count"],
     );
     // About 600 gets are too few to show that fewer than one in a thousand is slow.
-    dir.exits(
+    dir.assert_exit(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,
         &["too few samples: 620 of 10,000; add seeds"],
     );
-    dir.exits(
+    dir.assert_exit(
         "choose quick.json --require recovery.time<1s --set n=2 -o none --details",
         3,
         &["× 5 seeds", "recovery.time: no data"],
     );
-    dir.exits(
+    dir.assert_exit(
         "choose quick.json --require regular --budget 5 -o regular",
         0,
         &["N=2 R=1 W=2 is the cheapest", "regular: cannot hold"],
@@ -132,11 +132,11 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
 
 #[test]
 #[ignore = "slow"]
-fn choose_writes_the_same_bytes_with_any_jobs_interruptions_and_workers() {
-    let dir = quick();
-    dir.ok(&format!("{FRESH} -j 1 -o one"));
+fn results_are_independent_of_jobs_interruptions_and_workers() {
+    let dir = quick_folder();
+    dir.run_ok(&format!("{CHOOSE_FRESH_READS} -j 1 -o one"));
     let serial = dir.files("one");
-    dir.ok(&format!("{FRESH} -j 3 -o three"));
+    dir.run_ok(&format!("{CHOOSE_FRESH_READS} -j 3 -o three"));
     assert_same_files(&serial, &dir.files("three"));
 
     let scenario = Scenario::load(dir.join("quick.json")).and_then(|file| file.require("get.latency.p50<9ms"));
@@ -147,14 +147,14 @@ fn choose_writes_the_same_bytes_with_any_jobs_interruptions_and_workers() {
     let plan = scenario.plan_choice().expect("it is valid");
     let stopped = Destination::new(dir.join("stopped")).existing(Existing::ResumeIfInterrupted);
     for runs in [20, 35] {
-        let result = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
+        let result = plan.clone().host(Arc::new(StopAfterRuns(runs.into()))).sweep_into(stopped.clone());
         assert!(
             matches!(&result, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
             "{result:?}"
         );
     }
-    dir.refused(&format!("{FRESH} -o stopped"), 4, "--resume");
-    dir.ok(&format!("{FRESH} --resume -o stopped"));
+    dir.assert_refused(&format!("{CHOOSE_FRESH_READS} -o stopped"), 4, "--resume");
+    dir.run_ok(&format!("{CHOOSE_FRESH_READS} --resume -o stopped"));
     assert_same_files(&serial, &dir.files("stopped"));
 
     let (mut writer, worker) = (plan.begin_sweep(dir.join("workers")).expect("it begins"), plan.worker());
@@ -169,11 +169,11 @@ fn choose_writes_the_same_bytes_with_any_jobs_interruptions_and_workers() {
 
 #[test]
 #[ignore = "slow"]
-fn precision_adds_ten_seeds_at_a_time_until_it_is_reached_or_the_budget_ends() {
-    let dir = quick();
+fn precision_adds_seeds_until_reached_or_budget_exhausted() {
+    let dir = quick_folder();
     let sweep = format!("sweep quick.json {AXIS}");
-    dir.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
-    let precision = opened(&dir, "two").precision().expect("it was asked for");
+    dir.assert_exit(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
+    let precision = open_results(&dir, "two").precision().expect("it was asked for");
     for setting in &precision.settings {
         assert!(setting.reached && setting.seeds > 40 && setting.seeds % 10 == 0, "{setting:?}");
         assert!(
@@ -182,65 +182,65 @@ fn precision_adds_ten_seeds_at_a_time_until_it_is_reached_or_the_budget_ends() {
         );
     }
     let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
-    let output = dir.screen(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
+    let output = dir.run_expecting(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
     assert_line(&output, &["budget ended", "2%"]);
-    dir.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
+    dir.assert_exit(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
     assert_same_files(&dir.files("two"), &dir.files("out"));
-    dir.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
+    dir.assert_refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
-    let dir = quick();
+fn extending_finished_sweep_reuses_existing_runs() {
+    let dir = quick_folder();
     let sweep = format!("sweep quick.json {AXIS}");
-    dir.ok(&format!("{sweep} --seeds 1..9 -o whole"));
-    dir.ok(&format!("{sweep} --seeds 2..6 -o out"));
-    dir.exits(
+    dir.run_ok(&format!("{sweep} --seeds 1..9 -o whole"));
+    dir.run_ok(&format!("{sweep} --seeds 2..6 -o out"));
+    dir.assert_exit(
         &format!("{sweep} --seeds 1..9 -o out --dry-run"),
         0,
         &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
     );
-    assert_line(&dir.screen(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
+    assert_line(&dir.run_expecting(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
     assert_same_files(&dir.files("whole"), &dir.files("out"));
     for other in ["--seeds 1..8", "--seeds 2..20", "--seeds 1..20 --set cluster.nodes=5"] {
-        dir.refused(&format!("{sweep} {other} -o out"), 4, "--force");
+        dir.assert_refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
-    assert!(!dir.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
-    dir.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
+    assert!(!dir.assert_exit(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
+    dir.assert_exit(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
     dir.write("whole/journal.jsonl", dir.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
-    dir.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
+    dir.assert_refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }
 
 #[test]
-fn an_interrupted_extension_keeps_the_finished_results_and_resumes() {
-    let dir = quick();
-    dir.exits("sweep quick.json --seeds 9 -o whole", 1, &[]);
-    dir.exits("sweep quick.json --seeds 3 -o out", 1, &[]);
+fn interrupted_extension_keeps_results_and_resumes() {
+    let dir = quick_folder();
+    dir.assert_exit("sweep quick.json --seeds 9 -o whole", 1, &[]);
+    dir.assert_exit("sweep quick.json --seeds 3 -o out", 1, &[]);
     let plan = Scenario::load(dir.join("quick.json")).and_then(|file| file.seeds(9).validate()).expect("it is valid");
-    let result = plan.host(Arc::new(Impatient(3.into()))).sweep_into(dir.join("out"));
+    let result = plan.host(Arc::new(StopAfterRuns(3.into()))).sweep_into(dir.join("out"));
     assert!(matches!(&result, Err(Error::Interrupted(text)) if text.contains("5 of 9 runs")), "{result:?}");
-    assert_eq!(opened(&dir, "out").digests().len(), 3);
-    dir.refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
-    dir.exits("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
+    assert_eq!(open_results(&dir, "out").digests().len(), 3);
+    dir.assert_refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
+    dir.assert_exit("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
     assert_same_files(&dir.files("whole"), &dir.files("out"));
 }
 
 #[test]
-fn a_dry_run_gives_the_least_and_the_most_runs() {
-    let dir = quick();
-    let output = dir.screen(&format!("{FRESH} --dry-run"), 0);
+fn dry_run_reports_min_and_max_run_counts() {
+    let dir = quick_folder();
+    let output = dir.run_expecting(&format!("{CHOOSE_FRESH_READS} --dry-run"), 0);
     assert_line(&output, &["runs 50 to 120", "10 settings", "1 to 12"]);
     assert_line(&output, &["3/1/2"]);
     let plan: serde_json::Value =
-        dir.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
+        dir.run_ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
     assert_eq!([&plan["runs_least"], &plan["runs"]], [40, 200]);
     assert_eq!(entries(dir.path()).len(), 1, "the scenario is alone");
 }
 
 #[test]
-fn options_that_cannot_work_are_refused_before_anything_runs() {
-    let dir = quick();
+fn invalid_options_are_rejected_before_running() {
+    let dir = quick_folder();
     for (arguments, expected) in [
         ("choose quick.json --set expect=[]", &["no bounds", "--require"][..]),
         ("choose quick.json --require get.latency.p99", &["get.latency.p99\"", "METRIC<VALUE"]),
@@ -254,17 +254,17 @@ fn options_that_cannot_work_are_refused_before_anything_runs() {
         ("sweep quick.json --precision 2% --shard 1/2", &["--precision", "--shard"]),
         ("sweep quick.json --budget 20", &["--precision"]),
     ] {
-        dir.refused_with(arguments, 2, expected);
+        dir.assert_refused_with(arguments, 2, expected);
     }
     assert!(!dir.join("results").exists());
 }
 
 #[test]
-fn with_replicas_per_region_choose_tries_named_consistency_levels() {
+fn per_region_replication_tries_named_consistency_levels() {
     let two_regions = QUICK.replace(r#""nodes": 4"#, r#""nodes": 6, "regions": ["east", "west"]"#);
     let two_regions = two_regions.replace(r#""within_region""#, r#""between_regions": "5ms", "within_region""#);
     let dir = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
-    let plan = |more: &str| dir.ok(&format!("{FRESH} --dry-run{more}"));
+    let plan = |more: &str| dir.run_ok(&format!("{CHOOSE_FRESH_READS} --dry-run{more}"));
     let all = plan("");
     assert!(all.contains("local_quorum/each_quorum"), "{all}");
     let reads_only = plan(" --set cluster.replication.w=quorum");
@@ -273,9 +273,9 @@ fn with_replicas_per_region_choose_tries_named_consistency_levels() {
 }
 
 #[test]
-fn choose_tries_named_consistency_levels_if_the_scenario_uses_them() {
+fn tries_named_consistency_levels_if_scenario_uses_them() {
     let dir = folder(&[("quick.json", &QUICK.replace(r#""quorum""#, r#""r": "local_one", "w": "quorum", "quorum""#))]);
-    dir.ok(&format!("{FRESH} -o chosen"));
+    dir.run_ok(&format!("{CHOOSE_FRESH_READS} -o chosen"));
     let summary = dir.json("chosen/summary.json");
     let labels = summary["axes"][0]["values"].as_array().unwrap();
     for label in ["2/one/quorum", "3/local_one/quorum", "3/quorum/quorum", "3/all/one"] {
@@ -287,11 +287,11 @@ fn choose_tries_named_consistency_levels_if_the_scenario_uses_them() {
 }
 
 #[test]
-fn choose_accepts_any_bound_on_stale_reads_if_overlapping_quorums_rule_them_out() {
+fn overlapping_quorums_satisfy_any_stale_read_bound() {
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
     let command =
         format!("choose s.json --set duration=200ms --set expect=[] {axis} --budget 5 --require stale.fraction<0.001%");
-    folder_with_scenario("compare/regressions/gate").exits(
+    folder_with_scenario("compare/regressions/gate").assert_exit(
         &command,
         0,
         &["R=2 W=2 is the cheapest", "meets the bound, by a guarantee"],
@@ -299,14 +299,14 @@ fn choose_accepts_any_bound_on_stale_reads_if_overlapping_quorums_rule_them_out(
 }
 
 #[test]
-fn a_recommendation_warns_of_failures_that_no_bound_covers() {
+fn recommendation_warns_of_failures_not_covered_by_bounds() {
     // With one of three replicas down, W=3 fails every put and W=2 none.
     let scenario = r#"{ "version": 2, "duration": "400ms",
         "cluster": { "nodes": 3, "detector": "perfect", "replication": { "quorum": "strict" } },
         "clients": [{ "rate": "200/s", "mix": { "get": 1, "put": 1 } }], "script": [{ "at": "200ms", "crash": "n1" }] }"#;
     let folder = crate::common::folder(&[("a.json", scenario)]);
     let first_lines = |options: &str| {
-        let output = folder.ok(&format!("choose a.json --budget 5 --require get.latency.p50<1s {options}"));
+        let output = folder.run_ok(&format!("choose a.json --budget 5 --require get.latency.p50<1s {options}"));
         crate::common::one_line(&crate::common::first_lines(2, &output))
     };
     assert!(first_lines("--axis w=3").contains("100% of puts"));

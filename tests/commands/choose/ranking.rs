@@ -3,11 +3,11 @@
 use dynamo_sim::{Fit, Scenario};
 
 use crate::common::{assert_has_all, assert_line};
-use crate::expectations::{bound_scenario, sizes};
+use crate::expectations::{bound_scenario, cluster_sizes_fixture};
 
 #[test]
 #[ignore = "slow"]
-fn choose_by_nodes_finds_the_fewest_nodes_that_meet_a_bound() {
+fn by_nodes_finds_smallest_cluster_that_meets_bound() {
     // A get uses two live disks for 0.3 ms, and a put up to three for 0.1 ms. So 20,000 operations per second keep at
     // least 9.6 disks busy, and each node has four.
     let scenario = bound_scenario("how-many-nodes").overrides(
@@ -41,10 +41,10 @@ fn choose_by_nodes_finds_the_fewest_nodes_that_meet_a_bound() {
 }
 
 #[test]
-fn choose_by_workers_ranks_unlimited_above_every_number() {
+fn by_workers_ranks_unlimited_above_every_number() {
     let axis = r#"sweep.axes=[{"name":"workers","path":"cluster.storage.workers","values":["unlimited",4,2]}]"#;
     let command = format!(
         "choose sizes.json --set {axis} --set duration=200ms --by workers --require get.latency.p50<50ms --budget 5"
     );
-    assert_line(&sizes().screen(&command, 0), &["✓ 2 workers", "fewest"]);
+    assert_line(&cluster_sizes_fixture().run_expecting(&command, 0), &["✓ 2 workers", "fewest"]);
 }

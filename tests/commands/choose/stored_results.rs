@@ -3,7 +3,7 @@
 use dynamo_sim::{ChooseOptions, Results, Scenario, Status};
 use serde_json::Value as Json;
 
-use crate::common::{Folder, copy, folder, released};
+use crate::common::{Folder, copy, folder, released_path};
 
 /// One of three replicas is down for a third of the run, so W=3 then fails every put.
 const OUTAGE: &str = r#"{ "version": 2, "duration": "600ms",
@@ -13,44 +13,44 @@ const OUTAGE: &str = r#"{ "version": 2, "duration": "600ms",
     "script": [{ "name": "down", "at": "200ms", "for": "200ms", "crash": "n1" }],
     "sweep": { "seeds": 5, "axes": { "w": [1, 3] } } }"#;
 
-fn swept(options: &str) -> Folder {
+fn run_sweep(options: &str) -> Folder {
     let folder = folder(&[("a.json", OUTAGE)]);
-    folder.ok(&format!("sweep a.json -o runs {options}"));
+    folder.run_ok(&format!("sweep a.json -o runs {options}"));
     folder
 }
 
-fn fits(folder: &Folder, directory: &str) -> Vec<Json> {
+fn setting_fits(folder: &Folder, directory: &str) -> Vec<Json> {
     let summary = folder.json(&format!("{directory}/summary.json"));
     summary["answer"]["settings"].as_array().unwrap().iter().map(|setting| setting["fit"].clone()).collect()
 }
 
 /// Runs `arguments`, then runs the command suggested at the end of the output.
 fn follow_advice(folder: &Folder, arguments: &str, status: i32) {
-    let output = folder.exits(arguments, status, &[]);
+    let output = folder.assert_exit(arguments, status, &[]);
     let (_, command) = output.rsplit_once("dynamo-sim ").unwrap();
     folder.run(&command.replace(['\'', '"'], ""));
 }
 
 #[test]
-fn writes_the_results_of_a_sweep_with_the_same_bounds() {
-    let folder = swept("--require get.count>1");
+fn results_match_direct_sweep_with_same_bounds() {
+    let folder = run_sweep("--require get.count>1");
     let before = folder.files("runs");
     let bounds = "--require put.success>85% --require get.latency.p50<1s --by put.latency.p50";
-    folder.ok(&format!("choose runs {bounds} -o chosen"));
-    folder.exits(&format!("sweep a.json {bounds} -o direct"), 1, &[]);
+    folder.run_ok(&format!("choose runs {bounds} -o chosen"));
+    folder.assert_exit(&format!("sweep a.json {bounds} -o direct"), 1, &[]);
 
-    assert_eq!(fits(&folder, "chosen"), ["meets", "fails"]);
+    assert_eq!(setting_fits(&folder, "chosen"), ["meets", "fails"]);
     for file in ["summary.json", "summary.csv", "runs.csv", "windows.csv"] {
         assert_eq!(folder.read(&format!("chosen/{file}")), folder.read(&format!("direct/{file}")), "{file}");
     }
-    folder.ok("replay chosen");
-    folder.exits("choose runs -o runs --force", 2, &["--out"]);
-    folder.exits("choose runs --set w=2", 2, &["--set"]);
+    folder.run_ok("replay chosen");
+    folder.assert_exit("choose runs -o runs --force", 2, &["--out"]);
+    folder.assert_exit("choose runs --set w=2", 2, &["--set"]);
     assert!(before == folder.files("runs"));
 }
 
 #[test]
-fn the_api_matches_a_sweep_for_windows_and_groups() {
+fn api_matches_sweep_for_window_and_group_bounds() {
     let mut scenario = Scenario::from_text(OUTAGE).unwrap();
     let stored = scenario.sweep().unwrap();
     let mut options = ChooseOptions::default();
@@ -69,7 +69,7 @@ fn the_api_matches_a_sweep_for_windows_and_groups() {
 }
 
 #[test]
-fn growing_queues_keep_a_stored_setting_undecided() {
+fn growing_queues_keep_stored_setting_undecided() {
     // From 2 s on, 200 gets a second arrive at a disk that serves 100. It is busy for under half of the run.
     let text = r#"{ "version": 2, "duration": "3s", "measure": { "bucket": "100ms" },
         "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "10ms" },
@@ -81,27 +81,27 @@ fn growing_queues_keep_a_stored_setting_undecided() {
 }
 
 #[test]
-fn the_advised_command_adds_seeds() {
-    let folder = swept("--seeds 1");
+fn suggested_command_adds_seeds() {
+    let folder = run_sweep("--seeds 1");
     follow_advice(&folder, "choose runs --require put.success>85%", 3);
-    folder.ok("choose runs-more --require put.success>85%");
+    folder.run_ok("choose runs-more --require put.success>85%");
 }
 
 #[test]
-fn the_advised_command_adds_a_metric_and_a_property() {
-    let folder = swept("--seeds 1");
-    folder.exits("choose runs --require linearizable.violations<100", 2, &["`linearizable.violations`"]);
+fn suggested_command_adds_missing_metric_and_property() {
+    let folder = run_sweep("--seeds 1");
+    folder.assert_exit("choose runs --require linearizable.violations<100", 2, &["`linearizable.violations`"]);
     let bounds = "--require linearizable.violations<100 --require no_lost_acknowledged_writes";
     follow_advice(&folder, &format!("choose runs {bounds}"), 2);
-    folder.ok(&format!("choose runs-more {bounds}"));
+    folder.run_ok(&format!("choose runs-more {bounds}"));
 }
 
 #[test]
 fn released_runs_keep_their_build_and_digests() {
     let folder = folder(&[]);
-    copy(&released("7936451/sweep"), &folder.join("old"));
+    copy(&released_path("7936451/sweep"), &folder.join("old"));
     // No operation takes under a nanosecond, and one run is enough to refute a maximum.
-    folder.exits("choose old --require get.latency.max<1ns -o chosen", 1, &[]);
+    folder.assert_exit("choose old --require get.latency.max<1ns -o chosen", 1, &[]);
     for key in ["program", "build", "digests"] {
         assert_eq!(folder.json("chosen/manifest.json")[key], folder.json("old/manifest.json")[key]);
     }
@@ -110,9 +110,9 @@ fn released_runs_keep_their_build_and_digests() {
 
 /// Along the axis, W=3 comes first, but it fails a third of its puts in each run.
 #[test]
-fn few_seeds_give_the_marks_of_the_sweep_and_the_table_of_the_best_setting() {
-    let folder = swept("--seeds 2 --axis w=3,1");
-    let output = folder.exits("choose runs --require put.success>85% --by w -o chosen", 3, &["✗ #0", "? #1"]);
+fn few_seeds_show_sweep_verdicts_and_best_setting() {
+    let folder = run_sweep("--seeds 2 --axis w=3,1");
+    let output = folder.assert_exit("choose runs --require put.success>85% --by w -o chosen", 3, &["✗ #0", "? #1"]);
     assert_eq!(folder.json("chosen/summary.json")["answer"]["best_so_far"], 1);
     assert!(output.contains("W=1 ops per run"), "{output}");
 }

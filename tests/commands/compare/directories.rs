@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::commands::compare::assert_none_worse;
-use crate::common::outcomes::exits;
+use crate::common::outcomes::assert_exit;
 use crate::common::{Folder, copy, folder};
 
 const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
@@ -12,72 +12,77 @@ const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes"
 /// Creates a folder whose `old` and `new` directories hold a suite's results, in the layout used without `-o`.
 fn suites() -> Folder {
     let folder = folder(&[("a.json", SCENARIO), ("b.json", SCENARIO)]);
-    exits(&folder, "run a.json b.json --seeds 5", 0, &[]);
+    assert_exit(&folder, "run a.json b.json --seeds 5", 0, &[]);
     ["old", "new"].iter().for_each(|side| copy(&folder.join("results"), &folder.join(side)));
     folder
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_drill_beside_a_suite_hides_none_of_its_results() {
+fn drill_results_do_not_hide_suite_results() {
     let folder = suites();
-    exits(&folder, "sweep b.json --seeds 5 --set r=1 -o new/b/sweep --force", 0, &[]);
+    assert_exit(&folder, "sweep b.json --seeds 5 --set r=1 -o new/b/sweep --force", 0, &[]);
     for side in ["old", "new"] {
-        exits(&folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
+        assert_exit(&folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
     }
-    exits(&folder, "compare old new", 1, &["3 scenarios: 1 worse"]);
-    exits(&folder, "replay new", 0, &["✓ 3 results: 3 reproduced."]);
+    assert_exit(&folder, "compare old new", 1, &["3 scenarios: 1 worse"]);
+    assert_exit(&folder, "replay new", 0, &["✓ 3 results: 3 reproduced."]);
 }
 
 #[test]
-fn a_sweep_that_never_finished_is_named_and_inconclusive() {
+fn unfinished_sweep_is_reported_and_inconclusive() {
     let folder = suites();
     let journal = folder.read("old/b/sweep/journal.jsonl");
     fs::remove_dir_all(folder.join("old/b/sweep")).unwrap();
     folder.write("old/b/sweep/journal.partial", &journal);
     let named = "an unfinished sweep";
-    exits(&folder, "replay old", 3, &["? 2 results: 1 unfinished, 1 reproduced.", "old/b/sweep", named]);
-    exits(&folder, "compare old new", 3, &["1 unfinished", "old/b/sweep", named]);
-    exits(&folder, "compare old new --format junit", 3, &[r#"errors="1""#]);
+    assert_exit(&folder, "replay old", 3, &["? 2 results: 1 unfinished, 1 reproduced.", "old/b/sweep", named]);
+    assert_exit(&folder, "compare old new", 3, &["1 unfinished", "old/b/sweep", named]);
+    assert_exit(&folder, "compare old new --format junit", 3, &[r#"errors="1""#]);
     // A second sweep into a directory keeps the earlier results until it ends.
     folder.write("new/a/sweep/journal.partial", &journal);
-    exits(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
-    exits(&folder, "compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
+    assert_exit(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
+    assert_exit(&folder, "compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn shards_count_until_they_are_merged() {
+fn unmerged_shards_make_replay_inconclusive() {
     let folder = suites();
     for number in [1, 2] {
-        exits(&folder, &format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
+        assert_exit(&folder, &format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
     }
-    exits(&folder, "replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
-    exits(&folder, "merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
-    exits(&folder, "replay new", 0, &["3 reproduced"]);
+    assert_exit(&folder, "replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
+    assert_exit(&folder, "merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
+    assert_exit(&folder, "replay new", 0, &["3 reproduced"]);
 }
 
 #[test]
-fn the_runs_that_partial_results_lack_are_named() {
+fn reports_runs_missing_from_partial_results() {
     let folder = suites();
-    exits(&folder, "sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
-    exits(&folder, "merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
+    assert_exit(&folder, "sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
+    assert_exit(&folder, "merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
     for format in ["text", "markdown"] {
-        exits(&folder, &format!("compare old new --format {format}"), 0, &["5 of the 10 runs of new: not judged"]);
+        assert_exit(
+            &folder,
+            &format!("compare old new --format {format}"),
+            0,
+            &["5 of the 10 runs of new: not judged"],
+        );
     }
 }
 
 #[test]
-fn one_side_may_lie_in_the_other() {
+fn new_directory_may_be_nested_in_old() {
     let folder = suites();
     copy(&folder.join("new"), &folder.join("old/later"));
-    assert_none_worse(&folder.screen("compare old old/later", 0), 2);
+    assert_none_worse(&folder.run_expecting("compare old old/later", 0), 2);
 }
 
 #[test]
 #[cfg(unix)]
-fn a_link_that_leads_back_is_not_followed() {
+fn symlink_cycle_is_not_followed() {
     let folder = suites();
     std::os::unix::fs::symlink("..", folder.join("new/a/up")).unwrap();
-    exits(&folder, "compare old new", 0, &["2 scenarios"]);
+    assert_exit(&folder, "compare old new", 0, &["2 scenarios"]);
 }

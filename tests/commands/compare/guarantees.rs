@@ -3,22 +3,25 @@
 use dynamo_sim::ChangeVerdict::Worse;
 use dynamo_sim::Status;
 
-use super::{PLAIN, compared_files, compared_json, compared_options, edit, measures_with, reverse, row, swept};
-use crate::common::{assert_has_all, copy_of};
+use super::{
+    BASE_SWEEP, compare_as_json, compare_files, compare_options, compare_sweeps, measures_with, reverse, row,
+    save_edited,
+};
+use crate::common::{assert_has_all, copy_fixtures};
 
 /// Sweeps `scenario` without and with `change`. Asserts the exit status of `compare` and returns its output.
 #[track_caller]
-fn compared_after(scenario: &str, change: &str, exit: i32) -> String {
-    let dir = copy_of(&["guarantees"]);
-    dir.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o old"));
-    dir.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o new {change}"));
-    dir.exits("compare old new --details", exit, &[])
+fn compare_change(scenario: &str, change: &str, exit: i32) -> String {
+    let dir = copy_fixtures(&["guarantees"]);
+    dir.run_ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o old"));
+    dir.run_ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o new {change}"));
+    dir.assert_exit("compare old new --details", exit, &[])
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_lost_guarantee_is_reported_although_another_client_group_never_had_it() {
-    let output = compared_after("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
+fn lost_guarantee_is_reported_per_client_group() {
+    let output = compare_change("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
     assert!(output.contains("reads can be stale for the clients orders"), "{output}");
 }
 
@@ -27,7 +30,7 @@ fn a_lost_guarantee_is_reported_although_another_client_group_never_had_it() {
 fn quorums_must_overlap_only_among_groups_that_share_keys() {
     let change = "--set clients.logs.r=1 --set clients.logs.w=3";
     for (keys, is_lost) in [("key_prefix=log", false), ("key_prefix=k", true), (r#"keys={"only":["k7"]}"#, true)] {
-        let output = compared_after(
+        let output = compare_change(
             &format!("own-keys.json --set clients.logs.mix.update=1 --set clients.logs.{keys}"),
             change,
             1,
@@ -37,26 +40,26 @@ fn quorums_must_overlap_only_among_groups_that_share_keys() {
 }
 
 #[test]
-fn keys_that_nobody_writes_need_no_quorum() {
+fn unwritten_keys_need_no_quorum_overlap() {
     let readers = r#"own-keys.json --set clients.logs.mix={"get":1} --set clients.logs.key_prefix="#;
     for (prefix, exit) in [("log", 0), ("k", 1)] {
-        compared_after(&format!("{readers}{prefix} --set clients.logs.r=2"), "--set clients.logs.r=1", exit);
+        compare_change(&format!("{readers}{prefix} --set clients.logs.r=2"), "--set clients.logs.r=1", exit);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn more_nodes_risk_clock_truncation_only_if_any_node_may_coordinate() {
-    compared_after("grow.json", "--set cluster.nodes=11", 0);
+fn more_nodes_risk_clock_truncation_only_with_any_coordinator() {
+    compare_change("grow.json", "--set cluster.nodes=11", 0);
     let any_node = "grow.json --set cluster.coordination.write_coordinator=contacted";
-    assert!(compared_after(any_node, "--set cluster.nodes=11", 1).contains("truncated"));
+    assert!(compare_change(any_node, "--set cluster.nodes=11", 1).contains("truncated"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn tombstone_expiry_loses_a_guarantee_only_if_it_falls_within_the_run() {
+fn tombstone_expiry_loses_guarantee_only_within_run() {
     for (keep, exit) in [("10d", 0), ("1min", 0), ("3s", 1)] {
-        let output = compared_after("grow.json", &format!("--set cluster.deletes.tombstone.keep={keep}"), exit);
+        let output = compare_change("grow.json", &format!("--set cluster.deletes.tombstone.keep={keep}"), exit);
         assert!(output.contains("tombstones expire"), "{output}");
     }
 }
@@ -64,8 +67,8 @@ fn tombstone_expiry_loses_a_guarantee_only_if_it_falls_within_the_run() {
 const SHORT: (&str, &str) = ("duration", "200ms");
 
 #[test]
-fn losing_quorum_overlap_is_a_regression_even_if_no_run_has_a_stale_read() {
-    let changes = swept("gate", &[SHORT], &[("cluster.replication.w", "1")], 1);
+fn lost_quorum_overlap_is_worse_without_observed_stale_reads() {
+    let changes = compare_sweeps("gate", &[SHORT], &[("cluster.replication.w", "1")], 1);
     let stale = row(&changes, "stale reads");
     assert_eq!((stale.verdict, stale.new, stale.old_guaranteed, stale.new_guaranteed), (Worse, Some(0.0), true, false));
     let screen = changes.text(100);
@@ -74,51 +77,51 @@ fn losing_quorum_overlap_is_a_regression_even_if_no_run_has_a_stale_read() {
 }
 
 #[test]
-fn a_guarantee_lost_only_to_a_changed_settle_time_or_fault_script_is_no_regression() {
+fn guarantee_lost_to_test_conditions_is_no_regression() {
     let wipe = ("script", r#"[{"at":"100ms","wipe":{"nodes":"n1"}}]"#);
     for (change, property) in [(("settle", "2s"), "`convergence`"), (wipe, "`regular`")] {
-        let changes = swept("gate", &[SHORT, ("cluster.anti_entropy.every", "2s")], &[change], 1);
+        let changes = compare_sweeps("gate", &[SHORT, ("cluster.anti_entropy.every", "2s")], &[change], 1);
         assert_ne!(changes.status(), Status::Violated);
         assert!(changes.notes.iter().any(|note| note.starts_with(property)), "{changes:#?}");
     }
 }
 
 #[test]
-fn hint_expiry_loses_a_guarantee_only_under_a_sloppy_quorum() {
+fn hint_expiry_loses_guarantee_only_with_sloppy_quorum() {
     for (quorum, status) in [("strict", Status::Passed), ("sloppy", Status::Violated)] {
         let changes =
-            swept("gate", &[SHORT, ("cluster.replication.quorum", quorum)], &[("cluster.hints.ttl", "1s")], 1);
+            compare_sweeps("gate", &[SHORT, ("cluster.replication.quorum", quorum)], &[("cluster.hints.ttl", "1s")], 1);
         assert_eq!(changes.status(), status, "{changes:#?}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn fewer_copies_at_the_acknowledgement_are_a_lost_guarantee() {
+fn fewer_acknowledged_replicas_lose_guarantee() {
     for change in [
         r#"--set cluster.replication={"n":1,"r":1,"w":1,"quorum":"strict"}"#,
         "--set clients.app.r=3 --set clients.app.w=1",
     ] {
-        compared_options(PLAIN, ["", change], 1, &["fewer copies, 1 instead of 2"]);
+        compare_options(BASE_SWEEP, ["", change], 1, &["fewer copies, 1 instead of 2"]);
     }
 }
 
 #[test]
-fn reordering_script_steps_does_not_hide_a_lost_guarantee_from_compare() {
-    let folder = copy_of(&["compare/groups"]);
-    edit(&folder, "clocks.json", |file| reverse(&mut file["script"]));
+fn reordered_script_does_not_hide_lost_guarantee() {
+    let folder = copy_fixtures(&["compare/groups"]);
+    save_edited(&folder, "clocks.json", |file| reverse(&mut file["script"]));
     let new = "edited.json --set cluster.versioning.last_write_wins.clock=node";
-    assert!(!compared_files(&folder, ["clocks.json", new], 1, &["skewed clocks"]).contains("differ in faults"));
+    assert!(!compare_files(&folder, ["clocks.json", new], 1, &["skewed clocks"]).contains("differ in faults"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_lost_guarantee_names_the_affected_clients_and_is_listed_after_observed_anomalies() {
-    let folder = copy_of(&["compare/groups"]);
+fn lost_guarantee_names_clients_and_follows_observed_anomalies() {
+    let folder = copy_fixtures(&["compare/groups"]);
     let new = "bank.json --set clients.billing.w=local_quorum";
-    compared_files(&folder, ["bank.json", new], 1, &["reads can be stale for the clients audit, since"]);
+    compare_files(&folder, ["bank.json", new], 1, &["reads can be stale for the clients audit, since"]);
     let new = "bank.json --set cluster.deletes.tombstone.keep=5s";
-    let screen = compared_files(&folder, ["bank.json", new], 1, &["✗ Worse"]);
+    let screen = compare_files(&folder, ["bank.json", new], 1, &["✗ Worse"]);
     let (headline, _) = screen.split_once("old → new").expect(&screen);
     let [seen, possible] = ["deletes that return", "acknowledged writes"].map(|harm| headline.find(harm));
     assert!(seen.is_some() && seen < possible, "{screen}");
@@ -127,17 +130,17 @@ fn a_lost_guarantee_names_the_affected_clients_and_is_listed_after_observed_anom
 
 #[test]
 #[ignore = "slow"]
-fn a_hint_or_tombstone_limit_that_the_runs_cannot_reach_is_mentioned_but_no_regression() {
-    let folder = copy_of(&["compare/groups"]);
+fn unreachable_hint_or_tombstone_limit_is_only_noted() {
+    let folder = copy_fixtures(&["compare/groups"]);
     for (name, change) in [("bank", "deletes.tombstone.keep=4h"), ("carts", "hints.max_per_node=10000000")] {
         let new = format!("{name}.json --set cluster.{change}");
-        compared_files(&folder, [&format!("{name}.json"), &new], 0, &["not within these runs"]);
+        compare_files(&folder, [&format!("{name}.json"), &new], 0, &["not within these runs"]);
     }
-    compared_files(&folder, ["carts.json", "carts.json --set cluster.hints.max_per_node=1000"], 1, &["can be lost"]);
+    compare_files(&folder, ["carts.json", "carts.json --set cluster.hints.max_per_node=1000"], 1, &["can be lost"]);
 }
 
 #[test]
-fn quorums_that_stop_overlapping_are_worse_although_others_never_overlapped() {
+fn lost_local_overlap_is_worse_without_global_overlap() {
     let own_writes = &["read-your-writes violations"][..];
     let everywhere = r#"--set clients=[{"count":2,"rate":"20/s","mix":{"get":1,"put":1}}]"#;
     // Each region has 3 replicas: 2 + 2 and 1 + 3 overlap, and 1 + 2 do not.
@@ -149,13 +152,13 @@ fn quorums_that_stop_overlapping_are_worse_although_others_never_overlapped() {
         ("", "--set clients.eu.r=local_one --set clients.eu.w=all", &[]),
         (r#"--set clients.eu.mix={"get":1}"#, "--set clients.eu.r=local_one", &[]),
     ] {
-        let changes = compared_json(&format!("run regions.json {given}"), change);
+        let changes = compare_as_json(&format!("run regions.json {given}"), change);
         assert_eq!(measures_with("worse", &changes), worse, "{given} {change}");
     }
 }
 
 #[test]
-fn tombstones_that_newly_expire_within_the_hint_window_are_worse() {
+fn tombstone_expiry_entering_hint_window_is_worse() {
     // Cassandra's hint window is 3 h.
     for (deletes, old, new, status) in [
         (1, "10d", "179min", "broken"),
@@ -166,16 +169,16 @@ fn tombstones_that_newly_expire_within_the_hint_window_are_worse() {
     ] {
         let keep = "--set cluster.deletes.tombstone.keep";
         let command = format!("run regions.json --set clients.us.mix.delete={deletes} {keep}={old}");
-        assert_eq!(compared_json(&command, &format!("{keep}={new}"))["status"], status, "{old} → {new}");
+        assert_eq!(compare_as_json(&command, &format!("{keep}={new}"))["status"], status, "{old} → {new}");
     }
 }
 
 #[test]
-fn a_guarantee_is_gained_by_durable_writes_but_not_by_milder_faults() {
+fn durable_writes_gain_guarantee_but_milder_faults_do_not() {
     let command = r#"sweep gate.json --seeds 5 --set duration=200ms --set settle=0s --set cluster.storage.flush=1s
         --set script=[{"at":"0ms","for":"1ms","crash":{"nodes":"n1","disk":"tail_lost"}}]"#;
     for (change, is_gained) in [("cluster.storage.flush=before_ack", true), ("script.0.crash.disk=kept", false)] {
-        let changes = compared_json(command, &format!("--set {change}"));
+        let changes = compare_as_json(command, &format!("--set {change}"));
         assert_eq!(measures_with("better", &changes).contains(&"lost writes"), is_gained, "{changes}");
         assert_eq!(changes["notes"].to_string().contains("no_lost_acknowledged_writes"), is_gained, "{changes}");
         assert_eq!(changes["status"], "held");

@@ -14,9 +14,9 @@ use dynamo_sim::ChangeVerdict::Better;
 use dynamo_sim::{Change, ChangeVerdict, Changes, Results, Scenario, Status};
 use serde_json::Value as Json;
 
-use crate::common::{Folder, assert_line, copy_of, folder, read, root};
+use crate::common::{Folder, assert_line, copy_fixtures, folder, read, root};
 
-fn changed(name: &str, (path, value): (&str, &str), seeds: u64) -> Changes {
+fn compare_override(name: &str, (path, value): (&str, &str), seeds: u64) -> Changes {
     let old = Scenario::load(root().join(format!("tests/data/compare/{name}.json"))).unwrap().seeds(1..=seeds);
     old.sweep().unwrap().compare(&old.set(path, value).unwrap().sweep().unwrap()).unwrap()
 }
@@ -25,7 +25,7 @@ fn row<'a>(changes: &'a Changes, measure: &str) -> &'a Change {
     changes.rows.iter().find(|row| row.measure == measure).unwrap_or_else(|| panic!("no {measure}: {changes:#?}"))
 }
 
-pub fn folder_with(name: &str) -> Folder {
+pub fn compare_fixture(name: &str) -> Folder {
     folder(&[("s.json", &read(format!("tests/data/compare/{name}.json")))])
 }
 
@@ -39,14 +39,14 @@ fn scenario(name: &str, set: &[(&str, &str)]) -> Scenario {
     set.iter().fold(file, |scenario, (path, value)| scenario.set(path, value).unwrap())
 }
 
-fn swept(name: &str, given: &[(&str, &str)], change: &[(&str, &str)], seeds: u64) -> Changes {
+fn compare_sweeps(name: &str, given: &[(&str, &str)], change: &[(&str, &str)], seeds: u64) -> Changes {
     let [old, new] =
         [given, &[given, change].concat()].map(|set| scenario(name, set).seeds(1..=seeds).sweep().unwrap());
     old.compare(&new).unwrap()
 }
 
 /// Runs a drill before and after `change`, and compares the results in both directions.
-fn drilled(name: &str, drill: &str, change: (&str, &str)) -> [Changes; 2] {
+fn compare_drills(name: &str, drill: &str, change: (&str, &str)) -> [Changes; 2] {
     let [old, new] = [&[][..], &[change]].map(|set| {
         scenario(name, set).drills(&["none=1s", drill]).unwrap().scenario().clone().seeds(1..=5).sweep().unwrap()
     });
@@ -59,28 +59,28 @@ fn has_better(changes: &Changes) -> bool {
 
 /// Runs `command` with the `old` and the `new` options, and returns the output of `compare`.
 #[track_caller]
-fn compared_options(command: &str, [old, new]: [&str; 2], exit: i32, expected_text: &[&str]) -> String {
-    let dir = copy_of(&["compare/metrics"]);
-    dir.ok(&format!("{command} -q -o old {old}"));
-    dir.ok(&format!("{command} -q -o new {new}"));
-    assert!(crate::common::printed(&dir.run("compare old new")).lines().count() <= 30);
-    assert!(!dir.exits("compare old new --format markdown", exit, &[]).contains("✅ changed"));
-    dir.exits("compare old new", exit, expected_text)
+fn compare_options(command: &str, [old, new]: [&str; 2], exit: i32, expected_text: &[&str]) -> String {
+    let dir = copy_fixtures(&["compare/metrics"]);
+    dir.run_ok(&format!("{command} -q -o old {old}"));
+    dir.run_ok(&format!("{command} -q -o new {new}"));
+    assert!(crate::common::combined_output(&dir.run("compare old new")).lines().count() <= 30);
+    assert!(!dir.assert_exit("compare old new --format markdown", exit, &[]).contains("✅ changed"));
+    dir.assert_exit("compare old new", exit, expected_text)
 }
 
 /// Runs `command` on a scenario in `regressions/` without and with `change`, and returns the JSON report of `compare`.
 #[track_caller]
-fn compared_json(command: &str, change: &str) -> Json {
+fn compare_as_json(command: &str, change: &str) -> Json {
     compare_with_baseline(command)(change)
 }
 
 /// Like [`compare_as_json`], but returns a closure so that several changes can share one baseline.
 #[track_caller]
 fn compare_with_baseline(command: &str) -> impl Fn(&str) -> Json {
-    let dir = copy_of(&["compare/regressions"]);
-    dir.ok(&format!("{command} -q -o old"));
+    let dir = copy_fixtures(&["compare/regressions"]);
+    dir.run_ok(&format!("{command} -q -o old"));
     move |change| {
-        dir.ok(&format!("{command} -q -o new --force {change}"));
+        dir.run_ok(&format!("{command} -q -o new --force {change}"));
         serde_json::from_slice(&dir.run("compare old new --format json").stdout).unwrap()
     }
 }
@@ -100,10 +100,10 @@ pub fn assert_none_worse(report: &str, count: u32) {
     assert!(report.lines().any(is_verdict), "{report}");
 }
 
-const PLAIN: &str = "sweep one-copy.json --seeds 8 --set duration=2s";
+const BASE_SWEEP: &str = "sweep one-copy.json --seeds 8 --set duration=2s";
 
 /// Saves an edited copy of a scenario as `edited.json`.
-fn edit(folder: &Folder, name: &str, change: impl FnOnce(&mut Json)) {
+fn save_edited(folder: &Folder, name: &str, change: impl FnOnce(&mut Json)) {
     let mut file = folder.json(name);
     change(&mut file);
     folder.write("edited.json", file.to_string());
@@ -115,16 +115,16 @@ fn reverse(list: &mut Json) {
 
 /// Sweeps two scenarios with their options, and compares them.
 #[track_caller]
-fn compared_files(folder: &Folder, [old, new]: [&str; 2], status: i32, expected_text: &[&str]) -> String {
-    folder.ok(&format!("sweep {old} --seeds 5 -o old --force"));
-    folder.ok(&format!("sweep {new} --seeds 5 -o new --force"));
-    folder.exits("compare old new", status, expected_text)
+fn compare_files(folder: &Folder, [old, new]: [&str; 2], status: i32, expected_text: &[&str]) -> String {
+    folder.run_ok(&format!("sweep {old} --seeds 5 -o old --force"));
+    folder.run_ok(&format!("sweep {new} --seeds 5 -o new --force"));
+    folder.assert_exit("compare old new", status, expected_text)
 }
 
 #[test]
 #[ignore = "slow"]
-fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
-    let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
+fn ten_percent_slower_reads_are_measured_as_such() {
+    let changes = compare_override("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
     assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 worse".into()));
     // The faster of two reads is exponential with a mean of 1 ms.
     for (measure, ms, t) in [("get P50", std::f64::consts::LN_2, 28.9), ("get P99", 4.61, 11.2)] {
@@ -140,8 +140,8 @@ fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
 
 /// With few seeds, an extra degree of freedom would give far more false positives than the significance level allows.
 #[test]
-fn the_critical_t_value_of_five_seeds_has_four_degrees_of_freedom() {
-    let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 5);
+fn critical_t_for_five_seeds_has_four_degrees_of_freedom() {
+    let changes = compare_override("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 5);
     let differing = changes.rows.iter().filter(|row| row.t.is_some()).count();
     let t = row(&changes, "get P50").t_critical.unwrap();
     // The tail of Student's distribution with four degrees of freedom has a closed form.
@@ -150,23 +150,23 @@ fn the_critical_t_value_of_five_seeds_has_four_degrees_of_freedom() {
 }
 
 #[test]
-fn results_are_identical_only_with_equal_digests_and_equal_metrics() {
-    let renamed = changed("calm", ("clients.users.name", "people"), 3);
+fn identical_verdict_requires_equal_digests_and_metrics() {
+    let renamed = compare_override("calm", ("clients.users.name", "people"), 3);
     assert!(renamed.status() == Status::Passed && renamed.statement().starts_with("Identical"), "{renamed:#?}");
     assert_eq!(renamed.edits, ["clients.users.name users → people"]);
-    let blind = changed("calm", ("measure.judge", "false"), 10);
+    let blind = compare_override("calm", ("measure.judge", "false"), 10);
     assert_eq!((blind.status(), &*row(&blind, "lost writes").reason), (Status::Inconclusive, "not measured in new"));
     assert_eq!(row(&blind, "get P50").verdict, ChangeVerdict::Identical);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
+fn rare_retry_storm_is_undecided_until_enough_seeds() {
     let folder = folder(&[("s.jsonc", &format!("// A comment.\n{}", read("tests/data/compare/storm.json")))]);
     let compare = |seeds: u32, status: i32, expected_text: &[&str]| {
-        folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o main"));
-        folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o pr --set clients.users.retries=3"));
-        folder.exits("compare main pr", status, expected_text)
+        folder.run_ok(&format!("sweep s.jsonc --seeds {seeds} -o main"));
+        folder.run_ok(&format!("sweep s.jsonc --seeds {seeds} -o pr --set clients.users.retries=3"));
+        folder.assert_exit("compare main pr", status, expected_text)
     };
     compare(4, 0, &["Identical", "other seeds"]);
     // The far tail reveals the storms before the failure count becomes significant.
@@ -178,16 +178,16 @@ fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
         "6.17% fail worse; successes took",
     ];
     let screen = compare(80, 1, &expected_text);
-    let replayed = crate::cli::ci_reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
+    let replayed = crate::cli::ci_reports::run_shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
     assert!(replayed.1.contains(&folder.table("pr/runs.csv")[60]["digest"]), "{replayed:?}");
-    folder.exits("compare pr main", 0, &["Better: failed operations"]);
+    folder.assert_exit("compare pr main", 0, &["Better: failed operations"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_loss_in_one_run_of_twenty_never_passes() {
+fn write_loss_in_one_of_twenty_runs_never_passes() {
     for (seeds, verdict, runs) in [(80, ChangeVerdict::Undecided, [0, 3]), (400, ChangeVerdict::Worse, [1, 20])] {
-        let changes = changed("loss", ("cluster.replication.n", "1"), seeds);
+        let changes = compare_override("loss", ("cluster.replication.n", "1"), seeds);
         let lost = row(&changes, "lost writes");
         assert_eq!((lost.verdict, [lost.old_runs_with, lost.new_runs_with]), (verdict, runs.map(Some)));
         assert_eq!(changes.status(), Status::Violated, "fewer copies are worse, whatever the runs show");
@@ -196,27 +196,27 @@ fn a_loss_in_one_run_of_twenty_never_passes() {
 
 #[test]
 fn settings_are_matched_by_their_values() {
-    let folder = folder_with("loss");
+    let folder = compare_fixture("loss");
     for (out, values) in [("a", "2,3"), ("b", "4,3,2"), ("c", "5,6")] {
         let axes = format!(r#"sweep.axes=[{{"name":"k","path":"clients.users.count","values":[{values}]}}]"#);
-        folder.ok(&format!("sweep s.json --seeds 2 -o all/{out} --set {axes}"));
+        folder.run_ok(&format!("sweep s.json --seeds 2 -o all/{out} --set {axes}"));
     }
-    let added = folder.screen("compare all/a all/b", 0);
+    let added = folder.run_expecting("compare all/a all/b", 0);
     assert_line(&added, &["Identical"]);
     assert_line(&added, &["k=4", "not judged", "only in new"]);
-    assert_line(&folder.screen("compare all/b all/a", 3), &["k=4: runs – – undecided", "missing in new"]);
-    folder.refused_with("compare all/a all/c", 2, &["all/a", "k=2, k=3", "all/c", "k=5, k=6"]);
-    assert_line(&folder.screen("compare all all/c", 3), &["several results", "all/a, all/b"]);
-    folder.refused_with("compare s.json all/c", 2, &["s.json:", "directory of results"]);
+    assert_line(&folder.run_expecting("compare all/b all/a", 3), &["k=4: runs – – undecided", "missing in new"]);
+    folder.assert_refused_with("compare all/a all/c", 2, &["all/a", "k=2, k=3", "all/c", "k=5, k=6"]);
+    assert_line(&folder.run_expecting("compare all all/c", 3), &["several results", "all/a, all/b"]);
+    folder.assert_refused_with("compare s.json all/c", 2, &["s.json:", "directory of results"]);
     folder.write("all/a/journal.jsonl", "{}\n");
-    folder.refused("compare all/a all/b", 2, "journal.jsonl");
+    folder.assert_refused("compare all/a all/b", 2, "journal.jsonl");
 }
 
 #[test]
 #[ignore = "slow"]
-fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported() {
-    let stored = |path: &str| Results::open(crate::common::released(path)).unwrap();
-    let scenario = Scenario::load(crate::common::released("46b460d/stored.json")).unwrap();
+fn compares_every_release_and_reports_missing_histograms() {
+    let stored = |path: &str| Results::open(crate::common::released_path(path)).unwrap();
+    let scenario = Scenario::load(crate::common::released_path("46b460d/stored.json")).unwrap();
     let (sweep, run) = (scenario.sweep().unwrap(), scenario.clone().set("sweep", "null").unwrap().run().unwrap());
     let lacks =
         |changes: &Changes| changes.notes.iter().any(|note| note.starts_with("old lacks the latency histograms"));
@@ -247,7 +247,7 @@ fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported(
 }
 
 #[test]
-fn a_drill_is_compared_by_its_fault_however_long_the_run() {
+fn drill_comparison_is_independent_of_run_duration() {
     let drill = |duration: &str| {
         let scenario = Scenario::from_text(
             r#"{ "version": 1, "warmup": "0s", "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },

@@ -3,16 +3,16 @@
 use dynamo_sim::ChangeVerdict::Worse;
 use serde_json::json;
 
-use super::{PLAIN, assert_near, compared_options, drilled, has_better, row, swept};
+use super::{BASE_SWEEP, assert_near, compare_drills, compare_options, compare_sweeps, has_better, row};
 
 #[test]
 #[ignore = "slow"]
-fn turning_hints_off_is_worse_and_never_a_faster_recovery() {
+fn disabling_hints_is_worse_and_never_faster_recovery() {
     let given = [("sweep", "null"), ("clients.app.arrival.open.rate", "10/s")];
-    let changes = swept("hints", &given, &[("cluster.hints", "off")], 10);
+    let changes = compare_sweeps("hints", &given, &[("cluster.hints", "off")], 10);
     assert_eq!(row(&changes, "all copies back after").verdict, Worse);
     assert!(!has_better(&changes), "{changes:#?}");
-    let [drills, _] = drilled("hints-off", "node-killed=30s", ("cluster.hints", "off"));
+    let [drills, _] = compare_drills("hints-off", "node-killed=30s", ("cluster.hints", "off"));
     assert_eq!(row(&drills, "replicas that stay different").verdict, Worse);
     assert!(!has_better(&drills), "{drills:#?}");
 }
@@ -20,21 +20,21 @@ fn turning_hints_off_is_worse_and_never_a_faster_recovery() {
 #[test]
 fn losing_preloaded_values_is_worse() {
     let keys = ("clients.app.keys.uniform.count", "50");
-    let changes = swept("lost-data", &[keys], &[("cluster.anti_entropy", "off")], 5);
+    let changes = compare_sweeps("lost-data", &[keys], &[("cluster.anti_entropy", "off")], 5);
     let lost = row(&changes, "lost initial values");
     assert_eq!((lost.verdict, lost.old, lost.new), (Worse, Some(0.0), Some(50.0)));
 }
 
 #[test]
 fn lower_throughput_of_closed_loop_clients_is_worse() {
-    let changes = swept("throughput-falls", &[("network.client", "5ms")], &[("script.gc.for", "700ms")], 5);
+    let changes = compare_sweeps("throughput-falls", &[("network.client", "5ms")], &[("script.gc.for", "700ms")], 5);
     let throughput = row(&changes, "throughput");
     assert_eq!(throughput.verdict, Worse);
     assert_near(throughput.new.zip(throughput.old).map(|(new, old)| new / old), 0.3, 0.02);
 }
 
 #[test]
-fn a_rare_slow_read_makes_multi_gets_worse_but_not_single_gets() {
+fn rare_slow_reads_worsen_only_multi_get_median() {
     let given = [
         ("chaos", "null"),
         ("duration", "1s"),
@@ -43,68 +43,68 @@ fn a_rare_slow_read_makes_multi_gets_worse_but_not_single_gets() {
         ("cluster.replication.r", "3"),
     ];
     let slow = r#"{"mixture":[{"weight":97,"of":"1ms"},{"weight":3,"of":"50ms"}]}"#;
-    let changes = swept("rare-slow", &given, &[("cluster.storage.read", slow)], 5);
+    let changes = compare_sweeps("rare-slow", &given, &[("cluster.storage.read", slow)], 5);
     // 9% of gets hit a slow replica, and so do 84% of multi-gets.
     assert_eq!(["get P50", "multi_get P50"].map(|measure| row(&changes, measure).verdict == Worse), [false, true]);
 }
 
 /// Returns a three-region sweep command in which clients use only their own region.
-fn regional() -> String {
+fn regional_sweep() -> String {
     let levels = json!({ "n": { "per_region": 2 }, "r": "local_quorum", "w": "local_quorum", "quorum": "strict" });
     format!(
-        r#"{PLAIN} --set cluster.regions=["east","west","asia"] --set network.between_regions=80ms --set cluster.replication={levels}
+        r#"{BASE_SWEEP} --set cluster.regions=["east","west","asia"] --set network.between_regions=80ms --set cluster.replication={levels}
         --set cluster.coordination.write_coordinator=contacted --set clients.app.routing=load_balancer --set clients.app.count=9"#
     )
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_slower_region_is_worse_although_the_others_decide_the_percentiles() {
+fn slower_region_is_worse_despite_unchanged_overall_percentiles() {
     let links = |east: &str| {
         let links_by_region = [("east", east), ("west", "30ms"), ("asia", "60ms")];
         let links_by_region = links_by_region
             .map(|(name, delay)| json!({ "between": ["clients", format!("region:{name}")], "delay": delay }));
         format!("--set network.links={}", json!(links_by_region))
     };
-    compared_options(&regional(), [&links("500us"), &links("5ms")], 1, &["in region east"]);
+    compare_options(&regional_sweep(), [&links("500us"), &links("5ms")], 1, &["in region east"]);
 }
 
 #[test]
 fn slower_deletes_are_reported_in_one_row() {
-    let command = regional() + r#" --set clients.app.mix={"get":99,"delete":1}"#;
-    let output = compared_options(&command, ["", "--set clients.app.w=all"], 1, &["Worse: mean latency of deletes"]);
+    let command = regional_sweep() + r#" --set clients.app.mix={"get":99,"delete":1}"#;
+    let output = compare_options(&command, ["", "--set clients.app.w=all"], 1, &["Worse: mean latency of deletes"]);
     assert_eq!(output.matches("of deletes").count(), 2, "{output}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_slower_join_is_worse_also_if_it_never_ends() {
+fn slower_or_unfinished_join_is_worse() {
     let command = format!(
-        r#"{PLAIN} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#
+        r#"{BASE_SWEEP} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#
     );
     for (throttle, expected) in [("10kB/s", "Worse: time to move data"), ("100B/s", "unfinished in 8 runs")] {
         let change = format!("--set cluster.transfer.throttle={throttle} --set cluster.transfer.batch=2kB");
-        compared_options(&command, ["", &change], 1, &[expected]);
+        compare_options(&command, ["", &change], 1, &[expected]);
     }
 }
 
 #[test]
 fn more_siblings_are_worse() {
     let command =
-        format!(r#"{PLAIN} --set clients.app.mix={{"get":3,"put":2}} --set clients.app.keys.uniform.count=10"#);
-    compared_options(&command, ["", "--set clients.app.context=none"], 1, &["siblings per read.", "worse by "]);
+        format!(r#"{BASE_SWEEP} --set clients.app.mix={{"get":3,"put":2}} --set clients.app.keys.uniform.count=10"#);
+    compare_options(&command, ["", "--set clients.app.context=none"], 1, &["siblings per read.", "worse by "]);
 }
 
 #[test]
-fn more_gossip_traffic_is_listed_but_does_not_fail_the_comparison() {
+fn extra_gossip_traffic_is_listed_but_passes() {
     let change = "--set cluster.membership.gossip_every=100ms";
-    compared_options(PLAIN, ["", change], 0, &["✓ Nothing", "Also changed", "gossip bytes"]);
+    compare_options(BASE_SWEEP, ["", change], 0, &["✓ Nothing", "Also changed", "gossip bytes"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_storm_of_hints_after_the_fault_is_worse() {
-    compared_options(
+fn hint_storm_after_fault_is_worse() {
+    compare_options(
         "drill storm.json node-down --seeds 6",
         ["", "--set cluster.hints.throttle=unlimited"],
         1,

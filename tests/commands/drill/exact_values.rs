@@ -2,30 +2,30 @@
 
 use serde_json::Value as Json;
 
-use super::{assert_near, cluster, with};
+use super::{assert_near, cluster, scenario_folder};
 use crate::common::{Folder, assert_has_all};
 
 const MIB: f64 = 1_048_576.0;
 const AT_ALL: &str = "--set cluster.replication.r=all --set cluster.replication.w=all";
 
 /// The results of one drill, run together with a short baseline.
-struct Drilled {
+struct DrillRun {
     folder: Folder,
-    said: String,
+    output: String,
 }
 
-fn drill(scenario: &Json, arguments: &str) -> Drilled {
-    let folder = with(scenario);
-    Drilled { said: folder.exits(&format!("drill x.json none=1s {arguments} -o out"), 0, &[]), folder }
+fn drill(scenario: &Json, arguments: &str) -> DrillRun {
+    let folder = scenario_folder(scenario);
+    DrillRun { output: folder.assert_exit(&format!("drill x.json none=1s {arguments} -o out"), 0, &[]), folder }
 }
 
-impl Drilled {
+impl DrillRun {
     fn metric(&self, column: &str) -> f64 {
         self.folder.table("out/runs.csv")[1][column].parse().expect("it is a number")
     }
 
     /// Returns the ratio of the columns `part` and `whole` for each region, during the fault.
-    fn shares(&self, part: &str, whole: &str) -> Vec<f64> {
+    fn ratios_by_region(&self, part: &str, whole: &str) -> Vec<f64> {
         let rows = self.folder.table("out/regions.csv").into_iter();
         let number = |cell: &String| cell.parse::<f64>().expect("it is a number");
         let during = rows.filter(|row| row["setting"] == "1" && row["window"] == "during");
@@ -34,22 +34,22 @@ impl Drilled {
 }
 
 #[test]
-fn with_a_rack_down_each_key_keeps_two_of_three_copies() {
+fn rack_down_leaves_two_of_three_replicas() {
     let scenario = cluster(&["east"], 100, 1_000);
     // A few of the 6,000 operations go to an unresponsive node before the driver avoids it.
-    assert!(drill(&scenario, "rack-down").shares("failed", "operations")[0] < 10.0 / 6_000.0);
-    assert_eq!(drill(&scenario, &format!("rack-down {AT_ALL}")).shares("failed", "operations"), [1.0]);
+    assert!(drill(&scenario, "rack-down").ratios_by_region("failed", "operations")[0] < 10.0 / 6_000.0);
+    assert_eq!(drill(&scenario, &format!("rack-down {AT_ALL}")).ratios_by_region("failed", "operations"), [1.0]);
 }
 
 #[test]
-fn one_of_six_nodes_has_a_copy_of_half_the_keys() {
+fn node_down_affects_half_the_keys_of_six_nodes() {
     let run = drill(&cluster(&["east"], 100, 10_000), &format!("node-down {AT_ALL}"));
-    assert_near("failed", run.shares("failed", "operations")[0], 3.0 / 6.0, 0.05);
+    assert_near("failed", run.ratios_by_region("failed", "operations")[0], 3.0 / 6.0, 0.05);
 }
 
 /// A read is stale if the last write to its key since the partition began was on the other side.
-fn assert_stale_reads_of_a_cut(rate: u32, keys: u32) {
-    let shares = drill(&cluster(&["east", "west"], rate, keys), "region-cut").shares("stale", "reads");
+fn assert_partition_stale_reads(rate: u32, keys: u32) {
+    let shares = drill(&cluster(&["east", "west"], rate, keys), "region-cut").ratios_by_region("stale", "reads");
     let x = f64::from(rate) / 2.0 * 60.0 / f64::from(keys);
     let expected = (1.0 - (1.0 - dynamo_sim::kernel::math::exp(-x)) / x) / 2.0;
     assert_near("stale", (shares[0] + shares[1]) / 2.0, expected, 0.05);
@@ -57,18 +57,18 @@ fn assert_stale_reads_of_a_cut(rate: u32, keys: u32) {
 
 #[test]
 #[ignore = "slow"]
-fn a_third_of_reads_are_stale_in_a_network_partition_with_three_writes_per_key() {
-    assert_stale_reads_of_a_cut(200, 2_000);
+fn partition_makes_a_third_of_reads_stale() {
+    assert_partition_stale_reads(200, 2_000);
 }
 
 #[test]
 #[ignore = "too slow for CI: takes half a minute"]
-fn stale_reads_in_a_network_partition_match_the_formula_for_any_key_count() {
-    assert_stale_reads_of_a_cut(1_000, 10_000);
-    assert_stale_reads_of_a_cut(1_000, 300_000);
+fn partition_stale_reads_match_formula_for_any_key_count() {
+    assert_partition_stale_reads(1_000, 10_000);
+    assert_partition_stale_reads(1_000, 300_000);
 }
 
-fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) -> Drilled {
+fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) -> DrillRun {
     let set = format!("--set cluster.data={data} --set cluster.hints.window={window_s}s");
     let run = drill(&cluster(regions, rate, 10_000), &format!("long-outage {set}"));
     // Half of the operations are writes, and the node owns half of their keys. It gets hints for 3/4 of its outage.
@@ -85,20 +85,20 @@ fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) ->
 
 #[test]
 #[ignore = "slow"]
-fn an_outage_beyond_the_hint_window_leaves_hints_and_writes_to_repair() {
+fn outage_beyond_hint_window_needs_hints_and_repair() {
     assert_long_outage(&["east"], 1_000, "10GB", 5_400);
 }
 
 #[test]
 #[ignore = "too slow for CI: takes a minute"]
-fn an_outage_of_four_hours_leaves_hints_for_a_day() {
-    let Drilled { said, .. } = assert_long_outage(&["east", "west"], 20_000, "1320GB", 10_800);
+fn four_hour_outage_hint_backlog_matches_formula() {
+    let DrillRun { output: said, .. } = assert_long_outage(&["east", "west"], 20_000, "1320GB", 10_800);
     assert_has_all(&said, &["18 million writes", "no hint", "9.8 d"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_third_node_in_a_rack_gets_a_third_of_the_data_from_the_other_two() {
+fn added_node_streams_a_third_of_rack_data() {
     let run = drill(&cluster(&["east"], 100, 1_000), "add-node --set cluster.data=1320GB");
     assert_near("bytes", run.metric("movement.bytes"), 440e9, 0.05);
     assert_near("time", run.metric("movement.time_ms") / 1e3, 440e9 / 2.0 / (24.0 * MIB), 0.05);
@@ -107,11 +107,11 @@ fn a_third_node_in_a_rack_gets_a_third_of_the_data_from_the_other_two() {
 
 /// The window's 200 reads are too few for the P99 metric. Half of them wait, up to the client timeout of 2 s.
 #[test]
-fn the_drill_table_shows_the_latency_of_a_node_pause_despite_too_few_reads_for_a_p99() {
+fn table_shows_pause_latency_despite_few_reads() {
     let mut scenario = cluster(&["east"], 100, 1_000);
     scenario["cluster"]["replication"]["r"] = "all".into();
     let run = drill(&scenario, "node-pause=4s");
-    let row = run.said.split_once("node-pause n1 4 s").expect("it has a row").1;
+    let row = run.output.split_once("node-pause n1 4 s").expect("it has a row").1;
     let mut numbers = row.split_whitespace().take(8).filter_map(|cell| cell.replace(',', "").parse::<f64>().ok());
     assert!(numbers.any(|ms| (1_700.0..=2_000.0).contains(&ms)), "{row}");
 }

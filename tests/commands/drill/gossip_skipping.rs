@@ -7,7 +7,7 @@ use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::node_event::NodeEvent;
 use serde_json::{Value as Json, json};
 
-use super::{assert_near, cluster, with};
+use super::{assert_near, cluster, scenario_folder};
 use crate::common::config;
 
 const CUT_AT: f64 = 3_600.0;
@@ -15,12 +15,12 @@ const HEALED_AT: f64 = 7_200.0;
 
 /// The times at which peers were suspected and trusted again, in seconds.
 #[derive(Default)]
-struct Opinions {
+struct SuspicionLog {
     suspected: Vec<f64>,
     trusted: Vec<f64>,
 }
 
-impl Observer for Opinions {
+impl Observer for SuspicionLog {
     fn interest(&self) -> Interest {
         Interest { notes: true, ..Interest::default() }
     }
@@ -34,7 +34,7 @@ impl Observer for Opinions {
 }
 
 /// Returns a scenario in which, after a fault-free hour, one of six nodes is partitioned for an hour.
-fn cut(detector: Json) -> Json {
+fn partition_scenario(detector: Json) -> Json {
     let mut scenario = cluster(&["east"], 1, 10_000);
     scenario["cluster"]["detector"] = detector;
     scenario["script"] =
@@ -43,8 +43,8 @@ fn cut(detector: Json) -> Json {
     scenario
 }
 
-fn run(scenario: &Json, set: &[(&str, &str)]) -> (Opinions, RunEnd) {
-    let (config, mut log) = (config(&scenario.to_string(), set, 1), Opinions::default());
+fn run(scenario: &Json, set: &[(&str, &str)]) -> (SuspicionLog, RunEnd) {
+    let (config, mut log) = (config(&scenario.to_string(), set, 1), SuspicionLog::default());
     let end = cluster::run(&config, &mut [&mut log]);
     assert_eq!(end, cluster::run(&config, &mut []), "the calm ends whether or not anybody hears of a suspicion");
     (log, end)
@@ -55,12 +55,12 @@ fn phi(heartbeats: &str) -> Json {
 }
 
 #[test]
-fn a_network_partition_after_an_idle_hour_is_detected_in_the_usual_time() {
+fn partition_after_idle_hour_is_detected_on_time() {
     // Phi convicts 8 ln 10 = 18.42 s after the last heartbeat, which is up to 1 s old, and is evaluated once a second.
     // The third ping is sent 2 to 3 s into the partition, and times out after 1 s.
     let ping = json!({ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } });
     for (detector, usual) in [(phi("direct"), 17.4..19.5), (ping, 2.99..4.01)] {
-        let (Opinions { suspected, trusted }, _) = run(&cut(detector), &[("sample", "10")]);
+        let (SuspicionLog { suspected, trusted }, _) = run(&partition_scenario(detector), &[("sample", "10")]);
         assert_eq!((suspected.len(), trusted.len()), (10, 10), "five peers and the node, and no false suspicion");
         assert!(suspected.iter().all(|at| usual.contains(&(at - CUT_AT))), "{suspected:?}");
         assert!(trusted.iter().all(|at| (0.0..1.01).contains(&(at - HEALED_AT))), "{trusted:?}");
@@ -69,8 +69,8 @@ fn a_network_partition_after_an_idle_hour_is_detected_in_the_usual_time() {
 
 #[test]
 #[ignore = "slow"]
-fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
-    let scenario = cut(phi("gossiped"));
+fn sampled_gossip_detection_matches_full_run_with_fewer_events() {
+    let scenario = partition_scenario(phi("gossiped"));
     let [(full, full_end), (sampled, sampled_end)] = [&[][..], &[("sample", "10")]].map(|set| run(&scenario, set));
     let mean = |times: &[f64]| times.iter().sum::<f64>() / times.len() as f64 - CUT_AT;
     assert_eq!((sampled.suspected.len(), sampled.trusted.len()), (10, 10));
@@ -83,17 +83,17 @@ fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
 #[ignore = "slow"]
 fn gossip_rounds_are_not_skipped_if_false_suspicions_are_possible() {
     for change in [("network.loss", "0.01"), ("cluster.detector.phi.threshold", "3")] {
-        let (_, end) = run(&cut(phi("gossiped")), &[("sample", "10"), change]);
+        let (_, end) = run(&partition_scenario(phi("gossiped")), &[("sample", "10"), change]);
         let rounds: u64 = end.nodes.iter().map(|node| node.gossip_rounds).sum();
         assert_near(change.0, rounds as f64, 6.0 * 10_800.0, 0.01);
     }
 }
 
 #[test]
-fn skipping_idle_gossip_rounds_violates_no_timer_or_failure_detector_invariant() {
+fn skipping_idle_gossip_preserves_timer_and_detector_invariants() {
     for heartbeats in ["direct", "gossiped"] {
-        let mut scenario = cut(phi(heartbeats));
+        let mut scenario = partition_scenario(phi(heartbeats));
         scenario["expect"] = json!([{ "property": "periods_are_kept" }, { "property": "suspicions_follow_evidence" }]);
-        with(&scenario).ok("run x.json --set sample=10 -o out");
+        scenario_folder(&scenario).run_ok("run x.json --set sample=10 -o out");
     }
 }

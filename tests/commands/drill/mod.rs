@@ -38,15 +38,15 @@ fn cluster(regions: &[&str], rate: u32, keys: u32) -> Json {
     })
 }
 
-fn with(scenario: &Json) -> Folder {
+fn scenario_folder(scenario: &Json) -> Folder {
     folder(&[("x.json", &scenario.to_string())])
 }
 
 /// Creates a folder with a scenario from `tests/data/drills`, setting its first client group to `rate` per second.
-fn fixture_file(name: &str, rate: u32) -> Folder {
+fn fixture_at_rate(name: &str, rate: u32) -> Folder {
     let mut scenario = read_json(root().join(format!("tests/data/drills/{name}.json")));
     scenario["clients"][0]["arrival"]["open"]["rate"] = json!(format!("{rate}/s"));
-    with(&scenario)
+    scenario_folder(&scenario)
 }
 
 #[track_caller]

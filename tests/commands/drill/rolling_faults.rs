@@ -22,7 +22,7 @@ fn simulate(script: Json) -> (RunEnd, Vec<(Vec<usize>, f64, f64)>) {
 }
 
 #[test]
-fn six_nodes_are_down_one_after_another() {
+fn in_turn_crashes_nodes_sequentially() {
     let (_, faults) =
         simulate(json!([{ "at": "0s", "for": "20s", "in_turn": { "wait": "10s" }, "crash": { "nodes": "all" } }]));
     let expected: Vec<_> = (0..6).map(|node| (vec![node], 30.0 * node as f64, 30.0 * node as f64 + 20.0)).collect();
@@ -30,7 +30,7 @@ fn six_nodes_are_down_one_after_another() {
 }
 
 #[test]
-fn a_rolling_restart_and_the_next_step_each_wait_for_recovery() {
+fn rolling_restart_and_next_step_wait_for_recovery() {
     let (end, faults) = simulate(json!([
         { "name": "roll", "at": "1s", "for": "20s", "in_turn": { "by": "rack" }, "crash": { "nodes": "all" } },
         { "after": { "recovered": "roll" }, "for": "1s", "pause": { "nodes": "n1" } },

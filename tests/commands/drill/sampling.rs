@@ -3,7 +3,7 @@
 use dynamo_sim::kernel::ids::KeyId;
 use serde_json::{Value as Json, json};
 
-use super::{assert_near, cluster, fixture_file, with};
+use super::{assert_near, cluster, fixture_at_rate, scenario_folder};
 
 const EQUAL_RANGES: &str = r#"--set cluster.ring={"owners":["n1","n2","n3","n4","n5","n6"]}"#;
 
@@ -21,8 +21,8 @@ fn outage(keys: Json) -> Json {
 /// Returns the means over all seeds of the recovery time, the stale read rate after the outage, and the final number of
 /// divergent keys.
 fn means(scenario: &Json, arguments: &str) -> [f64; 3] {
-    let folder = with(scenario);
-    folder.ok(&format!("sweep x.json {arguments} -o out"));
+    let folder = scenario_folder(scenario);
+    folder.run_ok(&format!("sweep x.json {arguments} -o out"));
     let mut after = folder.table("out/windows.csv");
     after.retain(|row| row["window"] == "after");
     let runs = folder.table("out/runs.csv");
@@ -33,7 +33,7 @@ fn means(scenario: &Json, arguments: &str) -> [f64; 3] {
 
 #[test]
 #[ignore = "too slow for CI: the full runs take a minute"]
-fn the_mean_of_twenty_sampled_runs_matches_the_full_run() {
+fn mean_of_twenty_sampled_runs_matches_full_run() {
     // If every write is kept as a hint, delivery time depends on where the hottest keys are placed, even in a full run.
     for (distribution, keeps) in [("uniform", "all"), ("zipf", "newest")] {
         let mut scenario = outage(json!({ distribution: { "count": 300_000 } }));
@@ -46,19 +46,23 @@ fn the_mean_of_twenty_sampled_runs_matches_the_full_run() {
 }
 
 #[test]
-fn a_sampled_run_scales_its_counts_up_and_reports_no_latency() {
-    let folder = with(&outage(json!({ "uniform": { "count": 300_000 } })));
-    folder.ok("sweep x.json --seeds 1 --set sample=100 -o out");
+fn sampled_run_scales_counts_and_omits_latency() {
+    let folder = scenario_folder(&outage(json!({ "uniform": { "count": 300_000 } })));
+    folder.run_ok("sweep x.json --seeds 1 --set sample=100 -o out");
     let run = &folder.table("out/runs.csv")[0];
     let number = |column: &str| run[column].parse::<f64>().expect("it is a number");
     assert_near("operations", number("ops.count"), 2_000.0 * 470.0, 0.05);
     assert_near("hints", number("hints.created"), 500.0 * 150.0, 0.15);
     assert!(run.iter().all(|(column, cell)| !column.starts_with("get.latency") || cell.is_empty()), "{run:?}");
-    folder.exits("run x.json --set sample=100 --set clients.app.arrival={\"closed\":{}}", 2, &["cannot be sampled"]);
+    folder.assert_exit(
+        "run x.json --set sample=100 --set clients.app.arrival={\"closed\":{}}",
+        2,
+        &["cannot be sampled"],
+    );
 }
 
 #[test]
-fn sampling_keeps_each_of_a_few_hot_keys() {
+fn sampling_keeps_every_hot_key() {
     let scenario = outage(json!({ "hot": { "count": 300_000, "hot": 10, "share": 0.5 } }));
     let config = crate::common::config(&scenario.to_string(), &[("sample", "100")], 1);
     assert_eq!([0, 9, 10].map(|key| config.keys.weight(KeyId(key))), [1, 1, 100]);
@@ -67,14 +71,14 @@ fn sampling_keeps_each_of_a_few_hot_keys() {
 /// The node serves a fraction s of the reads, and restarts with nearly all its keys out of date. New writes repair them
 /// with the time constant keys / write rate, here 200 s, regardless of the amount of cold data.
 #[test]
-fn cold_data_does_not_hide_the_stale_reads_after_an_outage() {
+fn cold_data_does_not_hide_stale_reads_after_outage() {
     let mut scenario = outage(json!({ "uniform": { "count": 200_000 } }));
     scenario["cluster"]["hints"] = json!("off");
     scenario["script"][0]["for"] = json!("1000s");
     scenario["clients"][0]["preload"] = json!(false);
     (scenario["duration"], scenario["cluster"]["data"]) = (json!("1210s"), json!("1TB"));
-    let folder = with(&scenario);
-    folder.ok("sweep x.json --seeds 1 --set sample=100 --set cluster.read_repair=off -o out");
+    let folder = scenario_folder(&scenario);
+    folder.run_ok("sweep x.json --seeds 1 --set sample=100 --set cluster.read_repair=off -o out");
     let after =
         folder.table("out/windows.csv").into_iter().find(|row| row["window"] == "after").expect("it has the window");
     // s = 1/6, and the mean of e^(−t/200 s) over 200 s is 1 − 1/e. Of 2,000 reads, 210 ± 15 are stale.
@@ -94,21 +98,21 @@ fn cold_keys_count_for_data_transfers_but_get_no_operations() {
 }
 
 #[test]
-fn a_sampled_run_with_a_small_key_space_warns_that_keys_get_too_few_writes() {
-    let folder = with(&outage(json!({ "uniform": { "count": 1_000 } })));
-    let output = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
+fn small_key_space_warns_of_too_few_writes() {
+    let folder = scenario_folder(&outage(json!({ "uniform": { "count": 1_000 } })));
+    let output = folder.assert_exit("run x.json --set sample=1000 -o out", 0, &[]);
     assert!(output.contains("too few writes"), "{output}");
 }
 
 /// At LOCAL_QUORUM, a hedge rescues every read sent to the unresponsive node. A coordinator that has seen no read yet
 /// would wait 2.5 s, which exceeds the client timeout.
 #[test]
-fn hedging_at_a_percentile_works_in_a_sampled_run() {
+fn percentile_hedging_works_in_sampled_run() {
     let mut scenario = cluster(&["east"], 1_000, 1_000_000);
     scenario["script"] = json!([{ "at": "1s", "for": "15s", "crash": { "nodes": "n1" } }]);
     scenario["duration"] = json!("16s");
-    let folder = with(&scenario);
-    folder.ok("sweep x.json --seeds 10 --set sample=200 -o out");
+    let folder = scenario_folder(&scenario);
+    folder.run_ok("sweep x.json --seeds 10 --set sample=200 -o out");
     let runs = folder.table("out/runs.csv");
     assert!(runs.iter().all(|run| run["get.success"].parse() == Ok(1.0)));
 }
@@ -116,9 +120,9 @@ fn hedging_at_a_percentile_works_in_a_sampled_run() {
 /// The small group's reads need all replicas, and one of nine nodes owns a third of the keys.
 #[test]
 #[ignore = "slow"]
-fn sampling_keeps_enough_keys_for_a_small_client_group() {
-    let folder = fixture_file("small-group", 900);
-    folder.exits("drill x.json none=1s long-outage -o out", 1, &[]);
+fn sampling_keeps_enough_keys_for_small_client_group() {
+    let folder = fixture_at_rate("small-group", 900);
+    folder.assert_exit("drill x.json none=1s long-outage -o out", 1, &[]);
     let success = folder.json("out/summary.json")["expect"][0]["value"].as_f64().expect("it is a number");
     assert_near("success", success, 2.0 / 3.0, 0.05);
 }
@@ -126,9 +130,9 @@ fn sampling_keeps_enough_keys_for_a_small_client_group() {
 /// Each of the 1,000 keys is written 45 times. The node owns three of six equal ranges, each with a different stand-in.
 /// So each stand-in holds 167 hints of 1 kB, which it sends at 10 kB/s.
 #[test]
-fn superseded_hints_in_a_sampled_run_count_once_per_key() {
-    let folder = fixture_file("sample-hints", 300);
-    folder.ok(&format!("sweep x.json --seeds 1 --set sample=50 {EQUAL_RANGES} -o out"));
+fn superseded_hints_count_once_per_key() {
+    let folder = fixture_at_rate("sample-hints", 300);
+    folder.run_ok(&format!("sweep x.json --seeds 1 --set sample=50 {EQUAL_RANGES} -o out"));
     let run = &folder.table("out/runs.csv")[0];
     for (column, expected, tolerance) in [
         ("divergent_keys.max", 500.0, 0.05),
@@ -141,11 +145,11 @@ fn superseded_hints_in_a_sampled_run_count_once_per_key() {
 }
 
 #[test]
-fn a_sampled_run_estimates_the_keys_of_a_wiped_node_accurately_in_every_seed() {
+fn wiped_node_key_estimate_is_accurate_for_every_seed() {
     let mut scenario = outage(json!({ "uniform": { "count": 100_000 } }));
     (scenario["script"], scenario["duration"]) = (json!([{ "at": "1s", "wipe": { "nodes": "n4" } }]), json!("2s"));
-    let folder = with(&scenario);
-    folder.ok("sweep x.json --seeds 5 --set sample=500 -o out");
+    let folder = scenario_folder(&scenario);
+    folder.run_ok("sweep x.json --seeds 5 --set sample=500 -o out");
     for run in folder.table("out/runs.csv") {
         assert_near("keys", run["divergent_keys.max"].parse().expect("it is a number"), 50_000.0, 0.035);
     }
@@ -153,9 +157,9 @@ fn a_sampled_run_estimates_the_keys_of_a_wiped_node_accurately_in_every_seed() {
 
 /// 75,000 hints at full scale correspond to 15 in this sample.
 #[test]
-fn metrics_scaled_up_from_few_events_of_a_sampled_run_are_marked_as_imprecise() {
-    let folder = with(&outage(json!({ "uniform": { "count": 3_000_000 } })));
-    folder.exits(
+fn metrics_scaled_from_few_events_are_marked_imprecise() {
+    let folder = scenario_folder(&outage(json!({ "uniform": { "count": 3_000_000 } })));
+    folder.assert_exit(
         "run x.json --set sample=5000 -o out",
         0,
         &["a rough measure of", "hints, recovery time, differing keys"],
@@ -165,15 +169,15 @@ fn metrics_scaled_up_from_few_events_of_a_sampled_run_are_marked_as_imprecise() 
 /// As after a short outage, each stand-in holds 167 hints of 1 kB, and sends them at 10 kB/s.
 #[test]
 #[ignore = "slow"]
-fn superseded_hints_do_not_prolong_recovery_from_a_long_outage() {
-    let folder = fixture_file("sample-hints", 300);
-    folder.ok(&format!("drill x.json none=1s long-outage=1h --set cluster.data=1GB {EQUAL_RANGES} -o out"));
+fn superseded_hints_do_not_prolong_long_outage_recovery() {
+    let folder = fixture_at_rate("sample-hints", 300);
+    folder.run_ok(&format!("drill x.json none=1s long-outage=1h --set cluster.data=1GB {EQUAL_RANGES} -o out"));
     let took = folder.table("out/runs.csv")[1]["recovered.after_ms"].parse().expect("it is a number");
     assert_near("recovery", took, 16_700.0, 0.15);
 }
 
 #[test]
-fn a_sampled_run_with_scrambled_zipf_keys_estimates_the_key_count_of_the_full_run() {
+fn scrambled_zipf_key_count_estimate_matches_full_run() {
     let text = r#"{ "version": 1, "warmup": "0s", "duration": "4s", "settle": "1s",
       "cluster": { "nodes": 3, "versioning": "last_write_wins", "anti_entropy": "off", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2000/s" } }, "mix": { "put": 1 },
@@ -181,7 +185,7 @@ fn a_sampled_run_with_scrambled_zipf_keys_estimates_the_key_count_of_the_full_ru
       "script": [ { "at": "0s", "for": "4s", "crash": { "nodes": "n1" } } ] }"#;
     let folder = crate::common::folder(&[("s.json", text)]);
     let [full, sampled] = ["null", "4"].map(|sample| {
-        folder.ok(&format!("run s.json -o {sample} --set sample={sample}"));
+        folder.run_ok(&format!("run s.json -o {sample} --set sample={sample}"));
         folder.json(&format!("{sample}/summary.json"))["metrics"]["divergent_keys.end"].as_f64().unwrap()
     });
     // Plain Zipf would touch about half as many.

@@ -3,7 +3,7 @@
 use dynamo_sim::Scenario;
 use serde_json::{Value as Json, json};
 
-use super::{cluster, with};
+use super::{cluster, scenario_folder};
 
 /// Returns a single-region scenario with one case for each `(label, nodes to crash)` pair.
 fn with_cases(cases: &[(&str, Json)]) -> Json {
@@ -21,16 +21,20 @@ fn with_cases(cases: &[(&str, Json)]) -> Json {
 
 /// Each rack has one replica of every key, so a quorum survives the loss of one rack, but never of two.
 #[test]
-fn a_drill_with_several_targets_has_the_row_of_the_worst() {
+fn multi_target_drill_shows_worst_target() {
     let two_racks = json!(["rack:east-0", "rack:east-1"]);
-    let folder =
-        with(&with_cases(&[("down", json!("n1")), ("down:two", two_racks), ("down:one", json!("rack:east-2"))]));
-    let output = folder.exits("sweep x.json -j 1 -o out", 0, &["down east-0 and east-1 2 s, worst of 3 100% for 2 s"]);
+    let folder = scenario_folder(&with_cases(&[
+        ("down", json!("n1")),
+        ("down:two", two_racks),
+        ("down:one", json!("rack:east-2")),
+    ]));
+    let output =
+        folder.assert_exit("sweep x.json -j 1 -o out", 0, &["down east-0 and east-1 2 s, worst of 3 100% for 2 s"]);
     assert!(!output.contains("down n1") && !output.contains("east-2"), "{output}");
-    folder.exits("report out --text --details", 0, &["down n1 2 s 0", "down east-2 2 s 0"]);
+    folder.assert_exit("report out --text --details", 0, &["down n1 2 s 0", "down east-2 2 s 0"]);
     let rows = folder.json("out/summary.json")["cases"][0]["rows"].clone();
     assert_eq!([0, 1, 2].map(|index| rows[index]["worst"] == true), [false, true, false]);
-    folder.ok("report out -o out.html");
+    folder.run_ok("report out -o out.html");
     let figure = folder.read("out.html");
     assert!(figure.contains("data-setting=\"1\"") && !figure.contains("data-setting=\"0\""));
 }
@@ -38,13 +42,13 @@ fn a_drill_with_several_targets_has_the_row_of_the_worst() {
 /// Local quorums overlap within a region, so without faults a read can miss only a write from the other region. That is
 /// in flight for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75% of about 500 reads.
 #[test]
-fn the_drill_table_marks_rare_stale_reads_and_attributes_them_to_cross_region_writes() {
+fn rare_stale_reads_are_attributed_to_cross_region_writes() {
     let mut scenario = cluster(&["east", "west"], 100, 100);
-    let folder = with(&scenario);
+    let folder = scenario_folder(&scenario);
     let expected = ["% –", "All stale reads", "another region"];
-    folder.exits("drill x.json none=5s -j 1 -o out", 0, &expected);
+    folder.assert_exit("drill x.json none=5s -j 1 -o out", 0, &expected);
     let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["fraction"];
-    folder.exits("report out --text", 0, &[&format!("none 0 ≈{:.1}", 100.0 * stale.as_f64().unwrap())]);
+    folder.assert_exit("report out --text", 0, &[&format!("none 0 ≈{:.1}", 100.0 * stale.as_f64().unwrap())]);
     // All clients in one region, at levels that do not overlap.
     scenario["clients"][0]["location"] = "region:east".into();
     scenario["clients"][0]["keys"]["uniform"]["count"] = 1.into();
@@ -58,24 +62,24 @@ fn the_drill_table_marks_rare_stale_reads_and_attributes_them_to_cross_region_wr
 
 #[test]
 #[ignore = "slow"]
-fn a_drill_without_a_timeline_to_draw_is_named_instead() {
+fn report_lists_drills_without_timeline() {
     let mut scenario = cluster(&["east"], 100, 100_000);
     scenario["cluster"]["data"] = "10GB".into();
-    let folder = with(&scenario);
-    folder.exits("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates a sample"]);
-    folder.ok("report out -o out.html");
+    let folder = scenario_folder(&scenario);
+    folder.assert_exit("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates a sample"]);
+    folder.run_ok("report out -o out.html");
     let page = folder.read("out.html");
     assert!(page.contains("to draw: add-node.") && !page.contains("data-setting=\"1\""));
 }
 
 /// The hints for n1 wait from the end of its pause at 2 s until a step sends them at 12 s.
 #[test]
-fn a_short_transfer_does_not_hide_a_longer_recovery() {
+fn short_transfer_does_not_hide_longer_recovery() {
     let mut script = vec![json!({ "at": "1s", "for": "1s", "pause": "n1" }), json!({ "at": "13s", "join": "n5" })];
     script.extend(["n2", "n3", "n4"].map(|node| json!({ "at": "12s", "run": { "task": "hints", "node": node } })));
     let scenario = json!({ "version": 2, "duration": "25s",
         "cluster": { "nodes": 4, "spares": 1, "detector": "perfect", "hints": { "scan_every": "never" } },
         "clients": [{ "rate": "20/s", "keys": 10, "mix": { "put": 1 } }],
         "sweep": { "seeds": 1, "axes": [{ "name": "drill", "cases": true, "points": [{ "label": "both", "set": { "script": script } }] }] } });
-    with(&scenario).exits("sweep x.json -o out", 0, &["hints 10 s more"]);
+    scenario_folder(&scenario).assert_exit("sweep x.json -o out", 0, &["hints 10 s more"]);
 }

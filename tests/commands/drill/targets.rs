@@ -3,7 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{cluster, with};
+use super::{cluster, scenario_folder};
 
 const GATE: &str = "--require ops.success>=99.9%";
 
@@ -28,8 +28,8 @@ fn cassandra(places: &[(&str, &str)], replication: Json, clients: Json) -> Json 
 
 /// Returns the case labels generated for `drills`, without the baseline, and the file's `about` text.
 fn cases(scenario: &Json, drills: &str) -> (Vec<String>, String) {
-    let folder = with(scenario);
-    folder.ok(&format!("drill x.json {drills} --write drills.json"));
+    let folder = scenario_folder(scenario);
+    folder.run_ok(&format!("drill x.json {drills} --write drills.json"));
     let file = folder.json("drills.json");
     let points = file["sweep"]["axes"][0]["points"].as_array().expect("the axis has points");
     let labels = points.iter().skip(1).map(|point| point["label"].as_str().expect("it is a text").into());
@@ -37,18 +37,18 @@ fn cases(scenario: &Json, drills: &str) -> (Vec<String>, String) {
 }
 
 fn assert_fails(scenario: &Json, drill: &str) {
-    with(scenario).exits(&format!("drill x.json none=1s {drill}=5s {GATE} -o out"), 1, &[]);
+    scenario_folder(scenario).assert_exit(&format!("drill x.json none=1s {drill}=5s {GATE} -o out"), 1, &[]);
 }
 
 #[test]
-fn a_symmetric_cluster_gets_one_fault_target_per_drill() {
+fn symmetric_cluster_gets_one_target_per_drill() {
     let drills = "node-down rack-down region-down region-cut";
     assert_eq!(cases(&cluster(&["east", "west"], 100, 1_000), drills).0, drills.split(' ').collect::<Vec<_>>());
 }
 
 /// The node that is alone in its rack holds the most data. The other rack has two of every key's three replicas.
 #[test]
-fn rack_down_fails_each_of_two_racks_of_unequal_size() {
+fn rack_down_targets_both_unequal_racks() {
     let places = [("east", "a"), ("east", "a"), ("east", "a"), ("east", "b")];
     let scenario = cassandra(&places, json!({ "r": "quorum", "w": "quorum" }), json!([group("app", "east", 50)]));
     assert_eq!(cases(&scenario, "rack-down").0, ["rack-down", "rack-down:b"]);
@@ -59,7 +59,7 @@ const TWO_REGIONS: [(&str, &str); 5] = [("east", "a"), ("east", "b"), ("east", "
 
 /// A quorum of two replicas needs both.
 #[test]
-fn node_down_also_targets_the_less_loaded_region_that_has_only_two_replicas() {
+fn node_down_also_targets_region_with_fewer_replicas() {
     let replication =
         json!({ "n": { "per_region": { "east": 3, "west": 2 } }, "r": "local_quorum", "w": "local_quorum" });
     let scenario = cassandra(&TWO_REGIONS, replication, json!([group("many", "east", 50), group("few", "west", 10)]));
@@ -69,14 +69,14 @@ fn node_down_also_targets_the_less_loaded_region_that_has_only_two_replicas() {
 
 /// Without the east's three replicas, only two of five remain.
 #[test]
-fn region_down_also_targets_a_region_without_clients() {
+fn region_down_also_targets_region_without_clients() {
     let replication = json!({ "n": { "per_region": { "east": 3, "west": 2 } }, "r": "quorum", "w": "quorum" });
     let scenario = cassandra(&TWO_REGIONS, replication, json!([group("app", "west", 50)]));
     assert_eq!(cases(&scenario, "region-down").0, ["region-down", "region-down:east"]);
 }
 
 #[test]
-fn node_down_also_targets_the_only_node_that_a_client_group_connects_to() {
+fn node_down_also_targets_pinned_coordinator() {
     let mut pinned = group("batch", "east", 10);
     pinned["routing"] = json!({ "load_balancer": { "among": "n3" } });
     let scenario = cassandra(&TWO_REGIONS[..3], json!({}), json!([group("app", "east", 50), pinned]));
@@ -85,7 +85,7 @@ fn node_down_also_targets_the_only_node_that_a_client_group_connects_to() {
 }
 
 #[test]
-fn drill_targets_beyond_the_limit_are_listed_as_not_run() {
+fn targets_beyond_limit_are_listed_as_not_run() {
     let racks: Vec<String> = (1..=9).flat_map(|size| vec![format!("r{size}"); size]).collect();
     let places: Vec<(&str, &str)> = racks.iter().map(|rack| ("east", rack.as_str())).collect();
     let (labels, about) = cases(&cassandra(&places, json!({}), json!([group("app", "east", 50)])), "rack-down");

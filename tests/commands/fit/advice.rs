@@ -6,18 +6,18 @@ use crate::common::{Folder, assert_has_all};
 const FIT: &str = r#"fit x.json --force --set duration=1s --set clients.app.rate=5000/s --set clients.app.mix={"get":1}
     --set cluster.nodes=3 --set cluster.storage.workers=unlimited"#;
 
-fn measured_project() -> Folder {
+fn project_with_measurement() -> Folder {
     let folder = project();
     folder.write("m.csv", "quantile,get_ms\n0.5,1.5\n");
     folder
 }
 
 fn fit(options: &str) -> String {
-    measured_project().exits(&format!("{FIT} --measured m.csv {options}"), 0, &[])
+    project_with_measurement().assert_exit(&format!("{FIT} --measured m.csv {options}"), 0, &[])
 }
 
 #[track_caller]
-fn assert_fit_cured(cause: &str, complaint: &str, remedies: &[&str]) {
+fn assert_remedies_resolve(cause: &str, complaint: &str, remedies: &[&str]) {
     let before = fit(cause);
     assert!(before.contains(complaint), "{before}");
     for remedy in remedies {
@@ -28,13 +28,18 @@ fn assert_fit_cured(cause: &str, complaint: &str, remedies: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
-fn an_assumed_value_is_freed_or_given() {
+fn freeing_or_setting_assumed_value_removes_warning() {
     let network = "--free network --budget 1";
-    assert_fit_cured(network, "Add them to --free", &["--free cluster.storage.read", "--set cluster.storage.read=1ms"]);
+    assert_remedies_resolve(
+        network,
+        "Add them to --free",
+        &["--free cluster.storage.read", "--set cluster.storage.read=1ms"],
+    );
 
-    let folder = measured_project();
+    let folder = project_with_measurement();
     folder.write("cassandra.yaml", "num_tokens: 4\n");
-    folder.ok("import cassandra.yaml --nodes 3 --copies 3 --rate 5000/s --reads 1 --set duration=1s --set warmup=0s");
+    folder
+        .run_ok("import cassandra.yaml --nodes 3 --copies 3 --rate 5000/s --reads 1 --set duration=1s --set warmup=0s");
     let assumptions = |options: &str| -> Vec<String> {
         let fit = folder.json_output(&format!("fit cluster.json --force --measured m.csv {network} {options}"), 0);
         let assumed = fit["warnings"].as_array().unwrap().iter().filter(|warning| warning["kind"] == "assumed");
@@ -47,35 +52,35 @@ fn an_assumed_value_is_freed_or_given() {
 }
 
 #[test]
-fn a_label_gives_the_unit_that_a_table_lacks() {
+fn label_supplies_missing_unit() {
     let folder = project();
     folder.write("m.csv", "quantile,get\n0.5,1.5\n");
-    folder.refused(&format!("{FIT} --measured m.csv"), 2, "`unit:ms=FILE`");
-    folder.ok(&format!("{FIT} --measured unit:ms=m.csv"));
+    folder.assert_refused(&format!("{FIT} --measured m.csv"), 2, "`unit:ms=FILE`");
+    folder.run_ok(&format!("{FIT} --measured unit:ms=m.csv"));
 }
 
 #[test]
-fn a_measured_delay_of_clients_is_held_fixed() {
+fn measured_client_delay_is_held_fixed() {
     let origin = r#"--set origins={"network.client":"measured"}"#;
-    assert_fit_cured("--free network --budget 1 --set network.client=200us", "To hold it fixed", &[origin]);
+    assert_remedies_resolve("--free network --budget 1 --set network.client=200us", "To hold it fixed", &[origin]);
 }
 
 #[test]
-fn a_measurement_of_one_region_is_compared_with_its_group() {
-    let folder = measured_project();
+fn client_label_resolves_mixed_region_warning() {
+    let folder = project_with_measurement();
     let command = format!(
         r#"{FIT} --set cluster.regions=["us","eu"] --set cluster.nodes=6 --set network.between_regions=5ms
         --set n={{"per_region":{{"us":3,"eu":1}}}} --set r=3"#
     );
-    folder.exits(&format!("{command} --measured m.csv"), 0, &["pass client:NAME=FILE"]);
+    folder.assert_exit(&format!("{command} --measured m.csv"), 0, &["pass client:NAME=FILE"]);
     let groups = r#"[{"name":"a","rate":"5000/s","location":"region:us"},{"name":"b","rate":"50/s"}]"#;
-    let after = folder.exits(&format!("{command} --set clients={groups} --measured client:a=m.csv"), 0, &[]);
+    let after = folder.assert_exit(&format!("{command} --set clients={groups} --measured client:a=m.csv"), 0, &[]);
     assert!(!after.contains("all regions together"), "{after}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn freed_delays_close_the_gap_to_the_measurement() {
+fn freeing_delays_resolves_mismatch() {
     let local = r#"--budget 12 --set r=1 --set network.client=0s --set origins={"network.client":"measured"}"#;
     assert!(fit(local).contains("--free network,storage"));
     assert!(fit(&format!("{local} --free network")).contains("Storage in --free"));
@@ -85,7 +90,7 @@ fn freed_delays_close_the_gap_to_the_measurement() {
 
 #[test]
 #[ignore = "too slow for CI: two fits with ranges"]
-fn a_larger_budget_gives_a_range_and_another_level_narrows_it() {
+fn larger_budget_gives_range_and_second_level_narrows_it() {
     // Messages take 1 ms, and reads an exponential time of mean 1 ms.
     let folder = project();
     folder.write("quorum.csv", "quantile,get_ms\n0.25,2.324\n0.5,2.763\n0.9,4.419\n");
@@ -95,10 +100,10 @@ fn a_larger_budget_gives_a_range_and_another_level_narrows_it() {
         --set origins={{"network.client":"measured"}} --set cluster.reads={{"ask":"needed","order":"nearest"}}
         --set network.within_region=850us --set cluster.storage.read=850us"#
     );
-    folder.exits(&format!("{command} --budget 1"), 0, &["Raise --budget"]);
+    folder.assert_exit(&format!("{command} --budget 1"), 0, &["Raise --budget"]);
 
     let caveats = ["--measured level:one=FILE", "network from storage"];
-    assert!(!folder.exits(&command, 0, &caveats).contains("Raise --budget"));
-    let after = folder.exits(&format!("{command} --measured level:one=one.csv"), 0, &[]);
+    assert!(!folder.assert_exit(&command, 0, &caveats).contains("Raise --budget"));
+    let after = folder.assert_exit(&format!("{command} --measured level:one=one.csv"), 0, &[]);
     assert!(caveats.iter().all(|caveat| !after.contains(caveat)), "{after}");
 }

@@ -3,7 +3,7 @@
 use dynamo_sim::{FitWarningKind, Import, Measurements, Scenario};
 use serde_json::{Value as Json, json};
 
-use super::{measured, only_gets, options};
+use super::{only_gets, options, parse_measurements};
 use crate::common::{read, root};
 
 /// Returns the field paths mentioned in `message`, in order.
@@ -14,11 +14,12 @@ fn field_paths(message: &str) -> Vec<&str> {
 
 #[test]
 #[ignore = "slow"]
-fn the_overhead_of_a_load_generator_is_not_taken_for_storage() {
+fn load_generator_overhead_is_not_attributed_to_storage() {
     // The tables come from a cluster with gamma-distributed reads of shape 2 and mean 400 µs, so a median of 336 µs.
     // Its clients are 500 µs away, and the scenario says 200 µs.
     let path = |name: &str| root().join(format!("tests/data/fit/overhead-{name}"));
-    let both = measured(&[("level:one", &read(path("one.csv"))), ("level:quorum", &read(path("quorum.csv")))]);
+    let both =
+        parse_measurements(&[("level:one", &read(path("one.csv"))), ("level:quorum", &read(path("quorum.csv")))]);
     let scenario = Scenario::load(path("start.json")).unwrap().set("warmup", "0s").unwrap();
     let fit = scenario.fit(&both, &["network", "storage"]).unwrap();
     let (low, high) = fit.delays()[1].p50_range_ms.unwrap();
@@ -32,7 +33,7 @@ fn the_overhead_of_a_load_generator_is_not_taken_for_storage() {
 
 #[test]
 #[ignore = "slow"]
-fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
+fn warns_of_assumed_inputs_not_covered_by_ranges() {
     let files =
         ["cassandra.yaml", "schema.cql", "nodetool.txt"].map(|name| root().join("scenarios/cluster").join(name));
     let scenario = Import::load(&files).unwrap().scenario().set("warmup", "0s").unwrap();
@@ -47,9 +48,10 @@ fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
 }
 
 #[test]
-fn fit_warns_that_a_delay_left_at_its_default_is_an_assumption() {
+fn warns_that_default_delay_is_an_assumption() {
     let scenario = only_gets().set("origins", "null").unwrap();
-    let fit = scenario.fit_with(&measured(&[("", "quantile,get_ms\n0.5,1\n")]), &options(&["storage"], 1)).unwrap();
+    let fit =
+        scenario.fit_with(&parse_measurements(&[("", "quantile,get_ms\n0.5,1\n")]), &options(&["storage"], 1)).unwrap();
     let is_named = |warning: &dynamo_sim::FitWarning| {
         warning.kind == FitWarningKind::Assumed && field_paths(&warning.text) == ["network.within_region"]
     };

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::report_readers::{assert_says, compared};
+use super::report_readers::{assert_json_contains, compare_report};
 
 /// Returns the operation, level and lowest measured quantile of each series.
 fn series(fit: &Json) -> Json {
@@ -11,8 +11,8 @@ fn series(fit: &Json) -> Json {
 }
 
 #[test]
-fn columns_r_and_w_give_a_series_for_each_level() {
-    let fit = compared("", "N,R,W,get_p50_ms,put_p50_ms\n3,1,3,1,6\n3,3,1,4,2\n");
+fn r_and_w_columns_give_one_series_per_level() {
+    let fit = compare_report("", "N,R,W,get_p50_ms,put_p50_ms\n3,1,3,1,6\n3,3,1,4,2\n");
     assert_eq!(series(&fit), json!([["get", "1", 1.0], ["put", "3", 6.0], ["get", "3", 4.0], ["put", "1", 2.0]]));
 
     // Waiting for three replicas takes longer than waiting for one.
@@ -26,43 +26,43 @@ fn samples_of_different_levels_are_not_pooled() {
         let text = format!("{heading},get_ms\n{}", format!("{low},1\n{high},4\n").repeat(20));
         let mut expected = [json!(["get", low, 1.0]), json!(["get", high, 4.0])];
         expected.sort_by_key(Json::to_string);
-        assert_eq!(series(&compared("", &text)), json!(expected));
+        assert_eq!(series(&compare_report("", &text)), json!(expected));
     }
 }
 
 #[test]
-fn a_column_r_does_not_set_the_level_of_writes() {
+fn r_column_does_not_set_write_level() {
     let text = "R,get_p50_ms,put_p50_ms\n3,4,2\n";
-    assert_eq!(series(&compared("", text)), json!([["get", "3", 4.0], ["put", null, 2.0]]));
-    assert_eq!(series(&compared("level:quorum=", text)), json!([["get", "3", 4.0], ["put", "quorum", 2.0]]));
+    assert_eq!(series(&compare_report("", text)), json!([["get", "3", 4.0], ["put", null, 2.0]]));
+    assert_eq!(series(&compare_report("level:quorum=", text)), json!([["get", "3", 4.0], ["put", "quorum", 2.0]]));
 }
 
 #[test]
-fn a_column_r_of_other_numbers_is_not_a_level() {
+fn r_column_with_other_numbers_is_not_a_level() {
     for text in ["r,get_p50_ms\n0.93,2\n", "r,get_p50_ms\n1500,2\n", &format!("r_ms\n{}", "2\n".repeat(20))] {
-        assert_eq!(series(&compared("get=", text)), json!([["get", null, 2.0]]), "{text}");
+        assert_eq!(series(&compare_report("get=", text)), json!([["get", null, 2.0]]), "{text}");
     }
 }
 
 #[test]
-fn several_replication_factors_get_a_note() {
-    assert_says(&compared("", "N,R,get_p50_ms\n3,1,1\n5,3,4\n")["notes"], "scenario's N");
+fn multiple_replication_factors_get_a_note() {
+    assert_json_contains(&compare_report("", "N,R,get_p50_ms\n3,1,1\n5,3,4\n")["notes"], "scenario's N");
 }
 
 #[test]
-fn a_serial_row_is_skipped_and_the_others_are_used() {
+fn serial_rows_are_skipped() {
     for (heading, serial) in [("consistency", "SERIAL"), ("cl", "local_serial"), ("R", "SERIAL")] {
-        let fit = compared("", &format!("op,{heading},p50_ms\nread,ONE,1\nread,{serial},9\nread,QUORUM,2\n"));
+        let fit = compare_report("", &format!("op,{heading},p50_ms\nread,ONE,1\nread,{serial},9\nread,QUORUM,2\n"));
         assert_eq!(series(&fit), json!([["get", "one", 1.0], ["get", "quorum", 2.0]]));
-        assert_says(&fit["notes"], serial);
+        assert_json_contains(&fit["notes"], serial);
     }
 }
 
 #[test]
-fn a_table_with_only_serial_rows_is_refused() {
+fn table_with_only_serial_rows_is_rejected() {
     for text in ["level,read_p50_ms\nSERIAL,9\n", "R,W,read_p50_ms\nSERIAL,QUORUM,9\n"] {
         let folder = crate::common::measurement_files();
         folder.write("m", text);
-        folder.refused("fit base.json --measured m --samples 4000", 2, "SERIAL");
+        folder.assert_refused("fit base.json --measured m --samples 4000", 2, "SERIAL");
     }
 }

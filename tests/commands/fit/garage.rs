@@ -5,7 +5,7 @@ use std::fmt::Write;
 use dynamo_sim::{ComparedSeries, Scenario};
 
 use super::synthetic_clusters::covers;
-use super::{in_per_cent, measured};
+use super::{format_percentages, parse_measurements};
 use crate::common::{read_table, root};
 
 /// Returns a CSV table of P10, P50 and P90 for gets and puts at each node, plus P99 where about a thousand requests
@@ -23,11 +23,11 @@ fn quantiles(layout: &str, mode: &str) -> String {
     text
 }
 
-fn row(table: &mut String, title: &str, series: &[ComparedSeries], op: &str) {
+fn write_row(table: &mut String, title: &str, series: &[ComparedSeries], op: &str) {
     let matching = || series.iter().filter(|series| series.operation == op);
     let errors = |fraction: f64| {
         let quantiles = matching().flat_map(|series| &series.quantiles).filter(|point| point.fraction == fraction);
-        in_per_cent(&quantiles.map(|point| point.error()).collect::<Vec<_>>())
+        format_percentages(&quantiles.map(|point| point.error()).collect::<Vec<_>>())
     };
     let ([p50, p90, p99], at_a) = ([0.5, 0.9, 0.99].map(errors), matching().next().unwrap().quantiles[1]);
     let _ = writeln!(
@@ -52,15 +52,15 @@ pub fn table() -> String {
     for layout in ["constant", "jitter"] {
         let [consistent, degraded, dangerous] =
             ["consistent", "degraded", "dangerous"].map(|mode| quantiles(layout, mode));
-        let both = measured(&[("", &consistent), ("level:one,write-level:quorum", &degraded)]);
+        let both = parse_measurements(&[("", &consistent), ("level:one,write-level:quorum", &degraded)]);
         let fit = start.fit(&both, &[&links[..], &["network.client", "storage"]].concat()).unwrap();
         for (mode, series) in ["consistent", "degraded"].into_iter().zip(fit.series().chunks(6)) {
             ["get", "put"]
                 .into_iter()
-                .for_each(|op| row(&mut table, &format!("{layout} | `{mode}`, fitted"), series, op));
+                .for_each(|op| write_row(&mut table, &format!("{layout} | `{mode}`, fitted"), series, op));
         }
-        let forecast = fit.scenario().fit(&measured(&[("put,level:one", &dangerous)]), &[]).unwrap();
-        row(&mut table, &format!("{layout} | `dangerous`"), forecast.series(), "put");
+        let forecast = fit.scenario().fit(&parse_measurements(&[("put,level:one", &dangerous)]), &[]).unwrap();
+        write_row(&mut table, &format!("{layout} | `dangerous`"), forecast.series(), "put");
         let predicted =
             fit.forecasts().iter().find(|predicted| (predicted.level, predicted.operation) == ("one", "put")).unwrap();
         let ((low, high), at_a) = (predicted.range_ms, forecast.series()[0].quantiles[1].measured_ms);

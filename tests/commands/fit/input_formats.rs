@@ -2,12 +2,12 @@
 
 use dynamo_sim::{InputFile, Measurements};
 
-use super::{compared, measured, small};
+use super::{compare_measured, parse_measurements, small};
 use crate::common::{folder, has_all, root};
 
 /// Returns the name of each series in `text`, with its `(quantile, milliseconds)` points.
-fn read(text: &str) -> Vec<(String, Vec<(f64, f64)>)> {
-    let fit = compared(&small(), text);
+fn parse_series(text: &str) -> Vec<(String, Vec<(f64, f64)>)> {
+    let fit = compare_measured(&small(), text);
     let points = |series: &dynamo_sim::ComparedSeries| {
         series.quantiles.iter().map(|quantile| (quantile.fraction, quantile.measured_ms)).collect()
     };
@@ -19,8 +19,8 @@ fn fixture(name: &str) -> String {
 }
 
 /// Returns the `Debug` output of the parsed measurements, without running a simulation.
-fn shown(text: &str) -> String {
-    format!("{:?}", measured(&[("", text)]))
+fn debug_measurements(text: &str) -> String {
+    format!("{:?}", parse_measurements(&[("", text)]))
 }
 
 /// Returns the operation and quantiles of each series, as comparable strings.
@@ -32,11 +32,11 @@ pub(super) fn labelled_points(label: &str, text: &str) -> Vec<String> {
     let between =
         |series: &str, from: &str, to: &str| series.split_once(from).unwrap().1.split_once(to).unwrap().0.to_string();
     let summarize = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");
-    format!("{:?}", measured(&[(label, text)])).split("Series {").skip(1).map(summarize).collect()
+    format!("{:?}", parse_measurements(&[(label, text)])).split("Series {").skip(1).map(summarize).collect()
 }
 
 #[test]
-fn outputs_of_load_generators_and_dashboards_are_read_unedited() {
+fn parses_unedited_load_generator_and_dashboard_output() {
     let table = "quantile,get_ms,put_ms\n0.5,1.2,1\n0.95,2,1.7\n0.99,2.5,2.1\n";
     let percents = "op,50%,95%,99%\nread,1.2ms,2ms,2.5ms\nwrite,1ms,1.7ms,2.1ms\n".to_string();
     let reports = [include_str!("../../data/fit/files/stress.txt"), include_str!("../../data/fit/files/latte.txt")];
@@ -51,23 +51,24 @@ fn outputs_of_load_generators_and_dashboards_are_read_unedited() {
     ] {
         assert_eq!(points(&text), points(table), "{text}");
     }
-    assert!(reports.iter().all(|text| shown(text).contains(r#"level: Some("local_one")"#) && shown(text).contains("the load in line")));
+    assert!(reports.iter().all(|text| debug_measurements(text).contains(r#"level: Some("local_one")"#)
+        && debug_measurements(text).contains("the load in line")));
     assert_eq!(points(&fixture("dashboard-p99.csv")), points("quantile,get_ms,put_ms\n0.99,9.56,6.51\n"));
     for name in ["ycsb-raw.csv", "stress-tags.hdr"] {
-        assert_eq!(shown(&fixture(name)).matches("count: Some(300)").count(), 2, "{name}");
+        assert_eq!(debug_measurements(&fixture(name)).matches("count: Some(300)").count(), 2, "{name}");
         assert!(points(&fixture(name))[1].starts_with("Some(Put)"), "{name}");
     }
 }
 
 #[test]
-fn only_the_latencies_of_a_table_are_taken_and_their_column_is_named() {
+fn uses_only_latency_column_and_names_it() {
     let extra = fixture("samples-extra-column.csv");
     let plain = extra.replace(",read_timeout_ms", "").replace(",5000", "");
     let upper = fixture("samples-outcome-upper.csv");
     for text in [&extra, &upper, &upper.replace("outcome", "Status"), &(upper.clone() + "read,5000,TIMEOUT\n")] {
         assert_eq!(points(text), points(&plain));
     }
-    assert!(shown(&extra).contains(r#"those of \"latency_ms\"; left out: \"read_timeout_ms\""#));
+    assert!(debug_measurements(&extra).contains(r#"those of \"latency_ms\"; left out: \"read_timeout_ms\""#));
 }
 
 #[test]
@@ -80,16 +81,16 @@ fn cassandra_stress_response_time_is_preferred_to_service_and_wait_time() {
 
 #[test]
 #[ignore = "slow"]
-fn a_bucket_edge_of_proxyhistograms_is_read_as_the_middle_of_the_bucket() {
+fn proxyhistograms_bucket_edge_maps_to_bucket_midpoint() {
     for (micros, expected) in [("1629.72", 1.4877), ("1597.00", 1.4579), ("1600.00", 1.6)] {
-        let ms = read(&format!("proxy histograms\nPercentile Read Latency\n50% {micros}\n"))[0].1[0].1;
+        let ms = parse_series(&format!("proxy histograms\nPercentile Read Latency\n50% {micros}\n"))[0].1[0].1;
         assert!((ms - expected).abs() < 1e-4, "{micros}: {ms}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn quantiles_are_read_in_every_usual_spelling() {
+fn parses_common_quantile_notations() {
     let expected = [("get".to_string(), vec![(0.5, 2.0), (0.999, 8.5)])];
     for text in [
         "quantile,get_ms\n0.5,2\n0.999,8.5\n1,90\n",
@@ -97,34 +98,36 @@ fn quantiles_are_read_in_every_usual_spelling() {
         "op,quantile,latency\nread,p50,2ms\nread,99.9%,8.5ms\nscan,p50,1s\n",
         "$ nodetool proxyhistograms\nPercentile Write Latency Read Latency\n50% NaN 2000,00\n99.9% NaN 8500,00\n$ ",
     ] {
-        assert_eq!(read(text), expected, "{text}");
+        assert_eq!(parse_series(text), expected, "{text}");
     }
 }
 
 #[test]
-fn raw_samples_give_a_quantile_only_if_ten_samples_exceed_it() {
+fn sample_quantile_needs_ten_samples_above_it() {
     let rows: String = (1..=200).rev().map(|ms| format!("app,{ms}\n")).collect();
     let points = vec![(0.1, 20.0), (0.25, 50.0), (0.5, 100.0), (0.75, 150.0), (0.9, 180.0), (0.95, 190.0)];
-    assert_eq!(read(&format!("client,put_ms\n{rows}")), [("put of app".to_string(), points)]);
+    assert_eq!(parse_series(&format!("client,put_ms\n{rows}")), [("put of app".to_string(), points)]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_scenario_matches_the_log_and_the_table_of_its_own_run() {
+fn scenario_matches_its_own_latency_log_and_table() {
     let folder = folder(&[("small.json", super::SMALL)]);
-    folder.ok("run small.json --set duration=10s -o run");
+    folder.run_ok("run small.json --set duration=10s -o run");
     for file in ["latency.hlog", "latency.csv"] {
-        let printed = folder.ok(&format!("fit small.json --measured run/{file} --samples 4000 --format json --force"));
+        let printed =
+            folder.run_ok(&format!("fit small.json --measured run/{file} --samples 4000 --format json --force"));
         let fit: serde_json::Value = serde_json::from_str(&printed).unwrap();
         assert!(fit["series"][0]["op"] == "get" && fit["series"][1]["op"] == "put", "{printed}");
         assert_eq!(fit["warnings"], serde_json::json!([]), "{printed}");
     }
-    let slower = folder.ok("fit small.json --measured get,tag:ops.ok,unit:us=run/latency.hlog --samples 4000 --force");
+    let slower =
+        folder.run_ok("fit small.json --measured get,tag:ops.ok,unit:us=run/latency.hlog --samples 4000 --force");
     assert!(slower.contains("-100%"), "{slower}");
 }
 
 #[test]
-fn latencies_of_scans_cleanups_and_failed_reads_are_not_parsed_as_get_latencies() {
+fn scans_cleanups_and_failed_reads_are_not_gets() {
     let runs = fixture("../workloads/ycsb-runs-as-a-table.csv");
     let without_time: String = runs.lines().flat_map(|line| [line.split_once(',').unwrap().1, "\n"]).collect();
     let gets = "quantile,get_us\n0.95,820\n0.99,1040\n";
@@ -136,13 +139,13 @@ fn latencies_of_scans_cleanups_and_failed_reads_are_not_parsed_as_get_latencies(
 }
 
 #[test]
-fn an_hdr_percentile_listing_may_repeat_rounded_percentiles() {
+fn hdr_listing_may_repeat_rounded_percentiles() {
     let read = labelled_points("get,unit:ms", &fixture("../workloads/spectrum.hgrm"));
     assert_eq!(read, points("quantile,get_ms\n0.5,1.1\n0.9,2\n0.990625,5\n"));
 }
 
 #[test]
-fn a_damaged_file_is_refused_with_its_line() {
+fn malformed_file_is_rejected_with_line_number() {
     for (text, expected) in [
         ("quantile,get_ms\n0.5,4\n0.9,3\n", &["m.txt:3:", "faster", "line 2"][..]),
         ("quantile,get_ms\n0.5,4\n0.5,4\n", &["m.txt:3:", "repeats", "line 2"]),
@@ -163,7 +166,7 @@ fn a_damaged_file_is_refused_with_its_line() {
 }
 
 #[test]
-fn the_last_line_of_each_operation_of_go_ycsb_counts() {
+fn go_ycsb_uses_last_line_per_operation() {
     let line = |name: &str, count: u32, percentiles: &str| {
         format!(
             "{name:6} - Takes(s): 9.0, Count: {count}, OPS: 9.0, Avg(us): 900, Min(us): 500, Max(us): 2400, {percentiles}\n"
@@ -179,7 +182,7 @@ fn the_last_line_of_each_operation_of_go_ycsb_counts() {
     ]
     .concat();
     assert_eq!(points(&run), points("quantile,get_ms,put_ms\n0.5,1.1,1.2\n0.99,2.1,2.2\n"));
-    assert!(shown(&run).contains("line 4 counts errors"));
+    assert!(debug_measurements(&run).contains("line 4 counts errors"));
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &run.repeat(2))).unwrap_err();
     assert!(error.to_string().starts_with("m.txt:7: a second run"), "{error}");
     // Within the minimum and the maximum, these buckets span 0.5 to 1 ms and 2 to 2.4 ms.
@@ -188,21 +191,21 @@ fn the_last_line_of_each_operation_of_go_ycsb_counts() {
 }
 
 #[test]
-fn a_response_code_is_an_outcome_and_no_latency() {
+fn response_code_is_parsed_as_outcome() {
     let rows = "1700000000000,GET,4,200\n1700000000001,PUT,6,204\n1700000000002,GET,1,503\n".repeat(20);
     let text = format!("Start Time,Request Type,Latency,Response Code\n{rows}");
     assert_eq!(labelled_points("unit:ms", &text), points("quantile,get_ms,put_ms\n0.5,4,6\n"));
 }
 
 #[test]
-fn latte_output_is_refused_if_a_cycle_has_more_than_one_request() {
+fn latte_output_with_multi_request_cycles_is_rejected() {
     let three = fixture("latte-three-requests.txt");
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
     assert!(error.starts_with("m.txt:10: req/op:"), "{error}");
     let one = three.replace(" 3.0\n", " 1.0\n").replace(" 800", " 008");
-    assert!(shown(&one).contains("line 8 counts errors") && !shown(&one).contains("req/op"));
-    assert!(!shown(&one.replace(" 008", " 0")).contains("errors"));
-    assert!(shown(include_str!("../../data/fit/files/latte.txt")).contains("req/op"));
+    assert!(debug_measurements(&one).contains("line 8 counts errors") && !debug_measurements(&one).contains("req/op"));
+    assert!(!debug_measurements(&one.replace(" 008", " 0")).contains("errors"));
+    assert!(debug_measurements(include_str!("../../data/fit/files/latte.txt")).contains("req/op"));
 }
 
 #[test]
@@ -217,11 +220,11 @@ fn ycsb_histogram_values_are_read_as_lower_bucket_edges() {
     assert_eq!([points(&text), points(&old)], [expected.clone(), expected]);
     let fast = text.replace("1100", "200").replace("3400", "2400").replace("(us), 1000\n", "(us), 0\n");
     assert_eq!(points(&fast), points("quantile,get_ms\n0.95,0.6\n0.99,2.2\n"));
-    assert!(shown(&(text + "[READ], Return=ERROR, 7\n")).contains("line 11 counts errors"));
+    assert!(debug_measurements(&(text + "[READ], Return=ERROR, 7\n")).contains("line 11 counts errors"));
 }
 
 #[test]
-fn a_column_of_operation_names_is_recognized_under_any_header() {
+fn operation_column_is_recognized_under_any_header() {
     let text = format!("label,latency_ms\n{}", "get,1\nput,2\n".repeat(20));
     assert_eq!(points(&text), points("quantile,get_ms,put_ms\n0.5,1,2\n"));
 }

@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 use crate::common::{Folder, assert_line, folder, read, text};
 
-fn with(measured: &str) -> Folder {
+fn measurement_folder(measured: &str) -> Folder {
     folder(&[("s.json", &read("tests/data/fit/at-quorum.json")), ("m", measured)])
 }
 
@@ -15,7 +15,7 @@ fn series(folder: &Folder, options: &str) -> Vec<Json> {
 }
 
 /// Returns the name of each series with its lowest measured quantile.
-fn measured(folder: &Folder, options: &str) -> String {
+fn summarize_series(folder: &Folder, options: &str) -> String {
     let series = series(folder, &format!("--samples 4000 {options}"));
     let describe = |entry: &Json| {
         format!("{} {}", entry["name"].as_str().unwrap(), entry["quantiles"][0]["measured_ms"].as_f64().unwrap())
@@ -33,8 +33,8 @@ fn largest_error(folder: &Folder, options: &str) -> f64 {
         .fold(0.0, f64::max)
 }
 
-fn never_worse(seeds: std::ops::RangeInclusive<u32>) {
-    let folder = with(&read("tests/data/fit/already-fits.csv"));
+fn assert_fit_never_worse(seeds: std::ops::RangeInclusive<u32>) {
+    let folder = measurement_folder(&read("tests/data/fit/already-fits.csv"));
     for seed in seeds {
         let options = format!("--measured level:one=m --set seed={seed}");
         let before = largest_error(&folder, &options);
@@ -45,41 +45,48 @@ fn never_worse(seeds: std::ops::RangeInclusive<u32>) {
 
 #[test]
 #[ignore = "slow"]
-fn fitting_an_already_calibrated_scenario_does_not_increase_its_latency_error() {
-    never_worse(1..=1);
+fn refitting_calibrated_scenario_does_not_increase_error() {
+    assert_fit_never_worse(1..=1);
 }
 
 #[test]
 #[ignore = "too slow for CI"]
-fn fitting_a_calibrated_scenario_increases_its_latency_error_in_none_of_twenty_seeds() {
-    never_worse(1..=20);
+fn refitting_does_not_increase_error_for_twenty_seeds() {
+    assert_fit_never_worse(1..=20);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_levels_in_the_command_line_of_ycsb_are_taken() {
+fn reads_levels_from_ycsb_command_line() {
     let report = read("tests/data/fit/ycsb-at-one.txt");
-    assert_eq!(measured(&with(&report), "--measured m"), "get at one 1.14, put at one 0.946");
-    let mixed = with(&report.replace("writeconsistencylevel=ONE", "writeconsistencylevel=ALL"));
-    assert_eq!(measured(&mixed, "--measured m"), "get at one 1.14, put at all 0.946");
-    let reads_only = with(&report.replace("writeconsistencylevel", "other"));
-    assert_eq!(measured(&reads_only, "--measured m"), "get at one 1.14, put 0.946");
-    mixed.refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", " all", " one"]);
+    assert_eq!(summarize_series(&measurement_folder(&report), "--measured m"), "get at one 1.14, put at one 0.946");
+    let mixed = measurement_folder(&report.replace("writeconsistencylevel=ONE", "writeconsistencylevel=ALL"));
+    assert_eq!(summarize_series(&mixed, "--measured m"), "get at one 1.14, put at all 0.946");
+    let reads_only = measurement_folder(&report.replace("writeconsistencylevel", "other"));
+    assert_eq!(summarize_series(&reads_only, "--measured m"), "get at one 1.14, put 0.946");
+    mixed.assert_refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", " all", " one"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_column_of_elapsed_time_is_not_read_as_latency() {
+fn elapsed_time_column_is_not_read_as_latency() {
     let intervals = read("tests/data/input/intervals.csv");
-    assert_eq!(measured(&with(&intervals), "--measured get=m"), "get 1.5");
-    assert_eq!(measured(&with(&intervals.replace("window", "span")), "--measured get,unit:us=m"), "get 1.5");
+    assert_eq!(summarize_series(&measurement_folder(&intervals), "--measured get=m"), "get 1.5");
+    assert_eq!(
+        summarize_series(&measurement_folder(&intervals.replace("window", "span")), "--measured get,unit:us=m"),
+        "get 1.5"
+    );
     let clock = String::from_iter((0..50).map(|second| format!("{second},7\n")));
-    with(&format!("elapsed,threads\n{clock}")).refused("fit s.json --measured get,unit:ms=m", 2, "rises in even steps");
+    measurement_folder(&format!("elapsed,threads\n{clock}")).assert_refused(
+        "fit s.json --measured get,unit:ms=m",
+        2,
+        "rises in even steps",
+    );
 }
 
 #[test]
 #[ignore = "slow"]
-fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
+fn latency_columns_are_recognized_by_header() {
     // Reads take 4 ms, of which 3 pass until the first byte. Writes take 12 ms.
     let rows = |row: &dyn Fn(usize, usize) -> String| {
         String::from_iter((0..80).map(|timestamp| row(1_700_000_000_000 + 5 * timestamp, timestamp % 2)))
@@ -89,45 +96,47 @@ fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
             format!("{timestamp},{},{},200,true,{},0\n", [4, 12][kind], labels[kind], [3, 9][kind])
         });
         let failed = "1700000000000,1,read,\"Test failed:\n\n*** received: a\",false,1,0\n".repeat(20);
-        let folder = with(&format!("timeStamp,elapsed,label,responseCode,success,Latency,Connect\n{rows}{failed}"));
-        assert_eq!(measured(&folder, "--measured m"), "get 4, put 12");
-        assert_eq!(measured(&folder, "--measured column:Latency=m"), "get 3, put 9");
-        folder.refused("fit s.json --measured column:Latncy=m", 2, "Latency");
+        let folder = measurement_folder(&format!(
+            "timeStamp,elapsed,label,responseCode,success,Latency,Connect\n{rows}{failed}"
+        ));
+        assert_eq!(summarize_series(&folder, "--measured m"), "get 4, put 12");
+        assert_eq!(summarize_series(&folder, "--measured column:Latency=m"), "get 3, put 9");
+        folder.assert_refused("fit s.json --measured column:Latncy=m", 2, "Latency");
     }
     let rows =
         rows(&|timestamp, kind| format!("{},{timestamp}000,{}\n", ["READ", "UPDATE"][kind], [4_000, 12_000][kind]));
-    let folder = with(&format!("operation,timestamp_us,latency_us\n{rows}"));
-    assert_eq!(measured(&folder, "--measured m --set clients.app.mix.update=0.3"), "get 4, put 12");
+    let folder = measurement_folder(&format!("operation,timestamp_us,latency_us\n{rows}"));
+    assert_eq!(summarize_series(&folder, "--measured m --set clients.app.mix.update=0.3"), "get 4, put 12");
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_total_of_a_jmeter_transaction_is_no_request() {
+fn jmeter_transaction_totals_are_ignored() {
     let total = "14,Get checkout,\"Number of samples in transaction : 1, number of failing samples : 0\"";
     let rows = format!("1760000000000,4,Read user,OK,3\n1760000000000,{total},0\n1760000000000,{total},0\n").repeat(80);
     let head = "timeStamp,elapsed,label,responseMessage,Latency\n";
     for head in [head.to_string(), head.to_uppercase(), head.to_lowercase()] {
-        assert_eq!(measured(&with(&(head + &rows)), "--measured m"), "get 4");
+        assert_eq!(summarize_series(&measurement_folder(&(head + &rows)), "--measured m"), "get 4");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn summaries_are_read_as_their_tools_write_them() {
-    let first = |text: &str, label: &str| measured(&with(text), &format!("--measured {label}"));
+fn parses_summaries_in_native_tool_formats() {
+    let first = |text: &str, label: &str| summarize_series(&measurement_folder(text), &format!("--measured {label}"));
     assert_eq!(first(&read("tests/data/fit/counts-with-a-point.txt"), "m"), "get 1.8");
     assert_eq!(first(&read("tests/data/fit/one-row-of-results.csv"), "m"), "get 1.36");
     let locust = read("tests/data/fit/locust.csv");
     assert_eq!(first(&locust, "get,unit:ms=m"), "get 3");
-    let twice = with(&format!("{locust}GET,/report,5000,0,5,5,8,16\n")).run("fit s.json --measured m");
+    let twice = measurement_folder(&format!("{locust}GET,/report,5000,0,5,5,8,16\n")).run("fit s.json --measured m");
     assert_line(&text(&twice.stderr), &["one row", "`get,tag:NAME=FILE`"]);
     assert_eq!(first(&(locust + "POST,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
 }
 
 #[test]
-fn round_trips_are_the_mean_beside_a_spread() {
-    let folder = crate::common::copy_of(&["fit"]);
-    folder.ok("run mean-and-spread.json -o a");
+fn round_trip_table_uses_mean_column() {
+    let folder = crate::common::copy_fixtures(&["fit"]);
+    folder.run_ok("run mean-and-spread.json -o a");
     folder.write("mean-and-spread.csv", "src,dst,min,avg,max,mdev\neast,west,40,48,70,2\n");
-    folder.ok("run mean-and-spread.json -o b");
+    folder.run_ok("run mean-and-spread.json -o b");
 }

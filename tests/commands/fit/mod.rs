@@ -19,7 +19,7 @@ use dynamo_sim::{Calibration, Error, FitOptions, FitWarningKind, Host, InputFile
 
 use crate::common::{assert_golden, assert_has_all, folder, root};
 
-fn in_per_cent(errors: &[f64]) -> String {
+fn format_percentages(errors: &[f64]) -> String {
     errors.iter().map(|error| format!("{:+}%", (100.0 * error).round() + 0.0)).collect::<Vec<_>>().join(", ")
 }
 
@@ -49,7 +49,7 @@ fn only_gets() -> Scenario {
 }
 
 /// Parses `(label, text)` pairs into measurements.
-fn measured(texts: &[(&str, &str)]) -> Measurements {
+fn parse_measurements(texts: &[(&str, &str)]) -> Measurements {
     let add = |all: Measurements, (label, text): &(&str, &str)| all.with(label, &InputFile::from_text("m.txt", text));
     texts.iter().try_fold(Measurements::default(), add).unwrap()
 }
@@ -60,11 +60,11 @@ fn options(free: &[&str], budget: u32) -> FitOptions {
     options
 }
 
-fn compared(scenario: &Scenario, text: &str) -> Calibration {
-    scenario.fit(&measured(&[("", text)]), &[]).unwrap()
+fn compare_measured(scenario: &Scenario, text: &str) -> Calibration {
+    scenario.fit(&parse_measurements(&[("", text)]), &[]).unwrap()
 }
 
-fn kinds(fit: &Calibration) -> Vec<FitWarningKind> {
+fn warning_kinds(fit: &Calibration) -> Vec<FitWarningKind> {
     fit.warnings().iter().map(|warning| warning.kind).collect()
 }
 
@@ -72,15 +72,20 @@ fn kinds(fit: &Calibration) -> Vec<FitWarningKind> {
 /// for both reads, so there (1 - e^-t)(1 - e^(2 - t)) = q.
 const AT_ONE: &str = "quantile,get_ms\n0.25,0.288\n0.5,0.693\n0.9,2.303\n";
 const AT_QUORUM: &str = "quantile,get_ms\n0.25,2.324\n0.5,2.763\n0.9,4.419\n";
-const BOTH: [&str; 2] = ["network", "cluster.storage.read"];
+const NETWORK_AND_READ: [&str; 2] = ["network", "cluster.storage.read"];
 
 #[test]
 #[ignore = "slow"]
-fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_second() {
+fn single_level_fit_brackets_truth_and_suggests_second_level() {
     let scenario =
         only_gets().set("network.within_region", "850us").unwrap().set("cluster.storage.read", "850us").unwrap();
-    let fit = scenario.fit(&measured(&[("", AT_QUORUM)]), &BOTH).unwrap();
-    assert_eq!(kinds(&fit)[..2], [FitWarningKind::NetworkOrStorage, FitWarningKind::Forecast], "{:?}", fit.warnings());
+    let fit = scenario.fit(&parse_measurements(&[("", AT_QUORUM)]), &NETWORK_AND_READ).unwrap();
+    assert_eq!(
+        warning_kinds(&fit)[..2],
+        [FitWarningKind::NetworkOrStorage, FitWarningKind::Forecast],
+        "{:?}",
+        fit.warnings()
+    );
     assert_has_all(fit.advice().unwrap(), &["ONE", "--measured level:one=FILE"]);
     let at_one = fit.forecasts()[0];
     let (low, high) = at_one.range_ms;
@@ -112,8 +117,8 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
 
 #[test]
 fn two_consistency_levels_separate_network_from_storage_delay() {
-    let both = measured(&[("", AT_QUORUM), ("level:ONE", AT_ONE)]);
-    let fit = only_gets().fit_with(&both, &options(&BOTH, 40)).unwrap();
+    let both = parse_measurements(&[("", AT_QUORUM), ("level:ONE", AT_ONE)]);
+    let fit = only_gets().fit_with(&both, &options(&NETWORK_AND_READ, 40)).unwrap();
     let [network, read] = [0, 1].map(|index| fit.delays()[index].p50_ms);
     assert!((network - 1.0).abs() < 0.1 && (read / 0.693 - 1.0).abs() < 0.1, "{network} {read}");
     assert_eq!(fit.series()[1].name, "get at one");
@@ -122,15 +127,15 @@ fn two_consistency_levels_separate_network_from_storage_delay() {
 
 #[test]
 #[ignore = "slow"]
-fn fit_preserves_scripted_node_pauses_and_they_dominate_the_predicted_p99_of_hedged_reads() {
+fn fit_preserves_pauses_that_dominate_hedged_p99() {
     let load = |name: &str| Scenario::load(root().join(format!("tests/data/fit/pauses-{name}.json"))).unwrap();
     let text = |name: &str| crate::common::read(root().join(format!("tests/data/fit/pauses-{name}")));
     let script = serde_json::from_str::<serde_json::Value>(&text("truth.json")).unwrap()["script"].take();
-    let both = measured(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
+    let both = parse_measurements(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
     // The tables come from a driver that picks any replica. Cassandra's own driver would avoid the paused one.
     let start = load("start").set("clients.app.routing.ring_aware.order", "random").unwrap();
-    let fit = start.set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
-    assert!(!kinds(&fit).contains(&FitWarningKind::Pauses));
+    let fit = start.set("script", script).unwrap().fit_with(&both, &options(&NETWORK_AND_READ, 10)).unwrap();
+    assert!(!warning_kinds(&fit).contains(&FitWarningKind::Pauses));
     // The pauses explain the tail latencies, so the fitted storage delay needs no long tail.
     assert!(fit.series().iter().all(|series| series.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);
     // A paused coordinator cannot hedge. It has 3 % of the requests, and a third of them wait over 100 of its 150 ms.
@@ -140,52 +145,55 @@ fn fit_preserves_scripted_node_pauses_and_they_dominate_the_predicted_p99_of_hed
 
 #[test]
 #[ignore = "slow"]
-fn a_long_tail_without_known_pauses_gets_a_warning() {
-    let tail = measured(&[("", "quantile,get_ms\n0.5,0.3\n0.9,0.5\n0.99,10\n")]);
+fn long_tail_without_known_pauses_warns() {
+    let tail = parse_measurements(&[("", "quantile,get_ms\n0.5,0.3\n0.9,0.5\n0.99,10\n")]);
     let scenario = only_gets().set("cluster.replication.r", "one").unwrap();
     let fit = scenario.fit_with(&tail, &options(&["cluster.storage.read"], 30)).unwrap();
-    assert!(kinds(&fit).contains(&FitWarningKind::Pauses), "{:?}", fit.series());
+    assert!(warning_kinds(&fit).contains(&FitWarningKind::Pauses), "{:?}", fit.series());
 }
 
 #[test]
-fn fit_simulates_whole_periods_of_a_repeating_node_pause() {
+fn simulates_whole_periods_of_repeating_pause() {
     // All nodes pause for 1.2 s every 5 s, so 1 request in 10 waits over 0.7 s. Simulating only the 16 s needed for
     // enough samples would give more.
     let script = r#"[{"at": "0s", "for": "1200ms", "repeat": {"every": "5s", "times": 4}, "pause": {"nodes": "all"}}]"#;
     let set = [("script", script), ("duration", "18s"), ("cluster.replication.r", "one")];
     let scenario = only_gets().overrides(set.map(|(path, value)| (path.into(), value.into())));
-    let fit = scenario.fit(&measured(&[("rate:2000", "quantile,get_ms\n0.9,700\n")]), &[]).unwrap();
+    let fit = scenario.fit(&parse_measurements(&[("rate:2000", "quantile,get_ms\n0.9,700\n")]), &[]).unwrap();
     assert!(fit.series()[0].quantiles[0].error().abs() < 0.02, "{:?}", fit.series()[0].quantiles);
 }
 
 #[test]
-fn a_measurement_is_simulated_at_the_rate_in_its_label() {
+fn measurement_is_simulated_at_labelled_rate() {
     // Each of three nodes is an M/M/1 queue that serves 1000/s, so the median is ln 2 / (1000/s - rate / 3).
     let storage = r#"{ "workers": 1, "read": { "exponential": { "mean": "1ms" } } }"#;
     let scenario = only_gets().set("cluster.storage", storage).unwrap().set("duration", "1min").unwrap();
     let median_table = |ms: &str| format!("quantile,get_ms\n0.5,{ms}\n");
-    let both =
-        measured(&[("level:one,rate:300", &median_table("0.770")), ("level:one,rate:1500/s", &median_table("1.386"))]);
+    let both = parse_measurements(&[
+        ("level:one,rate:300", &median_table("0.770")),
+        ("level:one,rate:1500/s", &median_table("1.386")),
+    ]);
     let fit = scenario.fit(&both, &[]).unwrap();
-    assert_eq!((kinds(&fit), &fit.series()[1].name[..]), (vec![], "get at one and 1500/s"), "{}", fit.csv());
+    assert_eq!((warning_kinds(&fit), &fit.series()[1].name[..]), (vec![], "get at one and 1500/s"), "{}", fit.csv());
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_delay_that_does_not_affect_the_measurements_is_unchanged_and_named() {
-    let fit =
-        only_gets().fit(&measured(&[("level:one", "quantile,get_ms\n0.5,0.3\n")]), &["cluster.storage.write"]).unwrap();
+fn insensitive_delay_is_unchanged_and_reported() {
+    let fit = only_gets()
+        .fit(&parse_measurements(&[("level:one", "quantile,get_ms\n0.5,0.3\n")]), &["cluster.storage.write"])
+        .unwrap();
     assert!(fit.warnings()[0].text.contains("hardly depend on cluster.storage.write"), "{:?}", fit.warnings());
     assert!(fit.delays()[0].p99_ms == 0.1 && fit.delays()[0].uncertainty > 2.0, "{:?}", fit.delays());
 }
 
 #[test]
-fn latencies_are_compared_at_the_coordinator_or_client_where_they_were_measured() {
+fn latencies_are_compared_where_they_were_measured() {
     let scenario = small().set("network", r#"{"within_region": "1ms", "client": "5ms"}"#).unwrap();
     let simulated = |text: &str| {
-        let fit = compared(&scenario, text);
+        let fit = compare_measured(&scenario, text);
         assert!(fit.delays().is_empty());
-        (fit.series().iter().map(|series| series.quantiles[0].simulated_ms).collect::<Vec<_>>(), kinds(&fit))
+        (fit.series().iter().map(|series| series.quantiles[0].simulated_ms).collect::<Vec<_>>(), warning_kinds(&fit))
     };
     assert_eq!(
         simulated("proxy histograms\nPercentile Read Latency Write Latency\n50% 2300 2000\n"),
@@ -195,7 +203,7 @@ fn latencies_are_compared_at_the_coordinator_or_client_where_they_were_measured(
 }
 
 #[test]
-fn measurements_are_compared_with_the_whole_duration_of_the_scenario() {
+fn comparison_covers_whole_scenario_duration() {
     // The first group has ended before the second begins, and its 2 000 gets are a tenth of those compared.
     let group = |name: &str, level: &str, times: &str| {
         format!(
@@ -205,25 +213,25 @@ fn measurements_are_compared_with_the_whole_duration_of_the_scenario() {
     let groups = [group("early", "one", r#""stop": "2s""#), group("late", "all", r#""start": "2s""#)];
     let scenario = small().set("duration", "20s").unwrap().set("network.within_region", "1ms").unwrap();
     let scenario = scenario.set("clients", format!("[{}]", groups.join(","))).unwrap();
-    let fit = compared(&scenario, "proxy histograms\nPercentile Read Latency\n50% 2300\n");
+    let fit = compare_measured(&scenario, "proxy histograms\nPercentile Read Latency\n50% 2300\n");
     assert_eq!(fit.series()[0].quantiles[0].simulated_ms, 2.3);
 }
 
 #[test]
-fn faults_are_left_out_of_the_comparison_and_kept_in_the_scenario() {
+fn faults_are_excluded_from_comparison_but_kept_in_scenario() {
     let scenario = small().set("script", r#"[{"at": "0s", "crash": {"nodes": "all"}}]"#).unwrap();
-    let fit = compared(&scenario, "quantile,get_ms\n0.5,1.4\n");
-    assert!(!kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("without its script"));
+    let fit = compare_measured(&scenario, "quantile,get_ms\n0.5,1.4\n");
+    assert!(!warning_kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("without its script"));
     assert!(fit.scenario_json(None).unwrap().contains("crash"));
     let failing = small().set("cluster.coordination.timeout", "500us").unwrap();
-    assert!(kinds(&compared(&failing, "quantile,get_ms\n0.5,1\n")).contains(&FitWarningKind::Failures));
+    assert!(warning_kinds(&compare_measured(&failing, "quantile,get_ms\n0.5,1\n")).contains(&FitWarningKind::Failures));
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_interrupted_fit_writes_the_best_so_far() {
-    struct Impatient(AtomicU32);
-    impl Host for Impatient {
+fn interrupted_fit_writes_best_result_so_far() {
+    struct StopAfterSteps(AtomicU32);
+    impl Host for StopAfterSteps {
         fn progress(&self, progress: Progress<'_>) {
             self.0.fetch_add(u32::from(matches!(progress, Progress::Fitting { .. })), Ordering::Relaxed);
         }
@@ -231,8 +239,10 @@ fn an_interrupted_fit_writes_the_best_so_far() {
             self.0.load(Ordering::Relaxed) >= 6
         }
     }
-    let (scenario, slow) =
-        (|| only_gets().host(Arc::new(Impatient(0.into()))), measured(&[("", "quantile,get_ms\n0.5,4.3\n")]));
+    let (scenario, slow) = (
+        || only_gets().host(Arc::new(StopAfterSteps(0.into()))),
+        parse_measurements(&[("", "quantile,get_ms\n0.5,4.3\n")]),
+    );
     assert!(matches!(scenario().fit(&slow, &["network"]), Err(Error::Interrupted(_))));
     let folder = folder(&[]);
     let fit = scenario().fit_into(&slow, &options(&["network"], 200), (Some(&folder.join("a.json")), None), false);
@@ -243,18 +253,18 @@ fn an_interrupted_fit_writes_the_best_so_far() {
 
 #[test]
 #[ignore = "slow"]
-fn the_command_writes_the_same_files_with_any_number_of_jobs() {
+fn output_files_are_independent_of_job_count() {
     let folder = folder(&[("small.json", SMALL), ("reads.csv", "50%,4ms\n99%,9ms\n")]);
     let command = "fit small.json --measured get=reads.csv --free network --budget 9 --set cluster.nodes=4";
-    let printed = folder.ok(&format!("{command} -j 1"));
-    assert_eq!(folder.ok(&format!("{command} -j 3 -o other.json")), printed);
+    let printed = folder.run_ok(&format!("{command} -j 1"));
+    assert_eq!(folder.run_ok(&format!("{command} -j 3 -o other.json")), printed);
     for (serial, parallel) in [("small-fitted.json", "other.json"), ("small-fitted.svg", "other.svg")] {
         assert_eq!(folder.read(serial), folder.read(parallel));
     }
     assert_eq!(folder.json("other.json")["cluster"]["nodes"], 4);
-    folder.refused(command, 4, "small-fitted.json");
+    folder.assert_refused(command, 4, "small-fitted.json");
 
-    let table = folder.ok("fit other.json --measured get=reads.csv --samples 4000 --format csv --figure both.png");
+    let table = folder.run_ok("fit other.json --measured get=reads.csv --samples 4000 --format csv --figure both.png");
     assert!(
         table.starts_with("series,op,client,quantile,measured_ms,simulated_ms,error\nget,get,,0.5,4.0,"),
         "{table}"
@@ -266,7 +276,7 @@ fn the_command_writes_the_same_files_with_any_number_of_jobs() {
 }
 
 #[test]
-fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
+fn invalid_input_is_rejected_before_writing_files() {
     let folder = folder(&[("small.json", SMALL), ("reads.csv", "50%,4ms\n")]);
     for (arguments, expected) in [
         ("get=reads.csv --free netwrk", &["`network`?"][..]),
@@ -281,7 +291,7 @@ fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
         ("get=reads.csv --samples 5", &["4000", "1000000"]),
         ("get=reads.csv --samples 4000 --set clients.app.mix.get=0.000001", &["too few requests"]),
     ] {
-        folder.refused_with(&format!("fit small.json --measured {arguments}"), 2, expected);
+        folder.assert_refused_with(&format!("fit small.json --measured {arguments}"), 2, expected);
     }
     assert_eq!(folder.files(".").len(), 2);
 }

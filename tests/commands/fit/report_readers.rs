@@ -6,13 +6,13 @@ use serde_json::{Value as Json, json};
 use crate::common::measurement_files;
 use crate::common::read;
 
-fn file(name: &str) -> String {
+fn read_fixture(name: &str) -> String {
     read(format!("tests/data/measurements/{name}"))
 }
 
 /// Compares the base scenario with the report in `text`, and returns the result as JSON.
-pub fn compared(label: &str, text: &str) -> Json {
-    let scenario = Scenario::from_text(&file("base.json")).unwrap().set("clients.0.mix.update", 1).unwrap();
+pub fn compare_report(label: &str, text: &str) -> Json {
+    let scenario = Scenario::from_text(&read_fixture("base.json")).unwrap().set("clients.0.mix.update", 1).unwrap();
     // At a high rate the samples take little virtual time.
     let scenario = scenario.set("clients.0.rate", "10000/s").unwrap().set("clients.0.keys", 100).unwrap();
     let measured = Measurements::default().with(label.trim_end_matches('='), &InputFile::from_text("m", text)).unwrap();
@@ -20,7 +20,7 @@ pub fn compared(label: &str, text: &str) -> Json {
 }
 
 /// Returns the highest quantile used for each operation.
-fn tails(fit: &Json) -> Json {
+fn highest_quantiles(fit: &Json) -> Json {
     let mut tails = json!({});
     for series in fit["series"].as_array().unwrap() {
         tails[series["op"].as_str().unwrap()] =
@@ -30,24 +30,24 @@ fn tails(fit: &Json) -> Json {
 }
 
 #[track_caller]
-pub fn assert_says(texts: &Json, expected: &str) {
+pub fn assert_json_contains(texts: &Json, expected: &str) {
     assert!(texts.to_string().contains(expected), "{texts}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_cluster_that_is_fitted_without_a_median_has_the_measured_mean() {
+fn fit_without_median_matches_measured_mean() {
     let dir = measurement_files();
-    dir.ok("fit reads.json --measured ycsb-without-a-median.txt --free network,storage -o fitted.json");
-    dir.ok("run fitted.json --set sweep=null --set duration=40s -o out");
+    dir.run_ok("fit reads.json --measured ycsb-without-a-median.txt --free network,storage -o fitted.json");
+    dir.run_ok("run fitted.json --set sweep=null --set duration=40s -o out");
     let mean = dir.json("out/summary.json")["metrics"]["get.latency.mean_ms"].as_f64().unwrap();
     assert!((mean / 2.0 - 1.0).abs() < 0.1, "{mean}");
 }
 
 #[test]
-fn each_reader_takes_the_mean() {
+fn every_reader_parses_the_mean() {
     for text in [
-        &file("ycsb-without-a-median.txt"),
+        &read_fixture("ycsb-without-a-median.txt"),
         "READ - Takes(s): 9.0, Count: 9000, Avg(us): 2000, 99th(us): 9100\n",
         "Latency mean : 2.0 ms [READ: 2.0 ms]\nLatency median : 1.5 ms [READ: 1.5 ms]\n",
         "Mode: read\nTime (avg): 3s\nraw latency :\n 99.9th: 9ms\n mean: 2ms\n",
@@ -61,40 +61,40 @@ fn each_reader_takes_the_mean() {
         "time,mean_ms,p99_ms\n10:00,1,9\n10:01,2,9\n10:02,7,9\n",
         "run,[READ] AverageLatency(us),[READ] 99thPercentileLatency(us)\na,2000,9000\n",
     ] {
-        assert_eq!(compared("get=", text)["series"][0]["mean"]["measured_ms"], 2.0, "{text}");
+        assert_eq!(compare_report("get=", text)["series"][0]["mean"]["measured_ms"], 2.0, "{text}");
     }
 }
 
 #[test]
-fn a_mean_that_failures_or_a_few_stalls_decide_is_left_out() {
+fn mean_dominated_by_failures_or_stalls_is_dropped() {
     for text in [
         "Latencies [mean, 50, 90, max] 3ms, 1ms, 4ms, 2s\nSuccess [ratio] 99.90%\n",
         "Latencies [mean, 50, 99] 30ms, 1ms, 9ms\n",
     ] {
-        let fit = compared("get=", text);
+        let fit = compare_report("get=", text);
         assert!(fit["series"][0]["mean"].is_null(), "{text}");
-        assert_says(&fit["notes"], "the mean");
+        assert_json_contains(&fit["notes"], "the mean");
     }
 }
 
 #[test]
-fn an_operation_without_a_usable_percentile_does_not_refuse_the_others() {
-    let text = file("ycsb-with-few-updates.txt");
-    let fit = compared("", &text);
-    assert_eq!(tails(&fit), json!({ "get": 0.95 }));
-    assert_says(&fit["notes"], "55 requests");
-    let failing = compared("", &(text + "[UPDATE], Return=ERROR, 55\n"));
-    assert_says(&failing["warnings"], "50.00% of the puts failed");
-    assert_eq!(tails(&compared("", "op,p50_ms\nread,2\nwrite,0\n")), json!({ "get": 0.5 }));
-    measurement_files().refused("fit base.json --measured put=ycsb-with-few-updates.txt", 2, "55 requests");
+fn operation_without_usable_percentile_is_skipped() {
+    let text = read_fixture("ycsb-with-few-updates.txt");
+    let fit = compare_report("", &text);
+    assert_eq!(highest_quantiles(&fit), json!({ "get": 0.95 }));
+    assert_json_contains(&fit["notes"], "55 requests");
+    let failing = compare_report("", &(text + "[UPDATE], Return=ERROR, 55\n"));
+    assert_json_contains(&failing["warnings"], "50.00% of the puts failed");
+    assert_eq!(highest_quantiles(&compare_report("", "op,p50_ms\nread,2\nwrite,0\n")), json!({ "get": 0.5 }));
+    measurement_files().assert_refused("fit base.json --measured put=ycsb-with-few-updates.txt", 2, "55 requests");
 }
 
 #[test]
-fn an_absent_key_is_an_answer() {
+fn not_found_is_not_a_failure() {
     let rows = |head: &str, row: &str| format!("{head}\n{}", format!("{row}\n").repeat(1_000));
     for text in [
-        file("hey-404.txt"),
-        file("stress-none-found.txt"),
+        read_fixture("hey-404.txt"),
+        read_fixture("stress-none-found.txt"),
         "Requests [total] 2000\nLatencies [mean, 50, 99] 2ms, 1ms, 9ms\nSuccess [ratio] 60.00%\n\
          Status Codes [code:count] 200:1200  404:800\n"
             .into(),
@@ -102,54 +102,60 @@ fn an_absent_key_is_an_answer() {
         rows("timeStamp,elapsed,label,responseCode,success", "1,2,Read,404,false"),
         rows("metric_name,timestamp,metric_value,expected_response,status", "http_req_duration,1,2,false,404"),
     ] {
-        let fit = compared("get=", &text);
-        assert_eq!(tails(&fit), json!({ "get": 0.99 }), "{text}");
+        let fit = compare_report("get=", &text);
+        assert_eq!(highest_quantiles(&fit), json!({ "get": 0.99 }), "{text}");
         assert!(!fit["warnings"].to_string().contains("measured_failures"), "{fit}");
     }
 }
 
 /// 5,000 errors in 500 s at 10,000/s are a tenth of the requests above P99.
 #[test]
-fn the_errors_of_a_long_run_of_hey_are_a_share_of_all_its_requests() {
-    assert_eq!(tails(&compared("get=", &file("hey-long.txt"))), json!({ "get": 0.99 }));
-    assert_eq!(tails(&compared("get=", &file("hey-long.txt").replace("[5000]", "[50000]"))), json!({ "get": 0.9 }));
+fn hey_error_rate_uses_total_request_count() {
+    assert_eq!(highest_quantiles(&compare_report("get=", &read_fixture("hey-long.txt"))), json!({ "get": 0.99 }));
+    assert_eq!(
+        highest_quantiles(&compare_report("get=", &read_fixture("hey-long.txt").replace("[5000]", "[50000]"))),
+        json!({ "get": 0.9 })
+    );
 }
 
 #[test]
-fn what_may_be_a_failure_or_an_answer_gets_a_warning_with_its_share() {
-    let idle = file("wrk2-idle.txt");
+fn ambiguous_failures_warn_with_their_rate() {
+    let idle = read_fixture("wrk2-idle.txt");
     let statuses =
         idle.replace("Socket errors: connect 0, read 0, write 0, timeout 5800", "Non-2xx or 3xx responses: 600");
     let rare = statuses.replace("6000 req", "6000000 req").replace("400 conn", "8 conn").replace("6.00ms", "1.20s");
     let k6 = "http_req_duration...: avg=2ms med=2ms p(99)=9ms\n { expected_response:true }...: avg=2ms med=2ms p(99)=9ms\n\
               http_req_failed...: 30.00%\nhttp_reqs...: 9000 9/s\n";
     for (text, share) in [(&*idle, "96.67%"), (&statuses, "10.00%"), (&rare, "0.01%"), (k6, "30.00%")] {
-        let fit = compared("get=", text);
-        assert_eq!(tails(&fit), json!({ "get": 0.99 }), "{text}");
-        assert_says(&fit["warnings"], share);
+        let fit = compare_report("get=", text);
+        assert_eq!(highest_quantiles(&fit), json!({ "get": 0.99 }), "{text}");
+        assert_json_contains(&fit["warnings"], share);
     }
 }
 
 #[test]
-fn timeouts_within_requests_that_succeeded_are_no_latency() {
-    let results = file("stress-retried.txt");
+fn percentiles_affected_by_retried_timeouts_are_dropped() {
+    let results = read_fixture("stress-retried.txt");
     let log = "com.datastax.driver.core.exceptions.ReadTimeoutException: read timed out\n".repeat(450);
-    assert_eq!(tails(&compared("", &(log + &results))), json!({ "put": 0.99, "get": 0.5 }));
-    assert_says(&compared("", &results)["warnings"], "retries");
-    assert_eq!(tails(&compared("", &file("ycsb-f.txt"))), json!({ "get": 0.5, "update": 0.5, "put": 0.99 }));
+    assert_eq!(highest_quantiles(&compare_report("", &(log + &results))), json!({ "put": 0.99, "get": 0.5 }));
+    assert_json_contains(&compare_report("", &results)["warnings"], "retries");
+    assert_eq!(
+        highest_quantiles(&compare_report("", &read_fixture("ycsb-f.txt"))),
+        json!({ "get": 0.5, "update": 0.5, "put": 0.99 })
+    );
 }
 
 #[test]
-fn the_level_of_a_pasted_command_is_used() {
-    let stress = file("level-in-the-pasted-command.txt");
+fn reads_level_from_pasted_command() {
+    let stress = read_fixture("level-in-the-pasted-command.txt");
     for text in [
         stress.replace("cl=", "\\\n  cl="),
         stress,
-        format!("$ ycsb run -p cassandra.readconsistencylevel=QUORUM\n{}", file("ycsb-without-a-median.txt")),
+        format!("$ ycsb run -p cassandra.readconsistencylevel=QUORUM\n{}", read_fixture("ycsb-without-a-median.txt")),
         "$ scylla-bench -consistency-level quorum\nTime (avg): 3s\nraw read latency :\n 99.9th: 9ms\n".into(),
         "$ latte run --consistency=QUORUM\nCYCLE LATENCY for read [ms] ══\n 50 2.000\n".into(),
     ] {
-        assert_eq!(compared("", &text)["series"][0]["level"], "quorum", "{text}");
+        assert_eq!(compare_report("", &text)["series"][0]["level"], "quorum", "{text}");
     }
 }
 
@@ -158,7 +164,7 @@ fn failure_warnings(fit: &Json) -> usize {
 }
 
 #[test]
-fn an_ignored_column_of_errors_gives_a_warning() {
+fn ignored_error_column_warns() {
     for (heading, cell, warnings) in [
         ("errors", "800", 1),
         ("error_rate", "0.4", 1),
@@ -168,14 +174,14 @@ fn an_ignored_column_of_errors_gives_a_warning() {
         ("std_error", "0.1", 0),
         ("read_errors", "800", 0),
     ] {
-        let fit = compared("", &format!("events,put_p50_ms,{heading}\n2000,2,{cell}\n"));
+        let fit = compare_report("", &format!("events,put_p50_ms,{heading}\n2000,2,{cell}\n"));
         assert_eq!(failure_warnings(&fit), warnings, "{heading}: {fit}");
     }
 }
 
 /// 180 s at 10,000/s are 1.8 million responses, of which hey keeps one million.
 #[test]
-fn the_mean_of_hey_is_left_out_above_a_million_responses() {
+fn hey_mean_is_dropped_above_a_million_responses() {
     let statuses = "Status code distribution:\n [200] 1000000 responses\n";
     for (total, statuses, mean) in [
         ("Total: 180.0000 secs", statuses, Json::Null),
@@ -186,7 +192,7 @@ fn the_mean_of_hey_is_left_out_above_a_million_responses() {
         let text = format!(
             "{total}\nAverage: 0.0023 secs\nRequests/sec: 10000.0000\nLatency distribution:\n 99% in 0.0028 secs\n{statuses}"
         );
-        assert_eq!(compared("get=", &text)["series"][0]["mean"]["measured_ms"], mean, "{text}");
+        assert_eq!(compare_report("get=", &text)["series"][0]["mean"]["measured_ms"], mean, "{text}");
     }
 }
 
@@ -196,7 +202,7 @@ fn median_ms(fit: &Json) -> Json {
 }
 
 #[test]
-fn a_ycsb_summary_takes_the_larger_of_the_found_and_the_not_found_reads() {
+fn ycsb_summary_uses_larger_of_found_and_not_found() {
     for (label, name, absent, median) in [
         ("", "READ-FAILED", 8000, 0.6),
         ("", "READ-NOT_FOUND", 8000, 0.6),
@@ -208,7 +214,7 @@ fn a_ycsb_summary_takes_the_larger_of_the_found_and_the_not_found_reads() {
             "[READ], Operations, 2000\n[READ], 50thPercentileLatency(us), 1200\n[READ], Return=OK, 2000\n\
              [READ], Return=NOT_FOUND, {absent}\n[{name}], Operations, {absent}\n[{name}], 50thPercentileLatency(us), 600\n"
         );
-        let fit = compared(label, &text);
+        let fit = compare_report(label, &text);
         assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(median), 0), "{label} {text}");
         assert!(!fit["notes"].to_string().contains("requests failed"), "{fit}");
     }
@@ -216,7 +222,7 @@ fn a_ycsb_summary_takes_the_larger_of_the_found_and_the_not_found_reads() {
 
 /// 20 reads find their key in 1 ms, and 40 find none in 3 ms.
 #[test]
-fn samples_of_reads_that_found_nothing_are_pooled_with_the_others() {
+fn not_found_samples_are_pooled_with_other_reads() {
     let raw = |name: &str, row: &str, count| {
         format!(
             "{name} latency raw data: op, timestamp(ms), latency(us)\n{}",
@@ -230,13 +236,13 @@ fn samples_of_reads_that_found_nothing_are_pooled_with_the_others() {
         raw("READ", "1000", 20) + &raw("READ-NOT_FOUND", "3000", 40),
         format!("get_ms,status\n{}", "1,OK\n3,NOT_FOUND\n3,NOT_FOUND\n".repeat(20)),
     ] {
-        let fit = compared("", &text);
+        let fit = compare_report("", &text);
         assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(3.0), 0), "{text}");
     }
 }
 
 #[test]
-fn raw_ycsb_failures_count_only_as_often_as_errors_were_returned() {
+fn raw_ycsb_failures_are_limited_to_error_count() {
     let text = format!(
         "READ latency raw data: op, timestamp(ms), latency(us)\n{}[READ], Return=OK, 20\n[READ], Return=ERROR, 1\n\
          [READ], Return=NOT_FOUND, 39\nREAD-FAILED latency raw data: op, timestamp(ms), latency(us)\n{}",
@@ -244,5 +250,5 @@ fn raw_ycsb_failures_count_only_as_often_as_errors_were_returned() {
         "READ-FAILED,1,3000\n".repeat(40)
     );
     // Of the 59 answers, 39 took 3 ms.
-    assert_eq!(median_ms(&compared("", &text)), 3.0);
+    assert_eq!(median_ms(&compare_report("", &text)), 3.0);
 }

@@ -7,9 +7,9 @@ use std::fmt::Write;
 use dynamo_sim::Scenario;
 use serde_json::Value as Json;
 
-use super::{in_per_cent, measured};
+use super::{format_percentages, parse_measurements};
 
-fn with(scenario: &Scenario, fields: &Json) -> Scenario {
+fn with_overrides(scenario: &Scenario, fields: &Json) -> Scenario {
     scenario
         .clone()
         .overrides(fields.as_object().unwrap().iter().map(|(path, value)| (path.clone(), value.to_string())))
@@ -26,7 +26,7 @@ fn quantiles<const N: usize>(scenario: &Scenario, (path, value): (&str, &str), f
 }
 
 /// Returns a percentile table for a two-minute run, as a load generator would print it.
-fn table_at(truth: &Scenario, level: &str) -> String {
+fn percentile_table(truth: &Scenario, level: &str) -> String {
     let fractions = [0.5, 0.75, 0.9, 0.95, 0.99];
     let rows = fractions.iter().zip(quantiles(&truth.clone().seed(77), ("cluster.replication.r", level), fractions));
     format!(
@@ -50,16 +50,20 @@ pub fn table() -> String {
         Scenario::from_text(include_str!("../../data/fit/start.json")).unwrap().set("measure.judge", false).unwrap();
     let (mut met, mut all_covered) = (0, 0);
     for cluster in serde_json::from_str::<Vec<Json>>(include_str!("../../data/fit/clusters.json")).unwrap() {
-        let known = with(&start, &cluster["known"]);
-        let truth = with(&known, &cluster["hidden"]).seed(99);
-        let both = measured(&[("", &table_at(&truth, "quorum")), ("level:one", &table_at(&truth, "one"))]);
+        let known = with_overrides(&start, &cluster["known"]);
+        let truth = with_overrides(&known, &cluster["hidden"]).seed(99);
+        let both = parse_measurements(&[
+            ("", &percentile_table(&truth, "quorum")),
+            ("level:one", &percentile_table(&truth, "one")),
+        ]);
         let fit = known.fit(&both, &["network", "network.client", "cluster.storage.read"]).unwrap();
         let (mut errors, mut covered, mut widest) = (Vec::new(), 0, 1.0);
         let range: Json = serde_json::from_str(&fit.range_json(None).unwrap()).unwrap();
         let points = range["sweep"]["axes"][0]["points"].as_array().unwrap();
         for change in [("cluster.replication.r", "all"), ("cluster.reads.hedge", cluster["hedge"].as_str().unwrap())] {
             let simulate = |scenario: &Scenario| quantiles(scenario, change, [0.5, 0.95, 0.99]);
-            let fits: Vec<[f64; 3]> = points.iter().map(|point| simulate(&with(&known, &point["set"]))).collect();
+            let fits: Vec<[f64; 3]> =
+                points.iter().map(|point| simulate(&with_overrides(&known, &point["set"]))).collect();
             for (index, value) in simulate(&truth).into_iter().enumerate() {
                 let forecasts: Vec<f64> = fits.iter().map(|fit| fit[index]).collect();
                 errors.push(forecasts[0] / value - 1.0);
@@ -71,7 +75,7 @@ pub fn table() -> String {
             }
         }
         let (about, [all, hedged]) =
-            (cluster["about"].as_str().unwrap(), [&errors[..3], &errors[3..]].map(in_per_cent));
+            (cluster["about"].as_str().unwrap(), [&errors[..3], &errors[3..]].map(format_percentages));
         let _ = writeln!(table, "| {about} | {all} | {hedged} | {covered} of 6 | a factor of {widest:.1} |");
         met += usize::from(errors.iter().all(|error| error.abs() <= 0.2));
         all_covered += covered;

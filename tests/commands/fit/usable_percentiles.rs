@@ -3,8 +3,8 @@
 use dynamo_sim::{InputFile, Measurements};
 
 use super::input_formats::labelled_points;
-use super::load_generator_extras::{file, is_read, is_refused, refusal};
-use super::{measured, small};
+use super::load_generator_extras::{assert_parses, assert_rejected, parse_error, read_report};
+use super::{parse_measurements, small};
 use crate::common::assert_has_all;
 
 /// Builds a report of `good` successful and `bad` timed-out requests, with a median of 2 ms and a P99 of 9 ms.
@@ -125,19 +125,19 @@ const SAMPLES: [(&str, Report); 7] = [
 ];
 
 /// Returns whether the median and the P99 in `text` are used, or the error if it is rejected.
-fn used(text: &str) -> Result<[bool; 2], String> {
+fn usable_percentiles(text: &str) -> Result<[bool; 2], String> {
     Measurements::default().with("get", &InputFile::from_text("m", text)).map_err(|error| error.to_string())?;
     let points = labelled_points("get", text).concat();
     Ok(["(0.5,", "(0.99,"].map(|fraction| points.contains(fraction)))
 }
 
 fn warnings(text: &str) -> Vec<&'static str> {
-    let fit = small().fit(&measured(&[("get", text)]), &[]).unwrap();
+    let fit = small().fit(&parse_measurements(&[("get", text)]), &[]).unwrap();
     fit.warnings().iter().map(|warning| warning.kind.name()).collect()
 }
 
 #[test]
-fn every_reader_leaves_out_the_percentiles_that_failures_or_chance_may_decide() {
+fn every_reader_drops_unreliable_percentiles() {
     let mut wrong = Vec::new();
     for (name, report) in REPORTS.into_iter().chain(SAMPLES) {
         for (good, bad, expected) in [
@@ -148,7 +148,7 @@ fn every_reader_leaves_out_the_percentiles_that_failures_or_chance_may_decide() 
             (500, 0, Ok([true, false])),
             (5, 0, Err("at least 20")),
         ] {
-            let found = used(&report(good, bad));
+            let found = usable_percentiles(&report(good, bad));
             if !expected.map_or_else(
                 |message| found.as_ref().is_err_and(|value| value.contains(message)),
                 |value| found == Ok(value),
@@ -161,35 +161,35 @@ fn every_reader_leaves_out_the_percentiles_that_failures_or_chance_may_decide() 
 }
 
 #[test]
-fn a_failure_that_came_sooner_than_the_slow_successes_hides_no_latency() {
+fn fast_failures_do_not_invalidate_percentiles() {
     let table = SAMPLES[0].1(2_000, 2_000);
-    assert_eq!(used(&table.replace("2000,timeout", "1,refused")), Ok([true, true]));
-    assert!(used(&table.replace("2000,timeout", ",timeout")).is_err());
-    assert_eq!(used(&REPORTS[7].1(2_000, 2_000).replace("ERROR", "NOT_FOUND")), Ok([true, true]));
+    assert_eq!(usable_percentiles(&table.replace("2000,timeout", "1,refused")), Ok([true, true]));
+    assert!(usable_percentiles(&table.replace("2000,timeout", ",timeout")).is_err());
+    assert_eq!(usable_percentiles(&REPORTS[7].1(2_000, 2_000).replace("ERROR", "NOT_FOUND")), Ok([true, true]));
 }
 
 #[test]
-fn real_reports_follow_both_rules() {
-    is_refused("get", &file("hey-timed-out.txt"), "49.50% of the requests failed");
-    is_refused("get", &file("k6-one-request.txt"), "1 request (allowed at least 20");
-    is_read("get", &file("wrk2-stalls.txt"), "get_ms 50,0.9");
-    assert!(warnings(&file("wrk2-stalls.txt")).contains(&"measured_failures"));
+fn real_reports_follow_failure_and_sample_size_rules() {
+    assert_rejected("get", &read_report("hey-timed-out.txt"), "49.50% of the requests failed");
+    assert_rejected("get", &read_report("k6-one-request.txt"), "1 request (allowed at least 20");
+    assert_parses("get", &read_report("wrk2-stalls.txt"), "get_ms 50,0.9");
+    assert!(warnings(&read_report("wrk2-stalls.txt")).contains(&"measured_failures"));
 }
 
 /// Little's law: 8 connections at 451 requests a second have a mean of 17.7 ms, and wrk prints 25.
 #[test]
 #[ignore = "slow"]
-fn samples_that_wrk_has_added_get_a_warning() {
-    let text = file("wrk-padded.txt");
+fn synthetic_wrk_samples_warn() {
+    let text = read_report("wrk-padded.txt");
     let warns = |text: &str| warnings(text).contains(&"synthetic_samples");
     assert_eq!(
-        [&text, &text.replace("25.01ms", "17.80ms"), &file("wrk2.txt")].map(|report| warns(report)),
+        [&text, &text.replace("25.01ms", "17.80ms"), &read_report("wrk2.txt")].map(|report| warns(report)),
         [true, false, false]
     );
 }
 
 #[test]
-fn keys_clocks_and_think_times_are_no_rivals_of_a_latency() {
+fn key_clock_and_think_time_columns_are_ignored() {
     let rows = |head: &str, row: &dyn Fn(usize, usize) -> String| {
         format!("{head}\n{}", String::from_iter((0..21).map(|number| row(number, 3 + number % 3) + "\n")))
     };
@@ -199,34 +199,38 @@ fn keys_clocks_and_think_times_are_no_rivals_of_a_latency() {
         rows("request_time,latency_ms", &|number, ms| format!("{}.44,{ms}", 1_700_000_000 + number)),
         rows("request_time,latency_ms", &|number, ms| format!("{},{ms}", number * number)),
     ] {
-        is_read("get", &text, "get_ms 50,4");
+        assert_parses("get", &text, "get_ms 50,4");
     }
     let ambiguous = rows("request_time,latency_ms", &|_, ms| format!("{},{ms}", ms + 1));
-    assert_has_all(&refusal("get", &ambiguous), &["request_time", "latency_ms", "`column:NAME=FILE`"]);
+    assert_has_all(&parse_error("get", &ambiguous), &["request_time", "latency_ms", "`column:NAME=FILE`"]);
 }
 
 #[test]
-fn a_report_that_ends_before_its_summary_is_refused_for_that() {
+fn report_truncated_before_summary_is_rejected() {
     let stress = include_str!("../../data/fit/files/stress.txt").to_string();
     let latte = include_str!("../../data/fit/files/latte.txt").to_string();
     let ycsb = "Command line: -t\n2026-01-01 00:00:10:000 10 sec: 900 operations; 90 current ops/sec;\nEnd".to_string();
     for (text, end, tool) in [
-        (file("scylla-bench-mixed.txt"), "Results", "scylla-bench"),
+        (read_report("scylla-bench-mixed.txt"), "Results", "scylla-bench"),
         (stress, "Results", "cassandra-stress"),
         (latte, "SUMMARY", "latte"),
         (ycsb, "End", "YCSB"),
-        (file("hey-few.txt"), "Latency dist", "hey"),
-        (file("wrk2.txt"), "  Thread Stats", "wrk"),
-        (file("vegeta.txt"), "Latencies", "vegeta"),
+        (read_report("hey-few.txt"), "Latency dist", "hey"),
+        (read_report("wrk2.txt"), "  Thread Stats", "wrk"),
+        (read_report("vegeta.txt"), "Latencies", "vegeta"),
     ] {
-        is_refused("get", text.split(end).next().unwrap(), &format!("this output of {tool} ends before its summary"));
+        assert_rejected(
+            "get",
+            text.split(end).next().unwrap(),
+            &format!("this output of {tool} ends before its summary"),
+        );
     }
 }
 
 #[test]
-fn a_report_that_is_cut_off_before_its_failures_says_so() {
-    let text = file("hey-timed-out.txt");
+fn report_truncated_before_failures_is_detected() {
+    let text = read_report("hey-timed-out.txt");
     let before = |section| text.split(section).next().unwrap();
-    is_refused("get", before("Error distribution"), "% of the requests failed");
-    assert!(format!("{:?}", measured(&[("get", before("Status code"))])).contains("is it cut short?"));
+    assert_rejected("get", before("Error distribution"), "% of the requests failed");
+    assert!(format!("{:?}", parse_measurements(&[("get", before("Status code"))])).contains("is it cut short?"));
 }

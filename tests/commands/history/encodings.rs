@@ -11,7 +11,7 @@ fn verdict(bytes: impl Into<Vec<u8>>) -> (usize, Status) {
 }
 
 #[test]
-fn histories_with_unusual_encodings_and_syntax_get_the_right_verdicts() {
+fn unusual_encodings_and_syntax_get_correct_verdicts() {
     assert_eq!(verdict(fixture_file("history-cr.txt")), (2, Status::Violated));
     assert_eq!(verdict(fixture_file("discard.edn")), (2, Status::Passed));
     assert_eq!(verdict(fixture_file("fail-cas-refused.log")), (1, Status::Passed));
@@ -20,7 +20,7 @@ fn histories_with_unusual_encodings_and_syntax_get_the_right_verdicts() {
 }
 
 /// Builds a history: a write of 1, a write of 2 whose lines start with `marker` and that ends in `outcome`, and a read.
-fn events(line: fn([&str; 4]) -> String, marker: &str, outcome: &str, read: &str) -> String {
+fn history_text(line: fn([&str; 4]) -> String, marker: &str, outcome: &str, read: &str) -> String {
     let second = |kind| format!("{marker}{}", line(["1", kind, "write", "2"]));
     let [first, third] =
         [["0", "write", "1", "1"], ["2", "read", "nil", read]].map(|[process, f, argument, result]| {
@@ -42,18 +42,18 @@ fn commented_out_and_failed_operations_are_ignored() {
         },
     ];
     for line in formats {
-        assert_eq!(verdict(events(line, "", "ok", "1")), (3, Status::Violated));
+        assert_eq!(verdict(history_text(line, "", "ok", "1")), (3, Status::Violated));
         for marker in ["#_", "#_ ", "; ", "# ", "#", "// "] {
-            let text = events(line, marker, "ok", "1");
+            let text = history_text(line, marker, "ok", "1");
             assert_eq!(verdict(text.as_str()), (2, Status::Passed), "{text}");
         }
-        assert_eq!(verdict(events(line, "", "fail", "2")), (2, Status::Violated));
-        assert_eq!(verdict(events(line, "", "info", "2")), (3, Status::Passed));
+        assert_eq!(verdict(history_text(line, "", "fail", "2")), (2, Status::Violated));
+        assert_eq!(verdict(history_text(line, "", "info", "2")), (3, Status::Passed));
     }
 }
 
 #[test]
-fn a_native_history_is_still_read_after_jq_or_pandas_rewrote_it() {
+fn native_history_rewritten_by_jq_or_pandas_parses() {
     let text = crate::common::read("tests/data/samples/history-2.jsonl");
     let events: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let as_frame = text.replace(",\"event\"", ".0,\"format\":null,\"event\"");

@@ -4,12 +4,12 @@ use crate::common::assert_line;
 use crate::common::measurement_files;
 
 #[test]
-fn a_history_whose_reads_all_failed_is_inconclusive() {
+fn history_without_successful_read_is_inconclusive() {
     let dir = measurement_files();
-    dir.exits("history no-read-succeeded.edn", 3, &["no read succeeded"]);
-    dir.exits("history no-read-succeeded.edn --format json", 3, &["undecided"]);
-    dir.write("own.jsonl", dir.ok("history no-read-succeeded.edn --to jsonl"));
-    dir.exits("history own.jsonl", 3, &["no read succeeded"]);
+    dir.assert_exit("history no-read-succeeded.edn", 3, &["no read succeeded"]);
+    dir.assert_exit("history no-read-succeeded.edn --format json", 3, &["undecided"]);
+    dir.write("own.jsonl", dir.run_ok("history no-read-succeeded.edn --to jsonl"));
+    dir.assert_exit("history own.jsonl", 3, &["no read succeeded"]);
 
     let write = "0 :invoke :write 1\n0 :ok :write 1\n";
     for (rest, status) in [
@@ -19,15 +19,15 @@ fn a_history_whose_reads_all_failed_is_inconclusive() {
         ("1 :invoke :read nil\n0 :invoke :cas [7 2]\n0 :ok :cas [7 2]\n", 1),
     ] {
         dir.write("h.txt", format!("{write}{rest}"));
-        dir.exits("history h.txt", status, &[]);
+        dir.assert_exit("history h.txt", status, &[]);
     }
 }
 
 #[test]
-fn a_failed_write_is_blamed_only_if_no_other_had_its_value() {
+fn failed_write_is_blamed_only_for_unique_value() {
     let dir = measurement_files();
     let name = "a-stale-read-is-blamed-on-a-failed-cas.txt";
-    assert!(!dir.exits(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
+    assert!(!dir.assert_exit(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
     dir.write("h.txt", dir.read(name).replace(":write 5", ":write 4"));
-    assert_line(&dir.screen("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
+    assert_line(&dir.run_expecting("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
 }

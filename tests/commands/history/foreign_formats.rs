@@ -9,8 +9,8 @@ fn fixture(name: &str) -> Folder {
 #[test]
 fn each_register_may_have_its_own_initial_value() {
     let folder = fixture("two-starting-values.edn");
-    assert_eq!(folder.exits("history f", 3, &[]).matches("`--initial any`").count(), 2);
-    folder.ok("history f --initial any");
+    assert_eq!(folder.assert_exit("history f", 3, &[]).matches("`--initial any`").count(), 2);
+    folder.run_ok("history f --initial any");
     let rows = |calls: &[(&str, u8)]| {
         String::from_iter(calls.iter().map(|(f, value)| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n")))
     };
@@ -21,21 +21,21 @@ fn each_register_may_have_its_own_initial_value() {
         (&[("read", 5), ("write", 6), ("read", 5)], 1),
     ] {
         folder.write("f", rows(calls));
-        folder.exits("history f --initial any", status, &[]);
+        folder.assert_exit("history f --initial any", status, &[]);
     }
     folder.write("f", rows(&[("read", 0), ("write", 0)]));
-    folder.exits("history f", 1, &["with 0", "`--initial any`"]);
+    folder.assert_exit("history f", 1, &["with 0", "`--initial any`"]);
     folder.write("f", "0 :invoke :read [a nil]\n0 :ok :read [a 5]\n0 :invoke :read [b nil]\n0 :ok :read [b nil]\n");
-    folder.exits("history f", 3, &["`--initial any`"]);
+    folder.assert_exit("history f", 3, &["`--initial any`"]);
 }
 
 #[test]
-fn jepsens_events_are_read_as_json_and_with_a_flat_cas() {
+fn parses_jepsen_json_and_flat_cas() {
     for (name, right, wrong) in [("jepsen-as-json.txt", "3}]", "null}]"), ("flat-cas.edn", "[\"a\" 2]", "[\"a\" 1]")] {
         let folder = fixture(name);
-        folder.ok("history f");
+        folder.run_ok("history f");
         folder.write("f", folder.read("f").replace(right, wrong));
-        folder.exits("history f", 1, &["not linearizable"]);
+        folder.assert_exit("history f", 1, &["not linearizable"]);
     }
     let event = |kind: &str, f: &str, value: &str| {
         format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":[\"k\",{value}]}}\n")
@@ -47,5 +47,5 @@ fn jepsens_events_are_read_as_json_and_with_a_flat_cas() {
         ("ok", "read", "\"a\\/b\""),
     ];
     let lines = String::from_iter(events.map(|(kind, f, value)| event(kind, f, value)));
-    folder(&[("f", &lines)]).exits("history f", 0, &["k: linearizable"]);
+    folder(&[("f", &lines)]).assert_exit("history f", 0, &["k: linearizable"]);
 }

@@ -3,23 +3,23 @@
 use std::collections::BTreeMap;
 
 use crate::common::advice::between;
-use crate::common::{Folder, assert_line, copy_of, one_line};
+use crate::common::{Folder, assert_line, copy_fixtures, one_line};
 
 const SHORT: &str = "--set duration=1s --set warmup=0s";
 
 fn cluster_files() -> Folder {
-    let folder = copy_of(&["import/files"]);
+    let folder = copy_fixtures(&["import/files"]);
     folder.write("old.yaml", "num_tokens: 4\ninitial_token: 0\nread_request_timeout_in_ms: 5000\n");
     folder
 }
 
 #[test]
 #[ignore = "slow"]
-fn what_is_named_beside_an_assumption_replaces_it() {
+fn suggested_option_or_file_replaces_each_assumption() {
     let folder = cluster_files();
     let limit = "--set cluster.coordination.admission.timeout=12s";
     let assumptions = |arguments: &str| {
-        let output = folder.exits(&format!("import --force {arguments}"), 0, &[]);
+        let output = folder.assert_exit(&format!("import --force {arguments}"), 0, &[]);
         between(&output, "Assumed, and", "scenario in").to_string()
     };
     let mut by_file = BTreeMap::new();
@@ -53,23 +53,23 @@ fn what_is_named_beside_an_assumption_replaces_it() {
 }
 
 #[test]
-fn the_closing_run_takes_steps_for_nodes_that_are_down_or_joining() {
+fn suggested_run_accepts_crash_and_join_steps() {
     let folder = cluster_files();
-    let screen = folder.screen(&format!("import status.txt --rate 50/s {SHORT}"), 0);
+    let screen = folder.run_expecting(&format!("import status.txt --rate 50/s {SHORT}"), 0);
     assert_line(&screen, &["n3:", "`crash`"]);
     assert_line(&screen, &["n6:", "`join`"]);
     let output = one_line(&screen);
     let run = between(&output, "run it: dynamo-sim ", "\n");
-    folder.ok(run);
+    folder.run_ok(run);
     for step in [r#""crash":"n3""#, r#""join":"n6""#] {
-        folder.ok(&format!(r#"{run} --force --set script=[{{"at":"0s",{step}}}]"#));
+        folder.run_ok(&format!(r#"{run} --force --set script=[{{"at":"0s",{step}}}]"#));
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_closing_fit_takes_the_imported_files() {
+fn suggested_fit_accepts_imported_files() {
     let folder = cluster_files();
-    let output = folder.exits(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
-    folder.ok(&format!("{} --budget 1", between(&output, "measured requests: dynamo-sim ", "\n")));
+    let output = folder.assert_exit(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
+    folder.run_ok(&format!("{} --budget 1", between(&output, "measured requests: dynamo-sim ", "\n")));
 }

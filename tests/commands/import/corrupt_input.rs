@@ -6,16 +6,16 @@ use dynamo_sim::{InputFile, Measurements};
 use super::{PROXY, RING, SCHEMA, STATUS, TABLE, YAML, try_import};
 
 /// The parsed model and the items listed as ignored, or the error.
-type Reading = Result<(String, Vec<String>), String>;
+type ParseResult = Result<(String, Vec<String>), String>;
 
-type Reader = fn(&str) -> Reading;
+type Reader = fn(&str) -> ParseResult;
 
-fn imported(text: &str) -> Reading {
+fn read_import(text: &str) -> ParseResult {
     let import = try_import(&[text], |_| ())?;
     Ok((import.scenario_json().into(), import.not_simulated().iter().map(|finding| format!("{finding:?}")).collect()))
 }
 
-fn measured(text: &str) -> Reading {
+fn read_measurements(text: &str) -> ParseResult {
     let all = Measurements::default().with("", &InputFile::from_text("f", text)).map_err(|error| error.to_string())?;
     Ok(format!("{all:?}")
         .split_once("notes:")
@@ -24,22 +24,22 @@ fn measured(text: &str) -> Reading {
 }
 
 const SAMPLES: [(&str, Reader); 12] = [
-    (YAML, imported),
-    (SCHEMA, imported),
-    (STATUS, imported),
-    (RING, imported),
-    (TABLE, imported),
-    (include_str!("../../data/import/files/scylla-operator.yaml"), imported),
-    (include_str!("../../data/import/k8ssandra-two-documents.yaml"), imported),
-    (PROXY, measured),
-    (include_str!("../../data/fit/files/stress.txt"), measured),
-    (include_str!("../../data/fit/files/latte.txt"), measured),
-    (include_str!("../../data/import/ycsb-summary.txt"), measured),
-    (include_str!("../../data/import/percentiles-across.csv"), measured),
+    (YAML, read_import),
+    (SCHEMA, read_import),
+    (STATUS, read_import),
+    (RING, read_import),
+    (TABLE, read_import),
+    (include_str!("../../data/import/files/scylla-operator.yaml"), read_import),
+    (include_str!("../../data/import/k8ssandra-two-documents.yaml"), read_import),
+    (PROXY, read_measurements),
+    (include_str!("../../data/fit/files/stress.txt"), read_measurements),
+    (include_str!("../../data/fit/files/latte.txt"), read_measurements),
+    (include_str!("../../data/import/ycsb-summary.txt"), read_measurements),
+    (include_str!("../../data/import/percentiles-across.csv"), read_measurements),
 ];
 
 /// Returns corrupted variants of `line`, each with whether its meaning is unchanged.
-fn damaged(line: &str) -> Vec<(String, bool)> {
+fn corruptions(line: &str) -> Vec<(String, bool)> {
     let chars: Vec<(usize, char)> = line.char_indices().filter(|(_, character)| !character.is_whitespace()).collect();
     let garbled = (0..4).filter_map(|third| chars.get(third * chars.len().saturating_sub(1) / 3));
     let garbled = garbled
@@ -49,7 +49,7 @@ fn damaged(line: &str) -> Vec<(String, bool)> {
 }
 
 /// Corrupts every `stride`-th line of each sample, and asserts that none is silently dropped or misread.
-fn assert_accounted_for(stride: usize) {
+fn assert_corruption_handled(stride: usize) {
     let mut wrong = Vec::new();
     for (sample, read) in SAMPLES {
         let (lines, (clean, usual)) = (sample.lines().collect::<Vec<_>>(), read(sample).unwrap());
@@ -59,7 +59,7 @@ fn assert_accounted_for(stride: usize) {
             let read_with =
                 |replacement: &str| read(&[&lines[..index], &[replacement], &lines[index + 1..]].concat().join("\n"));
             let dropped = read_with("");
-            for (variant, keeps_meaning) in damaged(line) {
+            for (variant, keeps_meaning) in corruptions(line) {
                 let fault = match read_with(&variant) {
                     Err(error) if error.strip_prefix("f:").is_some_and(|rest| rest.starts_with(char::is_numeric)) => {
                         continue;
@@ -84,12 +84,12 @@ fn assert_accounted_for(stride: usize) {
 
 #[test]
 #[ignore = "slow"]
-fn corrupting_every_seventh_input_line_never_makes_import_drop_or_misread_it_silently() {
-    assert_accounted_for(7);
+fn corrupting_every_seventh_line_is_never_silent() {
+    assert_corruption_handled(7);
 }
 
 #[test]
 #[ignore = "too slow for CI: takes half a minute"]
-fn corrupting_any_input_line_never_makes_import_drop_or_misread_it_silently() {
-    assert_accounted_for(1);
+fn corrupting_any_line_is_never_silent() {
+    assert_corruption_handled(1);
 }

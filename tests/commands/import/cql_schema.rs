@@ -2,21 +2,21 @@
 
 use serde_json::json;
 
-use super::{STATUS, cluster, fixture, import, text_of};
+use super::{STATUS, cluster, finding_text, fixture, import};
 
 #[test]
-fn cql_statements_give_the_replication_that_they_do_in_cassandra() {
+fn replication_follows_cassandra_cql_semantics() {
     let copies = |texts: &[&str]| cluster(texts)["replication"]["n"].take();
     let (factor, twice) = (fixture("default-factor.cql"), fixture("if-not-exists.cql"));
     let status = STATUS.replace("west", "analytics");
     assert_eq!(copies(&[&factor, &status]), json!({ "per_region": { "analytics": 1, "East": 3 } }));
-    assert!(text_of(import(&[&factor]).not_simulated(), "replication_factor").starts_with("3 in every other"));
+    assert!(finding_text(import(&[&factor]).not_simulated(), "replication_factor").starts_with("3 in every other"));
     assert_eq!([copies(&[&twice]), copies(&[&twice.replacen(";\n", ";\nDROP KEYSPACE shop;\n", 1)])], [3, 1]);
-    assert!(text_of(import(&[&fixture("everywhere-first.cql")]).assumed(), "keyspace").starts_with("shop,"));
+    assert!(finding_text(import(&[&fixture("everywhere-first.cql")]).assumed(), "keyspace").starts_with("shop,"));
 }
 
 #[test]
-fn a_replication_rack_list_is_reported_as_not_simulated_unless_it_has_all_racks() {
+fn partial_rack_list_is_reported_as_not_simulated() {
     let listed = |schema: &str| {
         let import = import(&[&fixture("status-two-centres.txt"), schema]);
         let findings = import.not_simulated().iter().filter(|finding| finding.subject == "list of racks");
@@ -28,7 +28,7 @@ fn a_replication_rack_list_is_reported_as_not_simulated_unless_it_has_all_racks(
 }
 
 #[test]
-fn a_statement_in_a_stress_profile_ends_with_its_block() {
+fn stress_profile_statement_ends_with_yaml_block() {
     let profile = fixture("stress-profile.yaml");
     for text in [profile.replace(';', ""), profile] {
         assert_eq!(cluster(&[&text])["replication"]["n"], json!({ "per_region": 2 }));
@@ -36,7 +36,7 @@ fn a_statement_in_a_stress_profile_ends_with_its_block() {
 }
 
 #[test]
-fn the_keyspace_of_a_tool_is_taken_only_if_there_is_no_other() {
+fn tool_keyspace_is_used_only_as_last_resort() {
     let keyspace = |name: &str, table: &str| {
         format!(
             "CREATE KEYSPACE {name} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': '2'}};\n\
@@ -47,9 +47,9 @@ fn the_keyspace_of_a_tool_is_taken_only_if_there_is_no_other() {
         [("\"OpsCenter\"", "reports"), ("reaper_db", "cluster"), ("ops", "repair_run"), ("audit", "audit_log")]
     {
         let both = import(&[&(keyspace(tool, table) + &keyspace("shop", "carts"))]);
-        assert!(text_of(both.assumed(), "keyspace").starts_with("shop,"), "{tool}");
+        assert!(finding_text(both.assumed(), "keyspace").starts_with("shop,"), "{tool}");
         assert_eq!(super::cluster(&[&keyspace(tool, table)])["replication"]["n"], 2);
     }
     let both = import(&[&(keyspace("keyspace1", "standard1") + &keyspace("system_of_record", "carts"))]);
-    assert!(text_of(both.assumed(), "keyspace").starts_with("system_of_record,"));
+    assert!(finding_text(both.assumed(), "keyspace").starts_with("system_of_record,"));
 }

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use super::{cluster, fixture, import, racks, text_of, tree, try_import};
+use super::{cluster, finding_text, fixture, import, racks, scenario_tree, try_import};
 
 #[test]
-fn a_kubernetes_manifest_gives_the_nodes_racks_and_store_settings() {
+fn manifest_gives_nodes_racks_and_store_settings() {
     let k8ssandra = fixture("k8ssandra-two-documents.yaml");
     let imported = cluster(&[&k8ssandra]);
     assert_eq!(
@@ -17,12 +17,12 @@ fn a_kubernetes_manifest_gives_the_nodes_racks_and_store_settings() {
     let store = |release: &str| {
         let manifest =
             format!("kind: CassandraDatacenter\nmetadata:\n  name: a\nspec:\n  size: 3\n  serverVersion: {release}\n");
-        tree(&import(&[&manifest]))["store"].take()
+        scenario_tree(&import(&[&manifest]))["store"].take()
     };
     assert_eq!([store("4.1.5"), store("5.0.2")], ["cassandra-4.1", "cassandra-5.0"]);
 
     let scylla = include_str!("../../data/import/files/scylla-operator.yaml");
-    let imported = tree(&import(&[scylla]));
+    let imported = scenario_tree(&import(&[scylla]));
     assert_eq!([&imported["store"], &imported["cluster"]["coordination"]["timeout"]["get"]], ["scylladb-6", "700ms"]);
     assert_eq!(racks(scylla), "a a b b c");
     assert_eq!(racks("datacenter: north\nracks:\n- name: a\n  members: 3\n"), "a a a");
@@ -31,24 +31,24 @@ fn a_kubernetes_manifest_gives_the_nodes_racks_and_store_settings() {
 }
 
 #[test]
-fn only_k8ssandra_gives_a_data_centre_more_than_one_token() {
+fn only_k8ssandra_defaults_to_multiple_tokens() {
     let bare = fixture("datacenter-without-tokens.yaml");
-    let tokens = |texts: &[&str]| text_of(import(texts).taken(), "tokens").to_string();
+    let tokens = |texts: &[&str]| finding_text(import(texts).taken(), "tokens").to_string();
     assert_eq!(cluster(&[&bare])["ring"], json!({ "random_tokens": { "per_node": 1 } }));
     assert_eq!(tokens(&[&format!("{bare}  config:\n    cassandra-yaml:\n      num_tokens: 8\n")]), "8 for each node");
     assert_eq!(tokens(&[&bare, "num_tokens: 4"]), "4 for each node");
     let k8ssandra_manifest =
         "kind: K8ssandraCluster\nspec:\n  cassandra:\n    datacenters:\n    - { metadata: { name: a }, size: 3 }\n";
-    assert_eq!(text_of(import(&[k8ssandra_manifest]).assumed(), "tokens"), "16 for each node");
+    assert_eq!(finding_text(import(&[k8ssandra_manifest]).assumed(), "tokens"), "16 for each node");
 }
 
 #[test]
-fn the_arguments_of_scylladb_are_settings() {
+fn scylla_args_are_imported_as_settings() {
     let manifest = fixture("scylla-args.yaml");
     let spaced = manifest.replace("=false", " 0 --smp 2").replace("=500", " '500'");
     for text in [&manifest, &spaced] {
         let imported = cluster(&[text]);
         assert_eq!([&imported["hints"], &imported["coordination"]["timeout"]["get"]], ["off", "500ms"]);
     }
-    assert!(text_of(import(&[&spaced]).not_simulated(), "scyllaArgs").starts_with("only"));
+    assert!(finding_text(import(&[&spaced]).not_simulated(), "scyllaArgs").starts_with("only"));
 }

@@ -15,7 +15,7 @@ mod ycsb;
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};
 use serde_json::{Value as Json, json};
 
-use crate::common::{assert_has_all, assert_line, folder, printed, read, root};
+use crate::common::{assert_has_all, assert_line, combined_output, folder, read, root};
 
 const YAML: &str = include_str!("../../data/import/files/cassandra.yaml");
 const SCHEMA: &str = include_str!("../../data/import/files/schema.cql");
@@ -37,17 +37,17 @@ fn import(texts: &[&str]) -> Import {
     try_import(texts, |_| ()).unwrap()
 }
 
-fn tree(import: &Import) -> Json {
+fn scenario_tree(import: &Import) -> Json {
     serde_json::from_str(import.scenario_json()).unwrap()
 }
 
 #[track_caller]
 fn cluster(texts: &[&str]) -> Json {
-    tree(&import(texts))["cluster"].take()
+    scenario_tree(&import(texts))["cluster"].take()
 }
 
 #[track_caller]
-fn text_of<'a>(findings: &'a [Finding], subject: &str) -> &'a str {
+fn finding_text<'a>(findings: &'a [Finding], subject: &str) -> &'a str {
     let found = findings.iter().find(|finding| finding.subject == subject);
     &found.unwrap_or_else(|| panic!("no {subject:?} in {findings:#?}")).text
 }
@@ -63,7 +63,7 @@ fn racks(text: &str) -> String {
 }
 
 #[test]
-fn an_imported_scenario_has_the_values_of_the_input_files_and_omits_store_defaults() {
+fn scenario_has_input_values_and_omits_store_defaults() {
     let mut cluster = cluster(&ALL);
     assert_eq!(
         cluster["storage"]["read"].take()["quantiles"]["points"],
@@ -104,25 +104,25 @@ fn an_imported_scenario_has_the_values_of_the_input_files_and_omits_store_defaul
 }
 
 #[test]
-fn the_import_report_names_source_lines_options_and_what_is_not_simulated() {
+fn report_lists_sources_options_and_unsimulated_settings() {
     let import = import(&ALL);
     let window = import.taken().iter().find(|finding| finding.subject == "hint window").unwrap();
     assert_eq!((window.text.as_str(), window.source.as_str()), ("90min", "f:6"));
-    assert_eq!(text_of(import.taken(), "write timeout"), "2s");
+    assert_eq!(finding_text(import.taken(), "write timeout"), "2s");
     let options: Vec<&str> = import.assumed().iter().map(|finding| finding.source.as_str()).collect();
     for option in ["--table", "--level", "--rate", "--reads", "--round-trip", "--remote-round-trip"] {
         assert!(options.contains(&option), "{option} is not in {options:?}");
     }
-    assert!(text_of(import.assumed(), "storage tail").contains("P99.9 is not measured"));
-    assert!(text_of(import.taken(), "token allocation").contains("for 3 copies"));
-    assert!(text_of(import.not_simulated(), "down").starts_with("n3:"));
+    assert!(finding_text(import.assumed(), "storage tail").contains("P99.9 is not measured"));
+    assert!(finding_text(import.taken(), "token allocation").contains("for 3 copies"));
+    assert!(finding_text(import.not_simulated(), "down").starts_with("n3:"));
     assert!(import.not_simulated().iter().all(|finding| finding.subject != "counter"));
     assert_eq!(import.unknown_delays(), ["network"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_subset_of_the_files_makes_a_scenario_that_runs() {
+fn every_file_subset_gives_runnable_scenario() {
     for subset in 1..1 << ALL.len() {
         let texts: Vec<&str> =
             (0..ALL.len()).filter(|index| subset >> index & 1 == 1).map(|index| ALL[index]).collect();
@@ -135,7 +135,7 @@ fn every_subset_of_the_files_makes_a_scenario_that_runs() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pasted_terminal_session_imports_to_the_same_scenario_as_the_clean_files() {
+fn pasted_terminal_session_matches_clean_files() {
     let commands = [
         "cat cassandra.yaml",
         "cqlsh -e 'DESCRIBE SCHEMA'",
@@ -186,7 +186,7 @@ fn columns_are_found_by_their_headers() {
 }
 
 #[test]
-fn old_and_new_names_of_cassandra_settings_give_the_same_cluster() {
+fn old_and_new_setting_names_give_same_cluster() {
     let new = "max_hint_window: 1h\nhinted_handoff_throttle: 4MiB\nwrite_request_timeout: 1s\nstream_throughput_outbound: 50000000B/s";
     let old = "max_hint_window_in_ms: 3600000\nhinted_handoff_throttle_in_kb: 4096\nwrite_request_timeout_in_ms: 1000\n\
                stream_throughput_outbound_megabits_per_sec: 400";
@@ -199,44 +199,44 @@ fn old_and_new_names_of_cassandra_settings_give_the_same_cluster() {
 }
 
 #[test]
-fn the_file_of_scylladb_is_compared_with_its_own_defaults() {
+fn scylladb_config_uses_scylladb_defaults() {
     let import =
         import(&["num_tokens: 256\napi_port: 10000\nhinted_handoff_throttle_in_kb: 512\nenable_tablets: true\n"]);
-    let tree = tree(&import);
+    let tree = scenario_tree(&import);
     assert_eq!(
         (&tree["store"], &tree["cluster"]["ring"], &tree["cluster"]["hints"]),
         (&json!("scylladb-6"), &Json::Null, &Json::Null)
     );
-    assert!(text_of(import.not_simulated(), "Cassandra's settings").contains("hinted_handoff_throttle_in_kb"));
-    assert!(text_of(import.not_simulated(), "tablets").contains("ring"));
+    assert!(finding_text(import.not_simulated(), "Cassandra's settings").contains("hinted_handoff_throttle_in_kb"));
+    assert!(finding_text(import.not_simulated(), "tablets").contains("ring"));
 }
 
 #[test]
-fn the_tokens_of_a_ring_give_its_printed_shares() {
+fn ring_tokens_reproduce_printed_ownership() {
     // Rack a holds one replica: n1 owns the eighth before its first token and the quarter before its second.
     let whole = import(&[RING]);
-    assert_eq!(text_of(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, as printed");
-    assert_eq!(tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));
-    assert_eq!(tree(&whole)["cluster"]["nodes"][2]["rack"], "second-long-rack");
+    assert_eq!(finding_text(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, as printed");
+    assert_eq!(scenario_tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));
+    assert_eq!(scenario_tree(&whole)["cluster"]["nodes"][2]["rack"], "second-long-rack");
 
     let simple = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}";
-    assert!(text_of(import(&[RING, simple]).not_simulated(), "shares").contains("the printed ones differ"));
+    assert!(finding_text(import(&[RING, simple]).not_simulated(), "shares").contains("the printed ones differ"));
     let cut = import(&[&RING.lines().take(8).collect::<Vec<_>>().join("\n")]);
-    assert!(text_of(cut.not_simulated(), "tokens").contains("lacks rows"));
-    assert!(text_of(cut.assumed(), "positions of tokens").starts_with("made up"));
+    assert!(finding_text(cut.not_simulated(), "tokens").contains("lacks rows"));
+    assert!(finding_text(cut.assumed(), "positions of tokens").starts_with("made up"));
 }
 
 #[test]
-fn tokens_of_the_random_partitioner_are_scaled() {
+fn random_partitioner_tokens_are_scaled() {
     let ring = "Address DC Rack Status State Load Owns Token\na dc r Up Normal 1 KB 75.00% 0\n\
                 b dc r Up Normal 1 KB 25.00% 42535295865117307932921825928971026432\n";
     let import = import(&[ring]);
-    assert_eq!(tree(&import)["cluster"]["ring"]["tokens"]["n2"], json!([format!("0x4{}", "0".repeat(31))]));
-    assert_eq!(text_of(import.taken(), "shares"), "n1 75.00%, n2 25.00%, as printed");
+    assert_eq!(scenario_tree(&import)["cluster"]["ring"]["tokens"]["n2"], json!([format!("0x4{}", "0".repeat(31))]));
+    assert_eq!(finding_text(import.taken(), "shares"), "n1 75.00%, n2 25.00%, as printed");
 }
 
 #[test]
-fn import_options_override_the_assumed_topology_levels_load_and_delays() {
+fn options_override_assumed_values() {
     let import = try_import(&[SCHEMA], |options| {
         (options.table, options.nodes, options.copies) = (Some("shop.visits".into()), Some(5), Some(2));
         (options.level, options.write_level) = (Some("ONE".into()), Some("each_quorum".into()));
@@ -246,7 +246,7 @@ fn import_options_override_the_assumed_topology_levels_load_and_delays() {
         options.set = vec![("duration".into(), "1min".into())];
     });
     let import = import.unwrap();
-    let tree = tree(&import);
+    let tree = scenario_tree(&import);
     for (pointer, value) in [
         ("/store", json!("scylladb-6")),
         ("/duration", json!("1min")),
@@ -261,12 +261,12 @@ fn import_options_override_the_assumed_topology_levels_load_and_delays() {
     ] {
         assert_eq!(tree.pointer(pointer), Some(&value), "{pointer}");
     }
-    assert!(text_of(import.not_simulated(), "counter").contains("last write wins"));
+    assert!(finding_text(import.not_simulated(), "counter").contains("last write wins"));
     assert_eq!(import.unknown_delays(), ["storage"]);
 }
 
 #[test]
-fn damaged_and_contradicting_files_are_refused_with_their_line() {
+fn malformed_or_contradictory_files_are_rejected_with_line() {
     let cases: [(&[&str], &[&str]); 12] = [
         (&["Dear diary"], &["f:", "recognised", "cassandra.yaml", "scylla.yaml", "CQL"]),
         (&["name: other\nversion: 2\n"], &["f:", "recognised"]),
@@ -293,7 +293,7 @@ fn damaged_and_contradicting_files_are_refused_with_their_line() {
 
 #[test]
 #[ignore = "slow"]
-fn importing_a_truncated_file_succeeds_or_gives_an_error_without_a_panic() {
+fn truncated_file_does_not_panic() {
     for text in [YAML, SCHEMA, STATUS, RING, TABLE] {
         for end in (0..text.len()).step_by(37) {
             if let Err(error) = try_import(&[&text[..end]], |_| ()) {
@@ -304,34 +304,34 @@ fn importing_a_truncated_file_succeeds_or_gives_an_error_without_a_panic() {
 }
 
 #[test]
-fn the_command_prints_no_password_or_address_and_names_the_next_step() {
+fn command_hides_secrets_and_suggests_next_step() {
     let status = STATUS.replace("  1c\n", "  ip-198-51-100-3\n");
     let folder = folder(&[("a", YAML), ("b", SCHEMA), ("c", &status), ("d", TABLE), ("my proxy", PROXY)]);
     let output = folder.command("import a b c d").arg("my proxy").output().unwrap();
     assert_eq!(folder.json("cluster.json")["addresses"]["n4"], "198.51.100.4");
-    let all = printed(&output) + &folder.ok("import a b c d -o - --set addresses=null");
+    let all = combined_output(&output) + &folder.run_ok("import a b c d -o - --set addresses=null");
     assert!(all.contains("dynamo-sim fit cluster.json --measured 'my proxy' --free network\n"), "{all}");
     assert!(["hunter2", "198", "0000-4000"].iter().all(|secret| !all.contains(secret)), "{all}");
-    folder.refused("import a", 4, "--force");
-    folder.refused("import a -o x.json --level most", 2, "cluster.replication.r");
-    folder.refused("import b -o x.json --keyspace shops", 2, "did you mean `shop`?");
+    folder.assert_refused("import a", 4, "--force");
+    folder.assert_refused("import a -o x.json --level most", 2, "cluster.replication.r");
+    folder.assert_refused("import b -o x.json --keyspace shops", 2, "did you mean `shop`?");
     assert!(!folder.join("x.json").exists());
-    assert_eq!(folder.ok("import a -o -"), import(&[YAML]).scenario_json());
-    assert!(folder.ok("import a -o - --reads 90%").contains(r#""get": 0.9,"#));
+    assert_eq!(folder.run_ok("import a -o -"), import(&[YAML]).scenario_json());
+    assert!(folder.run_ok("import a -o - --reads 90%").contains(r#""get": 0.9,"#));
 }
 
 #[test]
-fn a_config_with_old_setting_names_gets_no_native_transport_timeout() {
+fn old_config_gets_no_native_transport_timeout() {
     let old = "cross_node_timeout: false\nread_request_timeout_in_ms: 5000\n";
     let limit = |yaml: &str| cluster(&[yaml, STATUS])["coordination"]["admission"]["timeout"].take();
     assert_eq!(limit(old), "never");
-    assert!(text_of(import(&[old, STATUS]).assumed(), "timeout from arrival").starts_with("none, as before"));
+    assert!(finding_text(import(&[old, STATUS]).assumed(), "timeout from arrival").starts_with("none, as before"));
     assert_eq!(limit(&format!("{old}native_transport_timeout: 8s\n")), "8s");
     assert_eq!(limit("read_request_timeout: 5000ms\n"), Json::Null);
 }
 
 #[test]
-fn reads_and_writes_each_get_their_workers() {
+fn read_and_write_workers_are_imported_separately() {
     let workers = |yaml: &str| {
         let storage = cluster(&[yaml, STATUS])["storage"].take();
         ["workers", "write_workers"].map(|field| storage[field].as_u64())
@@ -343,17 +343,17 @@ fn reads_and_writes_each_get_their_workers() {
 }
 
 #[test]
-fn a_replication_factor_inferred_from_an_empty_cluster_is_marked_as_assumed() {
+fn replication_factor_of_empty_cluster_is_marked_assumed() {
     let folder = folder(&[("f", include_str!("../../data/input/status-of-an-empty-cluster.txt"))]);
-    folder.exits("import f -o empty.json", 0, &["nodes without data"]);
+    folder.assert_exit("import f -o empty.json", 0, &["nodes without data"]);
     assert_eq!(folder.json("empty.json")["origins"]["cluster.replication.n"], "assumed");
     folder.write("f", folder.read("f").replace("KiB", "GiB"));
-    assert_line(&folder.screen("import f -o full.json", 0), &["copies", "sum", "shares"]);
+    assert_line(&folder.run_expecting("import f -o full.json", 0), &["copies", "sum", "shares"]);
     assert_eq!(folder.json("full.json")["origins"].get("cluster.replication.n"), None);
 }
 
 #[test]
-fn import_skips_an_unrecognized_file_unless_it_recognizes_none() {
+fn unrecognized_files_are_skipped_unless_all_are() {
     let others = [
         "Pool Name   Active Pending Completed Blocked All time blocked\nReadStage   0      0       512       0       0\n",
         "ID                     : 00000000-0000-4000-8000-000000000010\nLoad                   : 100 GiB\nRack                   : r1\n",

@@ -3,11 +3,11 @@
 use dynamo_sim::ring::{Layout, shares_any};
 use serde_json::{Value as Json, json};
 
-use super::{TABLE, cluster, fixture, import, racks, text_of, tree, try_import};
+use super::{TABLE, cluster, finding_text, fixture, import, racks, scenario_tree, try_import};
 use crate::common::{assert_has_all, config};
 
 #[test]
-fn each_row_of_nodetool_is_a_node_or_is_listed() {
+fn each_row_is_imported_or_reported() {
     assert_eq!(racks(&fixture("status-stopped.txt")), "a b c a");
     assert_eq!(racks(&fixture("status-remarks.txt")), "a a a");
     assert_eq!(racks(&fixture("zero-token-node.txt")), "a b c");
@@ -21,23 +21,23 @@ fn each_row_of_nodetool_is_a_node_or_is_listed() {
 }
 
 #[test]
-fn the_partition_size_is_not_taken_as_the_write_size() {
+fn partition_size_is_not_used_as_write_size() {
     let size = |given: Option<&str>| {
         let import =
             try_import(&[&fixture("wide-partitions.txt")], |options| options.value_size = given.map(String::from));
-        tree(&import.unwrap())["clients"][0]["value_size"].take()
+        scenario_tree(&import.unwrap())["clients"][0]["value_size"].take()
     };
     assert_eq!([size(None), size(Some("200B"))], [Json::Null, json!("200B")]);
 }
 
 #[test]
-fn nodetool_load_gives_the_data_size_and_tokens_match_the_printed_ownership() {
+fn status_gives_data_size_and_token_ownership() {
     let shares = [49.1, 50.9, 55.0, 45.0, 50.0, 50.0];
     let row = |(index, share): (usize, &f64)| format!("UN 192.0.2.{index} 500 GiB 16 {share:.1}% id r{}\n", index / 2);
     let rows: String = shares.iter().enumerate().map(row).collect();
     let import = import(&[&format!("Datacenter: a\n-- Address Load Tokens Owns (effective) Host ID Rack\n{rows}")]);
     // Three replicas of 1000 GiB.
-    assert_eq!(tree(&import)["cluster"]["data"], "1070GB");
+    assert_eq!(scenario_tree(&import)["cluster"]["data"], "1070GB");
     let twice =
         import.scenario().set("failures", r#"{ "machine": { "afr": 0.1, "back_after": "1h" }, "data": "1TB" }"#);
     let problems = twice.unwrap().validate().expect_err("the two sizes differ").problems();
@@ -68,11 +68,11 @@ fn log_prefixes_before_nodetool_output_are_ignored() {
     assert!(error.contains("without its header"), "{error}");
     let header_line = (clean.lines().count() + 2).to_string();
     let both = import(&[&(clean + &prefixed(unknown, TABLE))]);
-    assert_has_all(text_of(both.not_simulated(), "not understood"), &[header_line.as_str()]);
+    assert_has_all(finding_text(both.not_simulated(), "not understood"), &[header_line.as_str()]);
 }
 
 #[test]
-fn status_and_ring_give_a_machine_the_same_name() {
+fn status_and_ring_assign_same_node_names() {
     let status = |rows: &[(&str, &str)]| {
         let table = |(name, address): &(&str, &str)| format!("UN {address} 1 GiB 1 ? id {name}\n");
         let region_rows = |name: &str| String::from_iter(rows.iter().filter(|row| row.0 == name).map(table));
@@ -85,7 +85,7 @@ fn status_and_ring_give_a_machine_the_same_name() {
     };
     let rows = String::from_iter(machines.iter().enumerate().map(row));
     let ring = format!("Address DC Rack Status State Load Owns Token\n{rows}");
-    let [from_status, from_ring] = [status(&machines), ring].map(|text| tree(&import(&[&text])));
+    let [from_status, from_ring] = [status(&machines), ring].map(|text| scenario_tree(&import(&[&text])));
     let addresses = json!({ "n1": "192.0.2.9", "n2": "192.0.2.10", "n3": "192.0.2.1", "n4": "192.0.2.2" });
     assert_eq!([&from_status["addresses"], &from_ring["addresses"]], [&addresses; 2]);
     assert_eq!(from_status["cluster"]["nodes"], from_ring["cluster"]["nodes"]);
@@ -98,10 +98,10 @@ fn local_levels_warn_if_replication_ignores_data_centres() {
     let dir = crate::common::folder(&[("status.txt", super::STATUS), ("schema.cql", schema)]);
     let command = "import status.txt schema.cql --force";
     // West has two members, which may hold two of the three replicas.
-    dir.exits(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
-    dir.exits(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
+    dir.assert_exit(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
+    dir.assert_exit(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
 
     for options in ["--level quorum", "--level local_quorum --copies 2"] {
-        assert!(!dir.exits(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
+        assert!(!dir.assert_exit(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
     }
 }

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use super::{ALL, tree, try_import};
+use super::{ALL, scenario_tree, try_import};
 
 #[test]
-fn the_scenario_says_what_was_measured_and_what_was_assumed() {
+fn origins_record_measured_and_assumed_values() {
     let import = try_import(&ALL, |options| {
         (options.level, options.reads) = (Some("one".into()), Some(0.9));
         options.round_trip = Some(std::time::Duration::from_micros(500));
@@ -15,11 +15,11 @@ fn the_scenario_says_what_was_measured_and_what_was_assumed() {
         "cluster.storage.read": "measured", "cluster.storage.write": "measured", "network.between_regions": "assumed",
         "clients.app.arrival.open.rate": "assumed", "clients.app.value_size": "assumed", "cluster.ring": "assumed",
     });
-    assert_eq!(tree(&import.unwrap())["origins"], expected);
+    assert_eq!(scenario_tree(&import.unwrap())["origins"], expected);
 }
 
 #[test]
-fn a_delay_given_as_an_option_is_not_listed_as_unknown() {
+fn overridden_delay_is_not_listed_as_unknown() {
     let import = try_import(&ALL, |options| {
         options.set = ["within_region", "between_regions"].map(|name| (format!("network.{name}"), "1ms".into())).into();
     });

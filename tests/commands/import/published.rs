@@ -7,7 +7,7 @@ use dynamo_sim::ring::{Layout, shares_primary};
 use dynamo_sim::{Import, Measurements};
 use serde_json::{Value as Json, json};
 
-use super::{text_of, tree, try_import};
+use super::{finding_text, scenario_tree, try_import};
 use crate::common::{config, read};
 
 fn path(name: &str) -> PathBuf {
@@ -20,7 +20,7 @@ fn path(name: &str) -> PathBuf {
 fn import(name: &str, taken: &[(&str, &str)]) -> Import {
     let import = Import::load([path(name)]).unwrap();
     for (subject, text) in taken {
-        assert_eq!(text_of(import.taken(), subject), *text, "{name}");
+        assert_eq!(finding_text(import.taken(), subject), *text, "{name}");
     }
     let run = import.scenario().set("duration", "6s").unwrap().run().unwrap();
     assert_eq!(run.metric("ops.success"), Some(1.0), "{name}");
@@ -47,51 +47,51 @@ fn shipped_configurations_have_the_known_defaults() {
     ];
     let new =
         import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 for each node"), ("snitch badness", "1")]].concat());
-    assert!(text_of(new.taken(), "token allocation").contains("for 3 copies"));
-    assert!(text_of(new.not_simulated(), "SimpleSnitch").contains("ring order"));
+    assert!(finding_text(new.taken(), "token allocation").contains("for 3 copies"));
+    assert!(finding_text(new.not_simulated(), "SimpleSnitch").contains("ring order"));
     assert_eq!(
-        tree(&new)["cluster"].as_object().unwrap().keys().collect::<Vec<_>>(),
+        scenario_tree(&new)["cluster"].as_object().unwrap().keys().collect::<Vec<_>>(),
         ["nodes", "replication", "storage"]
     );
     let old = import(
         "cassandra-3.11.yaml",
         &[&both[..], &[("tokens", "256 for each node"), ("snitch badness", "0.1")]].concat(),
     );
-    assert_eq!(tree(&old)["cluster"]["coordination"]["propagates_deadline"], json!(false));
-    assert_eq!(tree(&old)["cluster"]["reads"], json!({ "order": { "latency": { "badness": 0.1 } } }));
+    assert_eq!(scenario_tree(&old)["cluster"]["coordination"]["propagates_deadline"], json!(false));
+    assert_eq!(scenario_tree(&old)["cluster"]["reads"], json!({ "order": { "latency": { "badness": 0.1 } } }));
 }
 
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
-fn a_schema_gives_copies_grace_and_speculative_retry() {
+fn schema_gives_replication_grace_and_speculative_retry() {
     let taken = [
         ("copies", "3 in us-east, 3 in us-west-2"),
         ("grace of tombstones", "10d"),
         ("speculative retry", "99.0percentile"),
     ];
     let schema = import("schema-two-dcs.cql", &taken);
-    assert!(tree(&schema)["cluster"]["reads"].is_null());
-    assert!(text_of(schema.not_simulated(), "dclocal_read_repair_chance").starts_with("0.1 "));
+    assert!(scenario_tree(&schema)["cluster"]["reads"].is_null());
+    assert!(finding_text(schema.not_simulated(), "dclocal_read_repair_chance").starts_with("0.1 "));
     let counters =
         try_import(&[&read(path("schema-two-dcs.cql"))], |options| options.table = Some("test_count".into()));
-    assert!(text_of(counters.unwrap().not_simulated(), "counter").contains("last write wins"));
+    assert!(finding_text(counters.unwrap().not_simulated(), "counter").contains("last write wins"));
 }
 
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
 fn status_gives_regions_racks_members_and_copies() {
-    let cluster = &tree(&import("status-two-dcs.txt", &[("tokens", "256 for each node")]))["cluster"];
+    let cluster = &scenario_tree(&import("status-two-dcs.txt", &[("tokens", "256 for each node")]))["cluster"];
     let racks = ["eu-central-1a", "eu-central-1b", "eu-central-1a", "eu-west-1b", "eu-west-1c", "eu-west-1a"];
     assert_eq!(column(&cluster["nodes"], "rack"), racks);
     assert_eq!((&cluster["regions"], &cluster["replication"]["n"]), (&json!(["eu-central", "eu-west"]), &json!(2)));
-    let cluster = &tree(&import("status-joining.txt", &[]))["cluster"];
+    let cluster = &scenario_tree(&import("status-joining.txt", &[]))["cluster"];
     let nodes = json!([{ "name": "n1", "rack": "B1" }, { "name": "n2", "rack": "B1" }, { "name": "n3", "rack": "B1", "member": false }]);
     assert_eq!((&cluster["regions"], &cluster["nodes"]), (&json!(["DC1"]), &nodes));
 }
 
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
-fn rings_give_their_printed_shares_to_the_last_digit() {
+fn rings_reproduce_printed_ownership_exactly() {
     let taken = [("tokens", "all 48 of the ring"), ("shares", "n1 59.34%, n2 75.99%, n3 64.66%, as printed")];
     let ring = config(import("ring-16-tokens.txt", &taken).scenario_json(), &[], 1).ring;
     let layout = Layout::new(ring.clone());
@@ -101,13 +101,13 @@ fn rings_give_their_printed_shares_to_the_last_digit() {
         ["31.64", "35.71", "32.65"]
     );
     let sixths = "n1 16.67%, n2 16.67%, n3 16.67%, n4 16.67%, n5 16.67%, n6 16.67%, as printed";
-    let old = tree(&import("ring-1.0-random-partitioner.txt", &[("shares", sixths)]));
+    let old = scenario_tree(&import("ring-1.0-random-partitioner.txt", &[("shares", sixths)]));
     assert_eq!(column(&old["cluster"]["nodes"], "region"), ["dc1", "dc1", "dc1", "dc2", "dc2", "dc2"]);
 }
 
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
-fn tablehistograms_give_storage_times_in_either_order_of_columns() {
+fn tablehistograms_give_storage_times_in_any_column_order() {
     for (name, size, read, write) in [
         (
             "tablehistograms-write-first.txt",
@@ -123,8 +123,8 @@ fn tablehistograms_give_storage_times_in_either_order_of_columns() {
         ),
     ] {
         let import = import(name, &[]);
-        assert!(text_of(import.not_simulated(), "partition size").starts_with(size));
-        let storage = &tree(&import)["cluster"]["storage"];
+        assert!(finding_text(import.not_simulated(), "partition size").starts_with(size));
+        let storage = &scenario_tree(&import)["cluster"]["storage"];
         let measured = |access: &str| {
             [0, 1, 2, 3, 4, 5, 9]
                 .map(|index| storage[access]["quantiles"]["points"][index][1].as_str().unwrap())

@@ -5,11 +5,11 @@ use super::*;
 const HEAD: &str = "# A workload\nrecordcount=500\noperationcount=900\nworkload=site.ycsb.workloads.CoreWorkload\n";
 
 fn clients(properties: &str) -> Json {
-    tree(&import(&[&format!("{HEAD}{properties}")]))["clients"][0].take()
+    scenario_tree(&import(&[&format!("{HEAD}{properties}")]))["clients"][0].take()
 }
 
 #[test]
-fn an_update_is_a_put_and_a_read_modify_write_an_update() {
+fn maps_update_to_put_and_read_modify_write_to_update() {
     for (properties, mix) in [
         ("", json!({ "get": 0.95, "put": 0.05 })),
         ("readproportion = 50\r\nupdateproportion: 50 \r\n", json!({ "get": 0.5, "put": 0.5 })),
@@ -31,9 +31,9 @@ fn keys_sizes_and_threads_follow_the_properties() {
 }
 
 #[test]
-fn the_latest_distribution_is_a_fixed_zipf_without_inserts() {
+fn latest_distribution_without_inserts_is_fixed_zipf() {
     let fixed = import(&[HEAD, "requestdistribution=latest"]);
-    let group = &tree(&fixed)["clients"][0];
+    let group = &scenario_tree(&fixed)["clients"][0];
     assert_eq!(json!([group["keys"], group["scrambled"]]), json!([{ "zipf": { "count": 500 } }, null]));
     assert!(fixed.not_simulated().iter().all(|finding| finding.subject != "keys of updates"));
     let moving = clients("requestdistribution=latest\ninsertproportion=0.05");
@@ -41,25 +41,27 @@ fn the_latest_distribution_is_a_fixed_zipf_without_inserts() {
 }
 
 #[test]
-fn separators_may_be_mixed_and_properties_may_have_files_of_their_own() {
+fn accepts_mixed_separators_and_split_files() {
     let lines =
         [HEAD, "requestdistribution=hotspot", "hotspotdatafraction: 0.01", "hotspotopnfraction 0.99", "target: 5000"];
     let whole = lines.join("\n");
     let pasted = format!("{whole}\n{YAML}");
     for texts in [&lines[..], &[whole.as_str()], &[pasted.as_str()]] {
-        let group = &tree(&import(texts))["clients"][0];
+        let group = &scenario_tree(&import(texts))["clients"][0];
         assert_eq!(group["keys"], json!({ "hot": { "count": 500, "hot": 5, "share": 0.99 } }));
         assert_eq!(group["arrival"]["open"]["rate"], "5000/s");
     }
     assert_eq!(cluster(&[&pasted]), cluster(&[&whole, YAML]));
     let unused = import(&["target=5000\ntable: users\nhosts db1, \\\n  db2 db3"]);
-    assert_eq!(text_of(unused.not_simulated(), "unused properties"), "table, hosts");
-    assert!(text_of(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file").contains("recognised"));
+    assert_eq!(finding_text(unused.not_simulated(), "unused properties"), "table, hosts");
+    assert!(
+        finding_text(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file").contains("recognised")
+    );
     assert_eq!(clients("threadcount=2\ntarget=-1")["arrival"], "closed");
 }
 
 #[test]
-fn backslashes_mean_what_they_mean_to_java() {
+fn backslash_escapes_follow_java_properties() {
     for properties in [
         "record\\\n  count = 7\\\r\n\t0",
         "# no \\\n! no \\\nrecordcount=70",
@@ -85,7 +87,7 @@ fn requests_go_to_the_inserted_range() {
 }
 
 #[test]
-fn consistency_levels_default_to_those_of_the_ycsb_bindings() {
+fn consistency_levels_default_to_ycsb_bindings() {
     for (properties, option, levels) in [
         ("", None, ["quorum", "quorum"]),
         ("", Some("two"), ["two", "two"]),
@@ -94,19 +96,19 @@ fn consistency_levels_default_to_those_of_the_ycsb_bindings() {
     ] {
         let texts = [SCHEMA, &format!("{HEAD}{properties}")];
         let import = try_import(&texts, |options| options.level = option.map(String::from)).unwrap();
-        let replication = &tree(&import)["cluster"]["replication"];
+        let replication = &scenario_tree(&import)["cluster"]["replication"];
         assert_eq!([&replication["r"], &replication["w"]], levels, "{properties}");
     }
-    assert!(text_of(import(&[HEAD]).assumed(), "write level").contains("0.17.0 uses one"));
+    assert!(finding_text(import(&[HEAD]).assumed(), "write level").contains("0.17.0 uses one"));
 }
 
 #[test]
-fn a_workload_combines_with_cluster_files_and_options_override_it() {
+fn workload_combines_with_cluster_files_and_options() {
     let session = format!("$ cat workload\n{HEAD}$ cat cassandra.yaml\n{YAML}");
     assert_eq!(cluster(&[&session, SCHEMA, STATUS]), cluster(&[HEAD, YAML, SCHEMA, STATUS]));
     let properties = "recordcount=70\ntarget=5\ncassandra.readconsistencylevel=ALL\ncassandra.password=secret\n";
     let import = try_import(&[STATUS, HEAD, properties], |options| options.rate = Some("20/s".into())).unwrap();
-    let tree = tree(&import);
+    let tree = scenario_tree(&import);
     assert_eq!(tree["clients"][0]["arrival"]["open"]["rate"], "20/s");
     assert_eq!(tree["clients"][0]["keys"]["uniform"]["count"], 70);
     assert_eq!(tree["cluster"]["replication"]["r"], "all");
@@ -114,13 +116,13 @@ fn a_workload_combines_with_cluster_files_and_options_override_it() {
         tree["origins"]["clients.app.keys"].is_null()
             && import.assumed().iter().all(|finding| finding.subject != "keys")
     );
-    assert_eq!(text_of(import.not_simulated(), "unused properties"), "target, cassandra.password");
-    assert_eq!(text_of(import.not_simulated(), "set again later"), "recordcount");
+    assert_eq!(finding_text(import.not_simulated(), "unused properties"), "target, cassandra.password");
+    assert_eq!(finding_text(import.not_simulated(), "set again later"), "recordcount");
     assert!(!format!("{import:?}").contains("secret"));
 }
 
 #[test]
-fn what_cannot_be_simulated_is_refused_with_line_and_name() {
+fn unsupported_property_is_rejected_with_line_and_name() {
     for property in [
         "scanproportion=0.95",
         "requestdistribution=exponential",
@@ -136,10 +138,10 @@ fn what_cannot_be_simulated_is_refused_with_line_and_name() {
         let error = try_import(&[&format!("{HEAD}{property}")], |_| ()).unwrap_err();
         assert!(error.contains(&format!("f:5: {}", property.split('=').next().unwrap())), "{error}");
     }
-    folder(&[("workload", HEAD)]).refused("run workload", 2, "dynamo-sim import");
+    folder(&[("workload", HEAD)]).assert_refused("run workload", 2, "dynamo-sim import");
 }
 
 #[test]
-fn a_count_may_have_any_spelling() {
+fn counts_accept_decimal_and_exponent_notation() {
     assert_eq!(clients("recordcount=1e4\nthreadcount=8.0"), clients("recordcount=10000\nthreadcount=8"));
 }

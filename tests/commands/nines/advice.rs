@@ -5,7 +5,7 @@ use crate::common::advice::invoke;
 const DISKS: &str = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}}"#;
 
 #[test]
-fn a_named_field_ends_the_doubt_about_a_risk() {
+fn setting_suggested_field_removes_caveat() {
     let outages = r#"failures.machine={"mtbf":"30d","back_after":"1h"} cluster.replication.quorum=strict
         cluster.hints=off cluster.anti_entropy.every=never"#;
     let refill = "failures.disk.repair=anti_entropy cluster.anti_entropy.every=never";
@@ -20,23 +20,23 @@ fn a_named_field_ends_the_doubt_about_a_risk() {
         (outages, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1h"),
         ("cluster.nodes=17 n=17", "use fewer copies", "n=3"),
     ] {
-        invoke("nines x.json", &format!("{DISKS} {cause}")).must_say(advice);
-        invoke("nines x.json", &format!("{DISKS} {cause} {remedy}")).must_pass().must_not_say(advice);
+        invoke("nines x.json", &format!("{DISKS} {cause}")).assert_prints(advice);
+        invoke("nines x.json", &format!("{DISKS} {cause} {remedy}")).assert_success().assert_does_not_print(advice);
     }
 }
 
 #[test]
-fn a_larger_budget_gives_enough_episodes() {
+fn larger_budget_gives_enough_episodes() {
     let two_copies = format!("{DISKS} n=2 cluster.nodes=3");
-    invoke("nines x.json --budget 10", &two_copies).must_say("a larger --budget");
-    invoke("nines x.json --budget 500", &two_copies).must_pass();
+    invoke("nines x.json --budget 10", &two_copies).assert_prints("a larger --budget");
+    invoke("nines x.json --budget 500", &two_copies).assert_success();
 }
 
 #[test]
-fn nines_stores_the_risks_of_a_scenario_without_a_duration() {
+fn nines_stores_risks_of_scenario_without_duration() {
     let idle = format!("{DISKS} clients=null duration=null");
-    invoke("validate x.json", &idle).must_say("`dynamo-sim nines` computes");
-    invoke("run x.json", &idle).must_say("`dynamo-sim nines` stores");
+    invoke("validate x.json", &idle).assert_prints("`dynamo-sim nines` computes");
+    invoke("run x.json", &idle).assert_prints("`dynamo-sim nines` stores");
     let nines = invoke("nines x.json -o out", &idle);
-    assert!(nines.must_pass().must_not_say("`duration`").folder.join("out/nines.json").exists());
+    assert!(nines.assert_success().assert_does_not_print("`duration`").folder.join("out/nines.json").exists());
 }

@@ -2,7 +2,7 @@
 
 use dynamo_sim::Bias;
 
-use super::{assert_meets, only, scenario};
+use super::{assert_risk_near, first_setting, scenario};
 
 /// East has three owners and west two. A machine is down for q = 1/1,000 of the time.
 const REGIONS: &str = r#"{
@@ -15,26 +15,30 @@ const REGIONS: &str = r#"{
 }"#;
 
 #[test]
-fn availability_is_that_of_the_worst_affected_client_group() {
+fn availability_uses_worst_affected_client_group() {
     // The west only reads, and needs both of its owners: 2q. Writes need two of the three in the east: 3q².
     let nines = scenario(REGIONS, &[]).nines().unwrap();
-    assert_meets(only(&nines).reads_without_quorum(), 2e-3);
-    assert_meets(only(&nines).writes_without_quorum(), 3e-6);
-    assert!(only(&nines).notes().iter().any(|note| note.contains("`reports`")), "{:?}", only(&nines).notes());
+    assert_risk_near(first_setting(&nines).reads_without_quorum(), 2e-3);
+    assert_risk_near(first_setting(&nines).writes_without_quorum(), 3e-6);
+    assert!(
+        first_setting(&nines).notes().iter().any(|note| note.contains("`reports`")),
+        "{:?}",
+        first_setting(&nines).notes()
+    );
 
     let nines = scenario(REGIONS, &[("clients.shop.w", "all")]).nines().unwrap();
-    assert_meets(only(&nines).writes_without_quorum(), 5e-3);
+    assert_risk_near(first_setting(&nines).writes_without_quorum(), 5e-3);
 }
 
 /// The cluster's write level is `all`, but one group writes at `one`: 3λq².
 #[test]
-fn the_chance_of_a_lost_write_is_that_of_the_client_group_with_the_weakest_write_level() {
+fn write_loss_probability_uses_weakest_write_level() {
     let clients = r#"[{ "name": "orders", "arrival": { "open": { "rate": "10/s" } } },
                       { "name": "logs", "arrival": { "open": { "rate": "10/s" } }, "w": "one" }]"#;
     let cluster = r#"{ "nodes": 3, "replication": { "w": "all" } }"#;
     let disk = r#"{ "afr": 0.02, "replaced_after": "1h" }"#;
     let set = [("clients", clients), ("cluster", cluster), ("network", "null"), ("failures.disk", disk)];
-    assert_meets(only(&scenario(REGIONS, &set).nines().unwrap()).lost_write(), 6e-8);
+    assert_risk_near(first_setting(&scenario(REGIONS, &set).nines().unwrap()).lost_write(), 6e-8);
 }
 
 /// Each of two racks is destroyed at rate ν. Its 12 nodes are then replaced in turn, taking 10 h each, and a disk that
@@ -42,7 +46,7 @@ fn the_chance_of_a_lost_write_is_that_of_the_client_group_with_the_weakest_write
 /// 2νλ × mean((10i h)²) / 2.
 #[test]
 #[ignore = "slow"]
-fn estimated_unavailability_includes_a_failed_disk_queueing_behind_the_rebuild_of_a_rack() {
+fn unavailability_includes_disk_queued_behind_rack_rebuild() {
     let text = r#"{
       "version": 1,
       "cluster": { "nodes": 24, "racks": 2, "ring": { "equal_partitions": { "per_node": 1, "assignment": "striped" } },
@@ -50,26 +54,28 @@ fn estimated_unavailability_includes_a_failed_disk_queueing_behind_the_rebuild_o
       "failures": { "disk": { "afr": 0.1, "replaced_after": "1min" }, "rack": { "afr": 0.001, "replaced_after": "1min" },
                     "receiver_limit": "1MB/s" }
     }"#;
-    let time = |set: &[(&str, &str)]| only(&scenario(text, set).nines().unwrap()).reads_without_quorum().unwrap().value;
+    let time = |set: &[(&str, &str)]| {
+        first_setting(&scenario(text, set).nines().unwrap()).reads_without_quorum().unwrap().value
+    };
     let interaction = time(&[]) - time(&[("failures.rack", "null")]) - time(&[("failures.disk", "null")]);
     let turns = (1..=12).map(|turn| f64::from(turn) * 10.0 / 8_760.0);
     let exact = 2.0 * 0.001 * 0.1 * turns.map(|time| time * time / 2.0).sum::<f64>() / 12.0;
     assert!((0.95..1.05).contains(&(interaction / exact)), "{interaction:e} for {exact:e}");
     let nines = scenario(text, &[("failures.rack.afr", "0.1")]).nines().unwrap();
-    assert_eq!(only(&nines).read_outages().unwrap().bias, Some(Bias::MayBeLow));
+    assert_eq!(first_setting(&nines).read_outages().unwrap().bias, Some(Bias::MayBeLow));
 }
 
 /// Each of three nodes misses 5 MB/s while down and receives hints at 1 MiB/s, so after a one-hour outage it lags for
 /// nearly five more hours. A write at `one` then has a single copy for 1 + 2 × 4.8 times as long as the outages
 /// overlap.
 #[test]
-fn a_backlog_of_hints_makes_a_bound_on_lost_writes_inconclusive() {
+fn hint_backlog_makes_write_loss_bound_inconclusive() {
     let text = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },
       "clients": [ { "name": "uploads", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 }, "value_size": "100kB" } ],
       "failures": { "disk": { "afr": 0.02, "replaced_after": "1h" }, "machine": { "mtbf": "999h", "back_after": "1h" } } }"#;
     let dir = crate::common::folder(&[("busy.json", text)]);
     // Without the backlog the chance is 3λq² = 6e-8.
     let sweep = "sweep busy.json --seeds 5 --require loss.write_chance<2e-7 --force";
-    dir.exits(sweep, 3, &["cluster.hints.throttle"]);
-    dir.ok(&format!("{sweep} --set clients.uploads.value_size=1kB"));
+    dir.assert_exit(sweep, 3, &["cluster.hints.throttle"]);
+    dir.run_ok(&format!("{sweep} --set clients.uploads.value_size=1kB"));
 }

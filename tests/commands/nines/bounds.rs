@@ -13,10 +13,12 @@ const COPIES: &str = r#"{
 
 #[test]
 #[ignore = "slow"]
-fn choose_picks_the_fewest_replicas_that_meet_a_bound_on_the_chance_of_data_loss() {
+fn choose_picks_fewest_replicas_that_meet_loss_bound() {
     let dir = folder(&[("copies.json", COPIES)]);
     for (bound, best) in [("lost.writes=0", 0), ("loss.chance<0.1%", 1), ("loss.chance<1e-6", 2)] {
-        dir.ok(&format!("choose copies.json --require {bound} --require get.latency.p50<1s --budget 5 -o out --force"));
+        dir.run_ok(&format!(
+            "choose copies.json --require {bound} --require get.latency.p50<1s --budget 5 -o out --force"
+        ));
         assert_eq!(dir.json("out/summary.json")["answer"]["best"][0], best, "{bound}");
     }
     let chosen = &dir.json("out/summary.json")["answer"]["settings"][0]["bounds"][0];
@@ -24,35 +26,39 @@ fn choose_picks_the_fewest_replicas_that_meet_a_bound_on_the_chance_of_data_loss
 }
 
 #[test]
-fn a_tiny_chance_of_data_loss_is_not_rounded_to_zero_when_checking_a_bound() {
+fn tiny_loss_probability_is_not_rounded_to_zero() {
     let dir = folder(&[("copies.json", COPIES)]);
     // 3u² = 3.9e-14
     let rare = "copies.json --set sweep=null --set failures.disk.mtbf=876000h --force";
-    dir.exits(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
-    dir.exits(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
-    dir.ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
+    dir.assert_exit(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
+    dir.assert_exit(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
+    dir.run_ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
 }
 
 /// Copying 360 GB from two sources takes an hour, which is nearly the whole repair, so the estimate of 6.8e-4 may be
 /// too low.
 #[test]
-fn a_loss_estimate_that_may_be_too_low_meets_only_a_bound_with_a_wide_margin() {
+fn possible_underestimate_meets_bound_only_with_wide_margin() {
     let dir = folder(&[("copies.json", COPIES)]);
     let slow = "copies.json --set sweep.axes.0.values=[2] --set failures.disk.replaced_after=1s --set failures.data=540GB \
                 --set cluster.transfer.throttle=50MB/s --force";
     for command in ["choose", "sweep"] {
-        dir.exits(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
-        dir.ok(&format!("{command} {slow} --require loss.chance<3e-3"));
+        dir.assert_exit(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
+        dir.run_ok(&format!("{command} {slow} --require loss.chance<3e-3"));
     }
 }
 
 #[test]
-fn a_bound_on_data_loss_needs_disk_failures_and_is_skipped_by_check() {
+fn loss_bound_needs_disk_failures_and_check_skips_it() {
     let dir = folder(&[("copies.json", COPIES)]);
     let machines = r#"failures={"machine":{"afr":1,"back_after":"1h"}}"#;
     for set in ["failures=null", machines] {
-        dir.refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
+        dir.assert_refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
     }
     let expect = r#"expect=[{"metric":"loss.chance","below":1e-6}]"#;
-    dir.exits(&format!("check copies.json --seeds 2 --set {expect}"), 3, &["not judged, since no seed decides nines"]);
+    dir.assert_exit(
+        &format!("check copies.json --seeds 2 --set {expect}"),
+        3,
+        &["not judged, since no seed decides nines"],
+    );
 }

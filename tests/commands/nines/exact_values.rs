@@ -11,18 +11,18 @@ use crate::common::{assert_golden, read};
 
 /// A scenario and the expected values of some metrics in its `nines.json`.
 struct Case {
-    about: &'static str,
+    description: &'static str,
     scenario: Scenario,
     tolerance: f64,
-    known: &'static [(&'static str, f64)],
+    expected: &'static [(&'static str, f64)],
 }
 
 /// An estimate and its expected value: one row of the reference page.
-struct Line {
-    about: &'static str,
-    number: &'static str,
-    known: f64,
-    ours: f64,
+struct Comparison {
+    description: &'static str,
+    metric: &'static str,
+    expected: f64,
+    estimate: f64,
     tolerance: f64,
 }
 
@@ -30,22 +30,22 @@ fn fixture(name: &str) -> Scenario {
     Scenario::from_text(&read(format!("tests/data/nines/{name}.json"))).unwrap()
 }
 
-fn of(cluster: &Json, failures: &Json) -> Scenario {
+fn build_scenario(cluster: &Json, failures: &Json) -> Scenario {
     Scenario::from_text(&json!({ "version": 1, "cluster": cluster, "failures": failures }).to_string()).unwrap()
 }
 
-fn in_order(nodes: u32) -> Json {
+fn ordered_ring(nodes: u32) -> Json {
     json!({ "owners": (1..=nodes).map(|node| format!("n{node}")).collect::<Vec<_>>() })
 }
 
 /// Returns cases whose values follow arithmetically from the mean waits, or from enumerating all node and rack states.
-fn exact() -> Vec<Case> {
-    let case = |about, scenario, tolerance, known| Case { about, scenario, tolerance, known };
+fn exact_cases() -> Vec<Case> {
+    let case = |about, scenario, tolerance, known| Case { description: about, scenario, tolerance, expected: known };
     let racks = json!({ "machine": { "mtbf": "3139h", "back_after": "15min" }, "rack": { "mtbf": "89352h", "back_after": "1h" } });
     let neighbours: Json = (0..12)
         .map(|index| json!({ "name": format!("n{}", index + 1), "rack": format!("r{}", index / 4 + 1) }))
         .collect();
-    let neighbours = json!({ "nodes": neighbours, "ring": in_order(12), "placement": { "spread": "nodes" } });
+    let neighbours = json!({ "nodes": neighbours, "ring": ordered_ring(12), "placement": { "spread": "nodes" } });
     let burst = json!({ "burst": { "afr": 1, "share": 0.01, "replaced_after": "1h" } });
     vec![
         case(
@@ -74,19 +74,19 @@ fn exact() -> Vec<Case> {
         ),
         case(
             "12 nodes, a copy in each of 3 racks",
-            of(&json!({ "nodes": 12, "racks": 3, "ring": in_order(12) }), &racks),
+            build_scenario(&json!({ "nodes": 12, "racks": 3, "ring": ordered_ring(12) }), &racks),
             0.03,
             &[("get.no_quorum", 2.475e-8), ("get.outages", 0.01161)],
         ),
         case(
             "the same with neighbours in one rack",
-            of(&neighbours, &racks),
+            build_scenario(&neighbours, &racks),
             0.03,
             &[("get.no_quorum", 1.121e-5), ("get.outages", 0.3048)],
         ),
         case(
             "48 nodes; a yearly burst destroys 1 % of the disks",
-            of(&json!({ "nodes": 48, "ring": in_order(48) }), &burst),
+            build_scenario(&json!({ "nodes": 48, "ring": ordered_ring(48) }), &burst),
             0.03,
             &[("loss.per_year", 4.752e-5), ("loss.share", 1e-6)],
         ),
@@ -94,63 +94,63 @@ fn exact() -> Vec<Case> {
 }
 
 /// Lynch and Snyder 2018: 96 nodes in three racks. Each holds 307,200 MB, which it receives at 125 MB/s in 2,457 s.
-fn of_lynch_and_snyder() -> Vec<Case> {
+fn lynch_snyder_cases() -> Vec<Case> {
     let cluster = |tokens: u32| json!({ "nodes": 96, "racks": 3, "ring": { "random_tokens": { "per_node": tokens } } });
     let at_limit =
         json!({ "disk": { "afr": 0.25, "replaced_after": "0s" }, "data": "9830400MB", "receiver_limit": "125MB/s" });
     let fixed = json!({ "machine": { "afr": 0.25, "back_after": "2457s" } });
     vec![
         Case {
-            about: "Lynch and Snyder, 256 tokens",
-            scenario: of(&cluster(256), &at_limit),
+            description: "Lynch and Snyder, 256 tokens",
+            scenario: build_scenario(&cluster(256), &at_limit),
             tolerance: 0.03,
-            known: &[("get.outages", 0.0298)],
+            expected: &[("get.outages", 0.0298)],
         },
         Case {
-            about: "their formula, 4 tokens",
-            scenario: of(&cluster(4), &fixed),
+            description: "their formula, 4 tokens",
+            scenario: build_scenario(&cluster(4), &fixed),
             tolerance: 0.05,
-            known: &[("get.outages", 0.0067)],
+            expected: &[("get.outages", 0.0067)],
         },
     ]
 }
 
 /// Cidon et al. 2013: 50 of 5,000 nodes fail, so each set of three fails with probability C(50, 3) / C(5,000, 3).
-fn of_cidon(about: &'static str, copysets: f64, known: f64, tolerance: f64) -> Line {
+fn cidon_comparison(about: &'static str, copysets: f64, known: f64, tolerance: f64) -> Comparison {
     let ours = -math::exp_m1(ln_survival_probability(copysets, 50.0 * 49.0 * 48.0 / (5_000.0 * 4_999.0 * 4_998.0)));
-    Line { about, number: "loss in a power outage", known, ours, tolerance }
+    Comparison { description: about, metric: "loss in a power outage", expected: known, estimate: ours, tolerance }
 }
 
-fn number(nines: &Nines, name: &str) -> f64 {
+fn metric_value(nines: &Nines, name: &str) -> f64 {
     let json: Json = serde_json::from_str(&nines.json()).unwrap();
     let found = &json["settings"][0][name];
     found["value"].as_f64().or(found.as_f64()).unwrap_or_else(|| panic!("{name}: {json}"))
 }
 
-fn lines(cases: Vec<Case>) -> Vec<Line> {
-    let compare_case = |Case { about, scenario, tolerance, known }| {
+fn compare_cases(cases: Vec<Case>) -> Vec<Comparison> {
+    let compare_case = |Case { description: about, scenario, tolerance, expected: known }| {
         let nines = scenario.nines().unwrap();
-        known.iter().map(move |&(name, known)| Line {
-            about,
-            number: name,
-            known,
-            ours: number(&nines, name),
+        known.iter().map(move |&(name, known)| Comparison {
+            description: about,
+            metric: name,
+            expected: known,
+            estimate: metric_value(&nines, name),
             tolerance,
         })
     };
     cases.into_iter().flat_map(compare_case).collect()
 }
 
-fn published() -> Vec<Line> {
+fn published_comparisons() -> Vec<Comparison> {
     // The paper truncates 0.157 % to 0.15 %.
-    let mut comparisons = vec![of_cidon("Cidon et al., 1,666 copysets", 1_666.0, 0.0015, 0.05)];
-    comparisons.push(of_cidon("Cidon et al., 8,333 copysets", 8_333.0, 0.0078, 0.01));
-    comparisons.extend(lines(of_lynch_and_snyder()));
+    let mut comparisons = vec![cidon_comparison("Cidon et al., 1,666 copysets", 1_666.0, 0.0015, 0.05)];
+    comparisons.push(cidon_comparison("Cidon et al., 8,333 copysets", 8_333.0, 0.0078, 0.01));
+    comparisons.extend(compare_cases(lynch_snyder_cases()));
     comparisons
 }
 
-fn assert_near(lines: &[Line]) {
-    for Line { about, number, known, ours, tolerance } in lines {
+fn assert_near(lines: &[Comparison]) {
+    for Comparison { description: about, metric: number, expected: known, estimate: ours, tolerance } in lines {
         assert!((ours / known - 1.0).abs() <= *tolerance, "{about}: {number} is {ours:e}, not {known:e}");
     }
 }
@@ -158,8 +158,8 @@ fn assert_near(lines: &[Line]) {
 #[test]
 #[ignore = "slow"]
 fn estimates_match_the_exact_values() {
-    assert_near(&lines(exact()));
-    let minutes = number(&fixture("far-apart").nines().unwrap(), "repair.time_ms") / 60e3;
+    assert_near(&compare_cases(exact_cases()));
+    let minutes = metric_value(&fixture("far-apart").nines().unwrap(), "repair.time_ms") / 60e3;
     assert!((360.0..365.0).contains(&minutes), "{minutes}");
 }
 
@@ -168,22 +168,22 @@ fn estimates_match_the_exact_values() {
 #[ignore = "slow"]
 fn network_delays_do_not_inflate_the_repair_time_of_large_data() {
     let far = fixture("far-apart").set("failures.data", "1TB").unwrap().set("cluster.transfer.throttle", "100MB/s");
-    let seconds = number(&far.unwrap().nines().unwrap(), "repair.time_ms") / 1e3;
+    let seconds = metric_value(&far.unwrap().nines().unwrap(), "repair.time_ms") / 1e3;
     assert!((seconds / 31_600.0 - 1.0).abs() < 0.03, "{seconds}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn estimates_match_the_published_values() {
-    assert_near(&published());
+    assert_near(&published_comparisons());
 }
 
 /// With 256 tokens nearly all pairs of 48 nodes share a range: 0.2568 losses a year at N = 2.
 #[test]
-fn a_ring_in_which_all_node_pairs_share_a_range_matches_the_exact_loss_rate() {
+fn fully_overlapping_ring_matches_exact_loss_rate() {
     let cluster = json!({ "nodes": 48, "ring": { "random_tokens": { "per_node": 256 } }, "replication": { "n": 2 } });
-    let nines = of(&cluster, &json!({ "disk": { "afr": 1, "replaced_after": "1h" } })).nines().unwrap();
-    assert!((number(&nines, "loss.per_year") / 0.2568 - 1.0).abs() < 0.03);
+    let nines = build_scenario(&cluster, &json!({ "disk": { "afr": 1, "replaced_after": "1h" } })).nines().unwrap();
+    assert!((metric_value(&nines, "loss.per_year") / 0.2568 - 1.0).abs() < 0.03);
 }
 
 const PAGE: &str = "# Nines: exact, published and summed
@@ -203,12 +203,14 @@ own formula gives 14.25, as a ring does.
 #[ignore = "writes results/reference/nines.md"]
 fn reference_page_matches_the_estimates() {
     let mut page = PAGE.to_string();
-    for (kind, lines) in [("published", published()), ("exact", lines(exact()))] {
+    for (kind, lines) in [("published", published_comparisons()), ("exact", compare_cases(exact_cases()))] {
         assert_near(&lines);
         write!(page, "\n## Beside {kind} values\n\n| case | number | {kind} | ours | ratio |\n|---|---|---|---|---|\n")
             .unwrap();
-        for (index, Line { about, number, known, ours, .. }) in lines.iter().enumerate() {
-            let about = if index > 0 && lines[index - 1].about == *about { "" } else { about };
+        for (index, Comparison { description: about, metric: number, expected: known, estimate: ours, .. }) in
+            lines.iter().enumerate()
+        {
+            let about = if index > 0 && lines[index - 1].description == *about { "" } else { about };
             writeln!(page, "| {about} | {number} | {known:e} | {ours:.3e} | {:.2} |", ours / known).unwrap();
         }
         page += if kind == "published" { SOURCES } else { "" };

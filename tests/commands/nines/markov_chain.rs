@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A component that fails and recovers at constant rates, independently of all others.
 #[derive(Clone, Copy)]
-pub struct Part {
+pub struct Component {
     /// Bitmask of the owners that its failure takes down.
     pub owners: u32,
-    pub up_for: f64,
-    pub down_for: f64,
-    pub destroys: bool,
+    pub mean_uptime: f64,
+    pub mean_downtime: f64,
+    pub destroys_data: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,13 +25,13 @@ struct State {
 }
 
 /// Returns the state after component `toggled` fails or recovers, and whether that loses a write.
-fn turn(parts: &[Part], state: &State, toggled: usize, is_met: &dyn Fn(u32) -> bool) -> (State, bool) {
+fn transition(parts: &[Component], state: &State, toggled: usize, is_met: &dyn Fn(u32) -> bool) -> (State, bool) {
     let (part, down) = (parts[toggled], state.down ^ 1 << toggled);
     let all = parts.iter().fold(0, |all, part| all | part.owners);
     let running =
         (0..parts.len()).filter(|index| down >> index & 1 == 1).fold(all, |up, index| up & !parts[index].owners);
     let next = |&(holders, is_unhinted): &(u32, bool)| {
-        let (holders, is_unhinted) = match (part.destroys, down >> toggled & 1 == 1) {
+        let (holders, is_unhinted) = match (part.destroys_data, down >> toggled & 1 == 1) {
             (true, true) => (holders & !part.owners, is_unhinted || holders & part.owners != 0),
             (true, false) => (holders, false),
             (false, _) => (holders, is_unhinted),
@@ -46,7 +46,7 @@ fn turn(parts: &[Part], state: &State, toggled: usize, is_met: &dyn Fn(u32) -> b
 }
 
 /// Returns the rate of write losses per unit of time. `is_met` tells whether a set of owners meets the write level.
-pub fn losses(parts: &[Part], is_met: &dyn Fn(u32) -> bool) -> f64 {
+pub fn loss_rate(parts: &[Component], is_met: &dyn Fn(u32) -> bool) -> f64 {
     let all = parts.iter().fold(0, |all, part| all | part.owners);
     let mut states = vec![State { down: 0, writes: BTreeSet::from([(all, false)]) }];
     let mut state_ids = BTreeMap::from([(states[0].clone(), 0)]);
@@ -55,8 +55,8 @@ pub fn losses(parts: &[Part], is_met: &dyn Fn(u32) -> bool) -> f64 {
     while outflows.len() < states.len() {
         let (from, mut rates) = (outflows.len(), (0.0, 0.0));
         for (index, part) in parts.iter().enumerate() {
-            let rate = 1.0 / if states[from].down >> index & 1 == 1 { part.down_for } else { part.up_for };
-            let (next, is_lost) = turn(parts, &states[from], index, is_met);
+            let rate = 1.0 / if states[from].down >> index & 1 == 1 { part.mean_downtime } else { part.mean_uptime };
+            let (next, is_lost) = transition(parts, &states[from], index, is_met);
             let to = *state_ids.entry(next.clone()).or_insert_with(|| {
                 states.push(next);
                 inflows.push(Vec::new());

@@ -42,7 +42,7 @@ fn scenario(text: &str, set: &[(&str, &str)]) -> Scenario {
     Scenario::from_text(text).unwrap().overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
 }
 
-fn only(nines: &Nines) -> NinesSetting<'_> {
+fn first_setting(nines: &Nines) -> NinesSetting<'_> {
     let setting = nines.settings().next().unwrap();
     assert_eq!(nines.status(), Status::Passed, "{:?}", setting.doubts());
     setting
@@ -50,21 +50,21 @@ fn only(nines: &Nines) -> NinesSetting<'_> {
 
 /// Asserts that `risk` is within 3 % of `exact` and has no interval, as for an estimate not checked by simulation.
 #[track_caller]
-fn assert_meets(risk: Option<Risk>, exact: f64) {
+fn assert_risk_near(risk: Option<Risk>, exact: f64) {
     let risk = risk.expect("it is known");
     assert!((risk.value / exact - 1.0).abs() < 0.03 && risk.low == risk.high, "{risk:?}: {exact}");
 }
 
 #[test]
-fn three_copies_on_three_nodes_match_the_exact_values() {
+fn three_replicas_on_three_nodes_match_exact_values() {
     let nines = scenario(RING, &[("cluster.replication", r#"{"n": 3, "r": 2, "w": 3}"#)]).nines().unwrap();
-    let setting = only(&nines);
-    assert_meets(setting.any_loss(), 3.908e-8);
-    assert_meets(setting.lost_share(), 3.908e-8);
-    assert_meets(setting.reads_without_quorum(), 3.908e-8);
-    assert_meets(setting.writes_without_quorum(), 3.0 / 8_760.0);
-    assert_meets(setting.read_outages(), 6.0 / 8_760.0);
-    assert_meets(setting.write_outages(), 3.0);
+    let setting = first_setting(&nines);
+    assert_risk_near(setting.any_loss(), 3.908e-8);
+    assert_risk_near(setting.lost_share(), 3.908e-8);
+    assert_risk_near(setting.reads_without_quorum(), 3.908e-8);
+    assert_risk_near(setting.writes_without_quorum(), 3.0 / 8_760.0);
+    assert_risk_near(setting.read_outages(), 6.0 / 8_760.0);
+    assert_risk_near(setting.write_outages(), 3.0);
     assert_eq!((setting.episodes(), setting.any_loss().unwrap().bias), (0, None));
     assert!((3_600..3_650).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
 }
@@ -76,10 +76,10 @@ fn rings_with_random_replacement_times_match_the_exact_values() {
         let replication = format!(r#"{{ "n": {n}, "r": {}, "w": 1 }}"#, n - 1);
         let set = [("cluster.nodes", nodes), ("cluster.replication", &replication), ("failures.disk", disk)];
         let nines = scenario(RING, &set).nines().unwrap();
-        assert_meets(only(&nines).any_loss(), losses);
-        assert_meets(only(&nines).lost_share(), if n == 2 { 2.283e-4 } else { 3.908e-8 });
-        let reads = only(&nines).reads_without_quorum();
-        assert_meets(reads, if n == 2 { 1.303e-8 } else { 3.908e-8 });
+        assert_risk_near(first_setting(&nines).any_loss(), losses);
+        assert_risk_near(first_setting(&nines).lost_share(), if n == 2 { 2.283e-4 } else { 3.908e-8 });
+        let reads = first_setting(&nines).reads_without_quorum();
+        assert_risk_near(reads, if n == 2 { 1.303e-8 } else { 3.908e-8 });
         // With R = 1 only data loss breaks the quorum, and then the replacements wait for each other.
         assert_eq!(reads.unwrap().bias, (n == 2).then_some(Bias::MayBeLow));
     }
@@ -87,7 +87,7 @@ fn rings_with_random_replacement_times_match_the_exact_values() {
 
 /// A 180 GB range takes half an hour to transfer. Some of it is at risk throughout, and half of it on average.
 #[test]
-fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receivers_limit() {
+fn repair_time_follows_data_size_and_transfer_limits() {
     let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" } }"#;
     let limit = ("failures.receiver_limit", "200MB/s");
     for pace in
@@ -95,9 +95,9 @@ fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receiver
     {
         let nines =
             scenario(RING, &[&[("failures", failures), ("cluster.data", "540GB")], pace].concat()).nines().unwrap();
-        let setting = only(&nines);
-        assert_meets(setting.any_loss(), 6.847e-4);
-        assert_meets(setting.lost_share(), 0.75 * 2.283e-4);
+        let setting = first_setting(&nines);
+        assert_risk_near(setting.any_loss(), 6.847e-4);
+        assert_risk_near(setting.lost_share(), 0.75 * 2.283e-4);
         assert!((3_550..3_700).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
     }
 }
@@ -109,7 +109,7 @@ fn simulated_failure_episodes_confirm_the_loss_estimate() {
     let late = r#"{ "mixture": [{ "weight": 0.9998, "of": "30min" }, { "weight": 0.0002, "of": "2500.5h" }] }"#;
     let late = scenario(RING, &[("cluster.nodes", "9"), ("failures.disk.replaced_after", late)]);
     let (nines, exact) = (late.precision(0.1).nines().unwrap(), 2.054e-3);
-    let (setting, (simulated, _)) = (only(&nines), only(&nines).simulated_losses().unwrap());
+    let (setting, (simulated, _)) = (first_setting(&nines), first_setting(&nines).simulated_losses().unwrap());
     // 1.5 half-widths of the interval are three standard errors.
     assert!(
         simulated.precision() <= 0.1 && (simulated.value - exact).abs() <= 0.75 * (simulated.high - simulated.low),
@@ -124,14 +124,14 @@ fn simulated_failure_episodes_confirm_the_loss_estimate() {
 }
 
 #[test]
-fn machines_that_fail_cost_availability_and_no_data() {
+fn machine_failures_reduce_availability_but_lose_no_data() {
     let failures = r#"{ "machine": { "mtbf": "1000h", "back_after": { "exponential": { "mean": "1h" } } } }"#;
     let set = [("failures", failures), ("cluster.replication.w", "2")];
     let nines = scenario(RING, &set).precision(0.1).nines().unwrap();
-    let setting = only(&nines);
+    let setting = first_setting(&nines);
     assert_eq!((setting.any_loss(), setting.likeliest_loss(), setting.episodes()), (None, None, 0));
-    assert_meets(setting.reads_without_quorum(), 1e-6);
-    assert_meets(setting.writes_without_quorum(), 2e-3);
+    assert_risk_near(setting.reads_without_quorum(), 1e-6);
+    assert_risk_near(setting.writes_without_quorum(), 2e-3);
     assert!(setting.notes().iter().any(|note| note.contains("has no effect")), "{:?}", setting.notes());
     // The only rack is down for 1/87,600 of the time, which costs log10(1 + 11.4) nines.
     assert!(setting.notes().last().unwrap().contains("would cost 1.1 nines of availability"), "{:?}", setting.notes());
@@ -146,10 +146,10 @@ fn region_outages_and_region_losses_match_the_exact_values() {
     let regions = [("cluster.regions", r#"["east", "west"]"#), ("network.between_regions", "20ms")];
     let set = [("failures", failures), ("cluster.nodes", "6"), ("cluster.replication.w", "2")];
     let nines = scenario(RING, &[&regions[..], &set].concat()).nines().unwrap();
-    let (setting, destroyed) = (only(&nines), 0.1 / 365.0);
-    assert_meets(setting.any_loss(), 0.02 * destroyed);
-    assert_meets(setting.writes_without_quorum(), 2.0 * (1e-3 + destroyed));
-    assert_meets(setting.write_outages(), 2.0 * 8.77);
+    let (setting, destroyed) = (first_setting(&nines), 0.1 / 365.0);
+    assert_risk_near(setting.any_loss(), 0.02 * destroyed);
+    assert_risk_near(setting.writes_without_quorum(), 2.0 * (1e-3 + destroyed));
+    assert_risk_near(setting.write_outages(), 2.0 * 8.77);
     let cause = setting.main_cause("put.no_quorum").unwrap();
     assert!(cause.name == "region.0" && (cause.share - 1e-3 / (1e-3 + destroyed)).abs() < 0.01, "{cause:?}");
     assert!(setting.notes().iter().all(|note| !note.contains("independent")));
@@ -157,19 +157,20 @@ fn region_outages_and_region_losses_match_the_exact_values() {
 
 /// Bursts that hit p = 1/10,000 of the nodes for 1/8,760 of the time matter only because machines are down for u = 1/100.
 #[test]
-fn correlated_failures_combine_with_down_nodes_and_a_large_one_counts_once() {
+fn bursts_overlap_with_outages_and_count_once() {
     let estimate = |failures: &str| scenario(RING, &[("failures", failures)]).nines().unwrap();
     let machine = r#""machine": { "mtbf": "9900h", "back_after": "100h" }"#;
     let burst = r#""burst": { "afr": 1, "share": 0.0001, "back_after": "1h" }"#;
     let [without, with] =
         [format!("{{ {machine} }}"), format!("{{ {machine}, {burst} }}")].map(|failures| estimate(&failures));
-    let extra_outages = only(&with).read_outages().unwrap().value - only(&without).read_outages().unwrap().value;
+    let extra_outages =
+        first_setting(&with).read_outages().unwrap().value - first_setting(&without).read_outages().unwrap().value;
     assert!((extra_outages / (3.0 * 2.0 * 1e-4 * 1e-2) - 1.0).abs() < 0.03, "{extra_outages}");
 
     let half = estimate(r#"{ "burst": { "afr": 1, "share": 0.5, "back_after": "1h" } }"#);
-    assert_meets(only(&half).reads_without_quorum(), 0.25 / 8_760.0);
+    assert_risk_near(first_setting(&half).reads_without_quorum(), 0.25 / 8_760.0);
     // Two or three of three nodes are hit in half of the bursts.
-    let outages = only(&half).read_outages().unwrap();
+    let outages = first_setting(&half).read_outages().unwrap();
     assert!(outages.bias == Some(Bias::UpperBound) && (0.5..0.6).contains(&outages.value), "{outages:?}");
 }
 
@@ -183,15 +184,15 @@ fn local_and_each_quorum_availability_is_computed_per_region() {
       "failures": { "machine": { "mtbf": "1000h", "back_after": "1h" } }
     }"#;
     let nines = scenario(text, &[]).nines().unwrap();
-    assert_meets(only(&nines).reads_without_quorum(), 3e-6);
-    assert_meets(only(&nines).writes_without_quorum(), 6e-6);
+    assert_risk_near(first_setting(&nines).reads_without_quorum(), 3e-6);
+    assert_risk_near(first_setting(&nines).writes_without_quorum(), 6e-6);
 
     let failures = r#"{ "disk": { "mtbf": "1000h", "replaced_after": "1h" } }"#;
     let replication = r#"{ "n": { "per_region": 1 }, "r": "local_one", "w": "any" }"#;
     let nines = scenario(text, &[("failures", failures), ("cluster.replication", replication)]).nines().unwrap();
-    assert_meets(only(&nines).reads_without_quorum(), 1e-3);
-    assert_meets(only(&nines).lost_share(), 2.0 * 8.76e-3);
-    assert_eq!(only(&nines).writes_without_quorum(), None);
+    assert_risk_near(first_setting(&nines).reads_without_quorum(), 1e-3);
+    assert_risk_near(first_setting(&nines).lost_share(), 2.0 * 8.76e-3);
+    assert_eq!(first_setting(&nines).writes_without_quorum(), None);
 
     let unmet = scenario(text, &[("cluster.replication", r#"{ "n": 3, "r": "local_quorum", "w": 1 }"#)]).nines();
     assert!(unmet.err().unwrap().to_string().contains("cluster.replication.r"));
@@ -199,17 +200,17 @@ fn local_and_each_quorum_availability_is_computed_per_region() {
 
 #[test]
 #[ignore = "slow"]
-fn estimated_loss_rate_and_unavailability_match_direct_simulation_with_frequent_disk_failures() {
+fn estimates_match_simulation_with_frequent_disk_failures() {
     const RUNS: f64 = 400.0;
     let nines = scenario(FREQUENT, &[]).nines().unwrap();
     let dir = folder(&[("frequent.json", FREQUENT)]);
-    dir.ok(&format!("sweep frequent.json --seeds {RUNS} -o out"));
+    dir.run_ok(&format!("sweep frequent.json --seeds {RUNS} -o out"));
     let runs = dir.table("out/runs.csv");
     let column = |name: &str| runs.iter().map(|row| row[name].parse().unwrap()).collect::<Vec<f64>>();
     let with_loss = column("lost.initial_values").iter().filter(|lost| **lost > 0.0).count() as f64 / RUNS;
     let losses_per_year = -dynamo_sim::kernel::math::ln_1p(-with_loss) * 4.0 * 8_760.0;
     let failed = 1.0 - column("get.success").iter().sum::<f64>() / RUNS;
-    let setting = only(&nines);
+    let setting = first_setting(&nines);
     let ratios =
         [setting.losses_per_year().unwrap() / losses_per_year, setting.reads_without_quorum().unwrap().value / failed];
     assert!((0.7..1.4).contains(&ratios[0]) && (0.8..1.25).contains(&ratios[1]), "{ratios:?}");
@@ -217,7 +218,7 @@ fn estimated_loss_rate_and_unavailability_match_direct_simulation_with_frequent_
 }
 
 #[test]
-fn estimated_unavailability_matches_direct_simulation_with_rack_and_correlated_failures() {
+fn unavailability_matches_simulation_with_rack_and_burst_failures() {
     let failures = r#"{ "rack": { "mtbf": "10min", "back_after": "20s" },
                         "burst": { "mtbf": "5min", "share": 0.3, "back_after": "20s" } }"#;
     let set = [
@@ -226,7 +227,7 @@ fn estimated_unavailability_matches_direct_simulation_with_rack_and_correlated_f
         ("duration", "10h"),
         ("cluster.membership.gossip_every", "1min"),
     ];
-    let estimate = only(&scenario(FREQUENT, &set).nines().unwrap()).reads_without_quorum().unwrap().value;
+    let estimate = first_setting(&scenario(FREQUENT, &set).nines().unwrap()).reads_without_quorum().unwrap().value;
     let sweep = scenario(FREQUENT, &set).seeds(1..=8).sweep().unwrap();
     let failed = 1.0 - sweep.settings()[0].metric("get.success").unwrap();
     assert!((0.85..1.2).contains(&(estimate / failed)), "{estimate} {failed}");
@@ -246,44 +247,45 @@ fn more_tokens_lose_less_data_more_often() {
 
 #[test]
 #[ignore = "slow"]
-fn output_is_the_same_with_any_jobs_and_the_written_loss_scenario_loses_a_write() {
+fn output_is_independent_of_jobs_and_loss_scenario_reproduces() {
     let dir = folder(&[("ring.json", RING)]);
     let axis = r#"--set sweep.axes=[{"name":"nodes","path":"cluster.nodes","values":[3,5]}] --budget 200"#;
-    let text = dir.ok(&format!("nines ring.json {axis} -j 1 -o one"));
-    assert_eq!(text.replace("in one", "in three"), dir.ok(&format!("nines ring.json {axis} -j 3 -o three")));
+    let text = dir.run_ok(&format!("nines ring.json {axis} -j 1 -o one"));
+    assert_eq!(text.replace("in one", "in three"), dir.run_ok(&format!("nines ring.json {axis} -j 3 -o three")));
     assert_same_files(&dir.files("one"), &dir.files("three"));
     assert!(dir.read("one/nines-against-nodes.svg").contains("Nines against nodes"));
     assert_eq!(dir.json("one/nines.json")["settings"][1]["likeliest_loss"], "loss-1.json");
-    dir.exits("run one/loss-1.json -o lost", 1, &[]);
+    dir.assert_exit("run one/loss-1.json -o lost", 1, &[]);
     assert_eq!(dir.json("lost/summary.json")["metrics"]["lost.writes"], 1);
-    assert!(dir.ok("trace one/loss-1.json --format mermaid").contains("LOST"));
+    assert!(dir.run_ok("trace one/loss-1.json --format mermaid").contains("LOST"));
 
-    dir.refused("nines ring.json -o one", 4, "--force");
-    dir.ok("nines ring.json -o one --force");
+    dir.assert_refused("nines ring.json -o one", 4, "--force");
+    dir.run_ok("nines ring.json -o one --force");
     assert!(dir.join("one/loss-0.json").exists() && !dir.join("one/loss-1.json").exists());
 }
 
 #[test]
-fn an_unreliable_estimate_is_inconclusive_and_has_no_number() {
+fn unreliable_estimate_is_inconclusive_and_omitted() {
     let dir = folder(&[("ring.json", RING)]);
     for (options, message) in [
         ("--set cluster.anti_entropy=off", "single failure"),
         ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "fail faster"),
     ] {
-        let output = dir.exits(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", message]);
+        let output =
+            dir.assert_exit(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", message]);
         assert!(!output.contains("e-"), "{output}");
         let setting = &dir.json("out/nines.json")["settings"][0];
         for metric in ["loss.chance", "loss.share", "get.no_quorum", "put.no_quorum", "loss.per_year", "loss.size"] {
             assert!(setting.get(metric).unwrap().is_null(), "{options}: {setting}");
         }
     }
-    assert_line(&dir.screen("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
+    assert_line(&dir.run_expecting("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
     let setting = &dir.json("out/nines.json")["settings"][0];
     assert!(setting["loss.chance"].is_object() && setting["check"]["loss.chance"]["episodes"].is_null(), "{setting}");
 }
 
 #[test]
-fn what_cannot_be_estimated_is_refused_before_anything_is_written() {
+fn unsupported_input_is_rejected_before_writing() {
     let dir = folder(&[("ring.json", RING)]);
     for (arguments, message) in [
         ("smallest", "needs failure rates"),
@@ -298,7 +300,7 @@ fn what_cannot_be_estimated_is_refused_before_anything_is_written() {
         ("ring.json --set failures.disk.mtbf=0s", "failures.disk.mtbf"),
         (r#"ring.json --set failures.disk.replaced_after={"pareto":{"scale":"1h","shape":1}}"#, "finite mean"),
     ] {
-        dir.refused(&format!("nines {arguments}"), 2, message);
+        dir.assert_refused(&format!("nines {arguments}"), 2, message);
     }
     assert!(!dir.join("results").exists());
 }
@@ -341,7 +343,7 @@ fn rack_region_and_correlated_failures_hit_their_nodes_at_once() {
 }
 
 #[test]
-fn a_rack_that_loses_its_disks_is_replaced_and_nothing_is_lost() {
+fn destroyed_rack_is_replaced_without_data_loss() {
     let failures = r#"{ "rack": { "mtbf": "20min", "replaced_after": "5s" } }"#;
     let set = [("failures", failures), ("cluster.racks", "2"), ("settle", "5min")];
     let replaced =
@@ -352,7 +354,7 @@ fn a_rack_that_loses_its_disks_is_replaced_and_nothing_is_lost() {
 
 #[test]
 #[ignore = "slow"]
-fn shrinking_writes_the_failures_of_a_run_into_its_script() {
+fn shrink_turns_sampled_failures_into_script_steps() {
     let set = [
         ("duration", "10min"),
         ("failures.disk", r#"{ "mtbf": "2min", "replaced_after": "1min", "repair": "anti_entropy" }"#),

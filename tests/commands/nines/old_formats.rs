@@ -8,10 +8,12 @@ use serde_json::Value as Json;
 use crate::common::{copy, folder, read, read_json, run, status, text};
 
 /// Returns the path of every key in `json`.
-fn keys(json: &Json, path: &str) -> BTreeSet<String> {
+fn key_paths(json: &Json, path: &str) -> BTreeSet<String> {
     match json {
-        Json::Object(fields) => fields.iter().flat_map(|(key, value)| keys(value, &format!("{path}.{key}"))).collect(),
-        Json::Array(items) => items.iter().flat_map(|item| keys(item, path)).collect(),
+        Json::Object(fields) => {
+            fields.iter().flat_map(|(key, value)| key_paths(value, &format!("{path}.{key}"))).collect()
+        }
+        Json::Array(items) => items.iter().flat_map(|item| key_paths(item, path)).collect(),
         _ => BTreeSet::new(),
     }
     .into_iter()
@@ -20,21 +22,21 @@ fn keys(json: &Json, path: &str) -> BTreeSet<String> {
 }
 
 /// Returns the key paths of `nines.json`, and the header and metric names of `nines.csv`.
-fn names(results: &Path) -> BTreeSet<String> {
+fn output_names(results: &Path) -> BTreeSet<String> {
     let table = read(results.join("nines.csv"));
     let metrics = table.lines().skip(1).filter_map(|line| line.split(',').nth(1));
-    let mut names = keys(&read_json(results.join("nines.json")), "");
+    let mut names = key_paths(&read_json(results.join("nines.json")), "");
     names.extend(table.lines().take(1).chain(metrics).map(String::from));
     names
 }
 
 #[test]
-fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats() {
-    let (released, directory) = (crate::common::released(""), folder(&[]));
+fn output_keeps_all_keys_and_rows_of_old_formats() {
+    let (released, directory) = (crate::common::released_path(""), folder(&[]));
     let scenario = released.join("c970450/failing.json");
     let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
     assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));
-    let current = names(&directory.path().join("today"));
+    let current = output_names(&directory.path().join("today"));
     for sample in [
         "c970450/nines",
         "nines-2",
@@ -48,13 +50,13 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
         "a74fb5d/nines",
         "7936451/nines",
     ] {
-        let earlier = names(&released.join(sample));
+        let earlier = output_names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
         assert_eq!(earlier.difference(&current).collect::<Vec<_>>(), [""; 0], "{sample}");
         // Old output for the same scenario is recognised by its summary and overwritten.
         copy(&released.join(sample), &directory.join("earlier"));
         let sample_scenario = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());
-        directory.ok(&format!("nines {} -o earlier", sample_scenario.as_ref().unwrap_or(&scenario).display()));
+        directory.run_ok(&format!("nines {} -o earlier", sample_scenario.as_ref().unwrap_or(&scenario).display()));
         assert_eq!(directory.json("earlier/nines.json")["format"], 3);
     }
 }

@@ -11,15 +11,15 @@ fn mean_time(column: &str, mut file: Json, seeds: u32) -> f64 {
     file["settle"] = "20h".into();
     file["measure"] = json!({ "until_settled": true });
     let dir = folder(&[("x.json", &file.to_string())]);
-    dir.ok(&format!("sweep x.json --seeds {seeds} -o out"));
+    dir.run_ok(&format!("sweep x.json --seeds {seeds} -o out"));
     let runs = dir.table("out/runs.csv");
     runs.iter().map(|run| run[column].parse::<f64>().unwrap()).sum::<f64>() / f64::from(seeds) / 1e3
 }
 
-fn nines(mut file: Json, failures: Json) -> Json {
+fn run_nines(mut file: Json, failures: Json) -> Json {
     file["failures"] = failures;
     let dir = folder(&[("x.json", &file.to_string())]);
-    serde_json::from_str::<Json>(&dir.ok("nines x.json --format json")).unwrap()["settings"][0].take()
+    serde_json::from_str::<Json>(&dir.run_ok("nines x.json --format json")).unwrap()["settings"][0].take()
 }
 
 /// Asserts agreement within 25 % for each `(name, time assumed by nines, simulated time)`.
@@ -29,7 +29,7 @@ fn assert_agree(cases: &[(String, f64, f64)]) {
 
 #[test]
 #[ignore = "slow"]
-fn a_lost_disk_is_refilled_as_fast_as_in_plain_runs() {
+fn disk_repair_time_matches_simulation() {
     let mut cases = Vec::new();
     for store in STORES {
         for (repair, throttle) in
@@ -46,7 +46,7 @@ fn a_lost_disk_is_refilled_as_fast_as_in_plain_runs() {
                 column = "recovery.time_ms";
             }
             let disk = json!({ "disk": { "afr": 0.02, "replaced_after": "24h", "repair": repair } });
-            let assumed = nines(file.clone(), disk)["repair.time_ms"].as_f64().unwrap() / 1e3 - 86_400.0;
+            let assumed = run_nines(file.clone(), disk)["repair.time_ms"].as_f64().unwrap() / 1e3 - 86_400.0;
 
             file["cluster"]["data"] = Json::Null;
             file["clients"] =
@@ -70,7 +70,7 @@ fn assumed_lag(file: &Json) -> f64 {
     let [short, long] = ["100s", "200s"].map(|back_after| {
         let failures = json!({ "disk": { "afr": 1e-6, "replaced_after": "1000h" },
             "machine": { "mtbf": "30d", "back_after": back_after } });
-        nines(file.clone(), failures)["loss.write_chance"]["value"].as_f64().unwrap()
+        run_nines(file.clone(), failures)["loss.write_chance"]["value"].as_f64().unwrap()
     });
     100.0 * short / (long - short) - 100.0
 }
@@ -78,7 +78,7 @@ fn assumed_lag(file: &Json) -> f64 {
 /// A loss involves a single replica set, so the runs use one key, or as many nodes as replicas, or few replica sets.
 #[test]
 #[ignore = "slow"]
-fn a_returned_owner_catches_up_as_fast_as_in_plain_runs() {
+fn replica_catch_up_time_matches_simulation() {
     let anti_entropy_cluster = |pairs: &str, nodes: u32| json!({ "nodes": nodes, "hints": "off", "anti_entropy": { "every": "1min", "pairs": pairs } });
     let mut cases = Vec::new();
     for (store, mut cluster, keys) in [

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use super::trade_offs::{fixture, number, swept};
+use super::trade_offs::{fixture, number, run_sweep};
 
 #[test]
-fn the_balance_figure_finds_the_token_axis_by_its_path() {
-    let folder = swept(&fixture("vn", 1));
-    folder.ok("plot out --format csv");
+fn balance_figure_finds_token_axis_by_path() {
+    let folder = run_sweep(&fixture("vn", 1));
+    folder.run_ok("plot out --format csv");
     let tokens: Vec<_> = folder.table("figures/balance.csv").iter().map(|mark| number(mark, "x")).collect();
     assert_eq!(tokens, [1.0, 4.0, 16.0, 64.0, 256.0].map(|per_node| 20.0 * per_node));
 }
@@ -16,26 +16,26 @@ fn the_balance_figure_finds_the_token_axis_by_its_path() {
 fn plot_suggests_options_if_no_default_figure_applies() {
     let mut scenario = fixture("vn", 1);
     scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
-    let folder = swept(&scenario);
-    folder.exits("plot out", 0, &["ring-max-over-mean.svg"]);
+    let folder = run_sweep(&scenario);
+    folder.assert_exit("plot out", 0, &["ring-max-over-mean.svg"]);
     // Results in earlier formats do not mark their leading columns.
     let summary = folder.read("out/summary.json").replace(r#""leads": true"#, r#""leads": false"#);
-    crate::common::forge(&folder.join("out"), "summary.json", &summary);
-    let output = folder.exits("plot out", 0, &["--y ring.efficiency"]);
+    crate::common::replace_result_file(&folder.join("out"), "summary.json", &summary);
+    let output = folder.assert_exit("plot out", 0, &["--y ring.efficiency"]);
     let options = &output[output.find("--y").expect("it is said")..];
-    folder.refused("plot out --figure balance", 2, options);
-    let files = folder.ok(&format!("plot out --format csv {options}")).lines().count();
+    folder.assert_refused("plot out --figure balance", 2, options);
+    let files = folder.run_ok(&format!("plot out --format csv {options}")).lines().count();
     assert!(files > 1 && files == options.matches("--y").count(), "{output}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn settings_without_stale_reads_are_plotted_and_the_visibility_curve_reaches_zero() {
-    let folder = swept(&fixture("two-centres", 1));
-    folder.ok("plot out --format csv");
+fn zero_staleness_settings_are_plotted_and_visibility_reaches_zero() {
+    let folder = run_sweep(&fixture("two-centres", 1));
+    folder.run_ok("plot out --format csv");
     assert_eq!(folder.table("figures/trade-off.csv").len(), 2 * 4, "two panels of four settings");
     // A write reaches the other region after 40 ms, and the next measured time is 50 ms.
     let last = folder.table("figures/visibility.csv").pop().expect("a point");
     assert_eq!(["x", "y"].map(|column| number(&last, column)), [50.0, 0.0]);
-    folder.refused("plot out --figure balance", 2, "visibility");
+    folder.assert_refused("plot out --figure balance", 2, "visibility");
 }

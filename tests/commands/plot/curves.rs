@@ -12,14 +12,14 @@ fn figure(dir: &Folder, directory: &str, name: &str) -> Figure {
 }
 
 #[test]
-fn the_rate_of_a_timeline_does_not_plunge_where_the_load_ends() {
+fn timeline_rate_does_not_drop_at_end_of_load() {
     let dir = folder(&[("shop.json", SHOP)]);
     // In the first case the run ends with the last timeout, in its own bucket. In the second the load ends mid-bucket.
     for (set, until) in [
         ("cluster.replication.r=3 --set cluster.coordination.timeout=300ms", 9.0),
         ("duration=2500ms --set settle=2s", 3.0),
     ] {
-        dir.ok(&format!("run shop.json --force -o out --set {set}"));
+        dir.run_ok(&format!("run shop.json --force -o out --set {set}"));
         let rates = figure(&dir, "out", "timeline").panels[0].series[0].points.clone();
         assert!(
             rates.iter().filter(|point| point.x < until).all(|point| (point.y / 300.0 - 1.0).abs() < 0.3),
@@ -29,12 +29,12 @@ fn the_rate_of_a_timeline_does_not_plunge_where_the_load_ends() {
 }
 
 #[test]
-fn a_curve_of_two_seeds_has_no_bands_and_one_of_five_has_them_everywhere() {
+fn confidence_bands_appear_with_five_seeds_but_not_two() {
     let axis =
         r#"--set sweep.axes=[{"name":"rate","path":"clients.users.arrival.open.rate","values":["200/s","400/s"]}]"#;
     let dir = folder(&[("shop.json", SHOP)]);
     for seeds in [2, 5] {
-        dir.ok(&format!("sweep shop.json {axis} --require get.latency.p50<20ms --seeds {seeds} -o out{seeds}"));
+        dir.run_ok(&format!("sweep shop.json {axis} --require get.latency.p50<20ms --seeds {seeds} -o out{seeds}"));
         let curve = figure(&dir, &format!("out{seeds}"), "throughput-latency");
         let mut points = curve.panels.iter().flat_map(|panel| &panel.series[0].points);
         assert!(

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use dynamo_sim::plot::Sheet;
 use serde_json::{Value as Json, json};
 
-use super::label_overlap::{assert_legible, flaws};
-use super::trade_offs::{drawings, number, swept};
-use crate::common::{Folder, folder, printed};
+use super::label_overlap::{assert_legible, label_defects};
+use super::trade_offs::{drawings, number, run_sweep};
+use crate::common::{Folder, combined_output, folder};
 
 const SLIDE: &str = "--width 339mm --height 190mm";
 
@@ -37,14 +37,14 @@ fn lost_disk(periods: &[&str], seeds: u64) -> Json {
 }
 
 /// Returns the plotted points of one setting in the figure selected by `options`.
-fn marks(folder: &Folder, options: &str, setting: usize) -> Vec<Row> {
-    folder.ok(&format!("plot out {options} -o marks.csv"));
+fn plotted_points(folder: &Folder, options: &str, setting: usize) -> Vec<Row> {
+    folder.run_ok(&format!("plot out {options} -o marks.csv"));
     folder.table("marks.csv").into_iter().filter(|row| row["setting"] == setting.to_string()).collect()
 }
 
 /// Returns the `axis` coordinate of the last point whose label on that axis starts with `label`.
 #[track_caller]
-fn value(marks: &[Row], axis: &str, label: &str) -> f64 {
+fn coordinate(marks: &[Row], axis: &str, label: &str) -> f64 {
     let mark = marks.iter().rfind(|row| row[&format!("{axis}_label")].starts_with(label));
     number(mark.unwrap_or_else(|| panic!("no {label} in {marks:?}")), axis)
 }
@@ -56,14 +56,14 @@ fn failure_rate(folder: &Folder, window: &str, setting: usize) -> f64 {
 }
 
 #[test]
-fn failures_of_a_single_fault_include_the_requests_in_flight() {
+fn single_fault_failure_rate_includes_requests_in_flight() {
     let mut scenario = outage();
     scenario["sweep"]["axes"] = json!({ "w": [2, 3] });
-    let folder = swept(&scenario);
+    let folder = run_sweep(&scenario);
     let during = failure_rate(&folder, "during", 0);
     assert!(during > failure_rate(&folder, "outage", 0) + 1e-3);
     for (figure, axis) in [("scorecard", "x"), ("quorums", "y")] {
-        let plotted = value(&marks(&folder, &format!("--figure {figure}"), 0), axis, "Failed operations");
+        let plotted = coordinate(&plotted_points(&folder, &format!("--figure {figure}"), 0), axis, "Failed operations");
         assert!((plotted - during).abs() < 1e-5, "{figure}: {plotted} against {during}");
     }
 }
@@ -71,65 +71,66 @@ fn failures_of_a_single_fault_include_the_requests_in_flight() {
 #[test]
 fn one_sweep_gives_three_titled_slides() {
     let folder = folder(&[("s.json", &outage().to_string())]);
-    folder.ok("sweep s.json -q -o runs");
-    folder.exits("choose runs -o out --require ops.success>=95%", 3, &[]);
+    folder.run_ok("sweep s.json -q -o runs");
+    folder.assert_exit("choose runs -o out --require ops.success>=95%", 3, &[]);
     for figure in ["fault-trade-off", "fault-availability", "scorecard"] {
-        folder.ok(&format!("plot out --figure {figure} {SLIDE} --title R&W --text -o slide.svg"));
+        folder.run_ok(&format!("plot out --figure {figure} {SLIDE} --title R&W --text -o slide.svg"));
         assert!(folder.read("slide.svg").contains(">R&amp;W</text>"), "{figure}");
     }
-    folder.refused("plot out --title Quorums", 2, "--figure");
+    folder.assert_refused("plot out --title Quorums", 2, "--figure");
 }
 
 #[test]
 fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
-    let folder = swept(&outage());
-    folder.ok(&format!("plot out {SLIDE} --format svg --text"));
-    folder.refused(&format!("plot out {SLIDE} --font-size 20pt"), 2, "--height");
+    let folder = run_sweep(&outage());
+    folder.run_ok(&format!("plot out {SLIDE} --format svg --text"));
+    folder.assert_refused(&format!("plot out {SLIDE} --font-size 20pt"), 2, "--height");
 
     let slide = Sheet { width: 1280.0, height: Some(720.0), text: 11.0 / 0.75, ..Sheet::default() };
-    let flaws: Vec<_> = drawings(&folder).iter().flat_map(|drawing| flaws(drawing, &slide)).collect();
+    let flaws: Vec<_> = drawings(&folder).iter().flat_map(|drawing| label_defects(drawing, &slide)).collect();
     assert!(flaws.is_empty(), "{flaws:?}");
 }
 
 /// With R=1 and W=3, the puts fail during the outage, and they are half of the operations.
 #[test]
 fn availability_is_drawn_in_nines() {
-    let nines = value(&marks(&swept(&outage()), "--figure fault-availability", 2), "x", "Availability");
+    let nines =
+        coordinate(&plotted_points(&run_sweep(&outage()), "--figure fault-availability", 2), "x", "Availability");
     assert!((nines - std::f64::consts::LOG10_2).abs() < 0.08, "{nines}");
 }
 
 /// With W=3, puts fail for a third of the run.
 #[test]
-fn a_latency_curve_levels_off_at_its_failure_rate() {
-    let lowest = value(&marks(&swept(&outage()), "--figure latency-put", 2), "y", "Share");
+fn latency_curve_levels_off_at_failure_rate() {
+    let lowest = coordinate(&plotted_points(&run_sweep(&outage()), "--figure latency-put", 2), "y", "Share");
     assert!((lowest - 1.0 / 3.0).abs() < 0.1, "{lowest}");
 }
 
 #[test]
 fn figures_show_the_benefit_of_repair() {
-    let folder = swept(&lost_disk(&["200ms", "1h"], 1));
-    let [frequent, hourly] = [0, 1].map(|setting| marks(&folder, "--figure scorecard", setting));
-    let recovery_ms = value(&frequent, "x", "Time to sync");
-    assert!(recovery_ms < 4000.0 && value(&hourly, "x", "Time to sync").is_infinite());
-    assert!(value(&frequent, "x", "Keys behind") == 0.0 && value(&hourly, "x", "Keys behind") > 0.0);
+    let folder = run_sweep(&lost_disk(&["200ms", "1h"], 1));
+    let [frequent, hourly] = [0, 1].map(|setting| plotted_points(&folder, "--figure scorecard", setting));
+    let recovery_ms = coordinate(&frequent, "x", "Time to sync");
+    assert!(recovery_ms < 4000.0 && coordinate(&hourly, "x", "Time to sync").is_infinite());
+    assert!(coordinate(&frequent, "x", "Keys behind") == 0.0 && coordinate(&hourly, "x", "Keys behind") > 0.0);
 
-    assert!((value(&marks(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
-    assert!(printed(&folder.run("plot out --format csv")).contains("scorecard, sync-time-ms"));
+    assert!((coordinate(&plotted_points(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
+    assert!(combined_output(&folder.run("plot out --format csv")).contains("scorecard, sync-time-ms"));
     assert_legible(&drawings(&folder)[..1]);
 }
 
 #[test]
-fn an_unfinished_time_is_drawn_beyond_its_lower_bound() {
-    let folder = swept(&lost_disk(&["200ms", "1h"], 1));
+fn unfinished_time_is_drawn_beyond_its_lower_bound() {
+    let folder = run_sweep(&lost_disk(&["200ms", "1h"], 1));
     for (options, axis) in [("--figure sync-time-ms", "x"), ("--y sync.time", "y")] {
-        let arrow = &marks(&folder, options, 1)[0];
+        let arrow = &plotted_points(&folder, options, 1)[0];
         assert_eq!([number(arrow, axis), number(arrow, &format!("{axis}_low"))], [f64::INFINITY, 4000.0]);
     }
 }
 
 #[test]
-fn a_mean_of_five_seeds_has_a_confidence_interval_and_a_unit() {
-    let folder = swept(&lost_disk(&["200ms", "1h"], 5));
+fn five_seed_mean_has_confidence_interval_and_unit() {
+    let folder = run_sweep(&lost_disk(&["200ms", "1h"], 5));
     let runs = folder.table("out/runs.csv").into_iter().filter(|run| run["setting"] == "0");
     let sizes: Vec<_> = runs.map(|run| number(&run, "anti_entropy.bytes")).collect();
     let mean = sizes.iter().sum::<f64>() / 5.0;
@@ -137,25 +138,25 @@ fn a_mean_of_five_seeds_has_a_confidence_interval_and_a_unit() {
     // Student's t for 4 degrees of freedom.
     let half_width = 2.776 * (variance / 5.0).sqrt();
 
-    let mark = &marks(&folder, "--y anti_entropy.bytes", 0)[0];
+    let mark = &plotted_points(&folder, "--y anti_entropy.bytes", 0)[0];
     assert!(((number(mark, "y_high") - mean) / half_width - 1.0).abs() < 0.001, "{mark:?}");
     assert!(mark["y_label"].ends_with("(bytes)"), "{mark:?}");
-    folder.exits("plot out --y anti_entropy.bytes --no-title --format csv", 0, &["against anti_entropy.every"]);
+    folder.assert_exit("plot out --y anti_entropy.bytes --no-title --format csv", 0, &["against anti_entropy.every"]);
 }
 
 #[test]
-fn a_single_run_has_topic_figures_and_describes_its_unnamed_fault() {
+fn single_run_has_topic_figures_and_labels_unnamed_fault() {
     let mut scenario = lost_disk(&[], 1);
     scenario.as_object_mut().unwrap().remove("sweep");
     let folder = folder(&[("s.json", &scenario.to_string())]);
-    folder.ok("run s.json -q -o out");
+    folder.run_ok("run s.json -q -o out");
 
-    folder.ok("plot out --y hints -o hints.csv");
+    folder.run_ok("plot out --y hints -o hints.csv");
     // About 50 puts arrive while the node is down, and it owns three keys in four.
     let hints = number(&folder.table("hints.csv")[0], "x");
     assert!((20.0..60.0).contains(&hints), "{hints}");
 
-    folder.ok("plot out --figure timeline --text -o timeline.svg");
+    folder.run_ok("plot out --figure timeline --text -o timeline.svg");
     assert!(folder.read("timeline.svg").contains(">n2 down<"));
 }
 
@@ -166,7 +167,7 @@ fn rename_accepts_the_number_of_an_unnamed_step() {
     for (flag, out) in [("", "plain"), ("--chaos", "chaos")] {
         folder.run(&format!("run s.json --set sweep=null --set script={script} -q -o {out} {flag}"));
         let rules = "--rename step-0=first --rename step-1=second";
-        folder.ok(&format!("plot {out} --figure timeline {rules} --text -o timeline.svg"));
+        folder.run_ok(&format!("plot {out} --figure timeline {rules} --text -o timeline.svg"));
         let svg = folder.read("timeline.svg");
         assert_eq!([">first<", ">second<"].map(|label| svg.matches(label).count()), [1, 1], "{out}");
     }

@@ -3,17 +3,17 @@
 use dynamo_sim::plot::{Align, At, Canvas, Color, Dashes, Drawing, Sheet, width};
 use serde_json::json;
 
-use super::trade_offs::{drawings, fixture, swept};
+use super::trade_offs::{drawings, fixture, run_sweep};
 
 /// A canvas that records each text with its bounding box: left, top, right, bottom.
 #[derive(Default)]
-struct Texts(Vec<(String, [f64; 4])>);
+struct TextBoxes(Vec<(String, [f64; 4])>);
 
 /// Extent of DejaVu Sans above and below the baseline, in ems.
 const ASCENT: f64 = 0.76;
 const DESCENT: f64 = 0.21;
 
-impl Canvas for Texts {
+impl Canvas for TextBoxes {
     fn area(&mut self, _: &[At], _: Color) {}
     fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
     fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}
@@ -29,8 +29,8 @@ impl Canvas for Texts {
     }
 }
 
-pub fn flaws(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
-    let (mut texts, mut flaws) = (Texts::default(), Vec::new());
+pub fn label_defects(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
+    let (mut texts, mut flaws) = (TextBoxes::default(), Vec::new());
     let (total_width, total_height) = drawing.paint(sheet, &mut texts);
     for (number, (text, [left, top, right, bottom])) in texts.0.iter().enumerate() {
         if text.contains('…') || !(*left >= 0.0 && *top >= 0.0 && *right <= total_width && *bottom <= total_height) {
@@ -55,7 +55,7 @@ pub fn assert_legible(drawings: &[Drawing]) {
     };
     let sheets = [(84.0, 7.0, false), (84.0, 7.0, true), (254.0, 14.0, false), (254.0, 9.0, true)].map(sheet);
     let defects: Vec<String> =
-        drawings.iter().flat_map(|drawing| sheets.iter().flat_map(|sheet| flaws(drawing, sheet))).collect();
+        drawings.iter().flat_map(|drawing| sheets.iter().flat_map(|sheet| label_defects(drawing, sheet))).collect();
     assert!(defects.is_empty(), "{}", defects.join("\n"));
 }
 
@@ -68,7 +68,7 @@ fn labels_are_legible_with_one_two_and_a_hundred_settings() {
         for (axis, values) in [10..=10, 1..=reads, 1..=writes].into_iter().enumerate() {
             scenario["sweep"]["axes"][axis]["values"] = values.collect();
         }
-        let all = drawings(&swept(&scenario));
+        let all = drawings(&run_sweep(&scenario));
         let has = |name| all.iter().any(|drawing| drawing.caption().name == name);
         assert_eq!(["trade-off", "quorums", "visibility"].map(has), [reads > 1, reads > 1, true]);
         assert_legible(&all);

@@ -10,7 +10,7 @@ use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
 
-use crate::common::{self, assert_one_with_terms, assert_terms, folder, forge, text};
+use crate::common::{self, assert_one_with_terms, assert_terms, folder, replace_result_file, text};
 
 mod advice;
 mod all_settings;
@@ -29,7 +29,7 @@ mod sweep_figures;
 mod tables;
 mod trade_offs;
 
-fn write(directory: &Path, files: &[(&str, &str)]) {
+fn write_files(directory: &Path, files: &[(&str, &str)]) {
     fs::create_dir_all(directory).expect("it can be made");
     for (name, text) in files {
         fs::write(directory.join(name), text).expect("it can be written");
@@ -37,14 +37,14 @@ fn write(directory: &Path, files: &[(&str, &str)]) {
 }
 
 /// Writes `files`, and the manifest that the program would have written for them.
-fn finish(directory: &Path, files: &[(&str, &str)], seeds: &[u64]) {
-    write(directory, files);
+fn write_results(directory: &Path, files: &[(&str, &str)], seeds: &[u64]) {
+    write_files(directory, files);
     let hash = |text: &str| json!(format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes())));
     let hashes: serde_json::Map<_, _> = files.iter().map(|(name, text)| (name.to_string(), hash(text))).collect();
     let manifest = sealed(&json!({
         "format": 5, "scenario_hash": "00ff", "program": program_name(), "seeds": seeds, "digests": [], "files": hashes,
     }));
-    write(directory, &[("manifest.json", &manifest)]);
+    write_files(directory, &[("manifest.json", &manifest)]);
 }
 
 fn program_name() -> String {
@@ -52,7 +52,7 @@ fn program_name() -> String {
 }
 
 /// Writes a sweep over N, R and W with three settings: fast but stale, slower but fresh, and dominated.
-fn sweep(directory: &Path) {
+fn write_sweep_fixture(directory: &Path) {
     let setting = |number: u64, [n, r, w]: [u64; 3]| json!({ "setting": number, "values": { "n": n.to_string(), "r": r.to_string(), "w": w.to_string() }, "n": n, "r": r, "w": w, "quorum": "strict", "nodes": 5 });
     let harm = |setting: u64, kind: &str, total: u64, runs_with: u64, [low, high]: [f64; 2]| {
         json!({ "setting": setting, "kind": kind, "total": total, "operations": 1000, "runs_with": runs_with, "runs": 6,
@@ -85,7 +85,7 @@ fn sweep(directory: &Path) {
          2,3,3,3,6,0,90,90,90,80,80,80,0,0,0,,,,,,\n",
         columns.join(",")
     );
-    finish(
+    write_results(
         directory,
         &[
             ("summary.json", &summary.to_string()),
@@ -123,7 +123,7 @@ fn sweep(directory: &Path) {
 }
 
 /// Writes a four-second run of three nodes with a network partition and a crash.
-fn run(directory: &Path) {
+fn write_run_fixture(directory: &Path) {
     let share = |share: f64| json!({ "load.share": share, "coordinator.share": 0, "stored.share": share });
     let summary = json!({
         "format": 1, "scenario": "small", "seed": 7, "digest": "00ff", "status": "held", "virtual_ms": 4000.0,
@@ -135,7 +135,7 @@ fn run(directory: &Path) {
             { "step": "dead", "kind": "crash", "from_ms": 3000.0, "to_ms": null, "hits": 1 },
         ],
     });
-    finish(
+    write_results(
         directory,
         &[
             ("summary.json", &summary.to_string()),
@@ -153,7 +153,7 @@ fn run(directory: &Path) {
     );
 }
 
-fn of(make: fn(&Path)) -> (Results, Vec<Figure>) {
+fn load_figures(make: fn(&Path)) -> (Results, Vec<Figure>) {
     let directory = folder(&[]);
     make(directory.path());
     let results = Results::read(directory.path()).expect("it is whole");
@@ -161,20 +161,20 @@ fn of(make: fn(&Path)) -> (Results, Vec<Figure>) {
     (results, figures)
 }
 
-fn named<'a>(figures: &'a [Figure], name: &str) -> &'a Figure {
+fn find_figure<'a>(figures: &'a [Figure], name: &str) -> &'a Figure {
     figures
         .iter()
         .find(|figure| figure.name == name)
         .unwrap_or_else(|| panic!("no {name} in {:?}", figures.iter().map(|figure| &figure.name).collect::<Vec<_>>()))
 }
 
-fn places(series: &Series) -> Vec<(f64, f64)> {
+fn coordinates(series: &Series) -> Vec<(f64, f64)> {
     series.points.iter().map(|point| (point.x, point.y)).collect()
 }
 
 #[test]
-fn a_sweep_has_the_figures_it_has_data_for() {
-    let (results, figures) = of(sweep);
+fn sweep_gets_only_figures_it_has_data_for() {
+    let (results, figures) = load_figures(write_sweep_fixture);
     let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
     assert_eq!(
         names[..6],
@@ -188,32 +188,32 @@ fn a_sweep_has_the_figures_it_has_data_for() {
 }
 
 #[test]
-fn the_availability_figure_plots_the_worst_fault_window_of_each_setting() {
-    let (_, figures) = of(sweep);
-    let panel = &named(&figures, "availability").panels[0];
+fn availability_figure_plots_worst_fault_window_per_setting() {
+    let (_, figures) = load_figures(write_sweep_fixture);
+    let panel = &find_figure(&figures, "availability").panels[0];
     let Scale::Names(names) = &panel.y.scale else { panic!("{:?}", panel.y) };
     assert_eq!(names, &["3/1/1", "3/2/2", "3/3/3"]);
     let points = &panel.series[0].points;
-    assert_eq!(places(&panel.series[0]), [(0.7, 0.0), (0.5, 1.0)], "not the window before");
+    assert_eq!(coordinates(&panel.series[0]), [(0.7, 0.0), (0.5, 1.0)], "not the window before");
     assert_eq!(points.iter().map(|point| point.label.as_deref()).collect::<Vec<_>>(), [Some("crash"), Some("cut")]);
     assert_eq!(points[1].x_interval, Some((0.4, 0.6)));
 }
 
 #[test]
-fn without_histograms_latency_is_drawn_through_the_quantiles() {
-    let (_, figures) = of(sweep);
-    let series = &named(&figures, "latency-get").panels[0].series;
+fn latency_falls_back_to_quantiles_without_histograms() {
+    let (_, figures) = load_figures(write_sweep_fixture);
+    let series = &find_figure(&figures, "latency-get").panels[0].series;
     let names: Vec<&str> = series.iter().map(|series| series.name.as_str()).collect();
     assert_eq!(names, ["3/1/1", "3/2/2"]);
-    let rounded: Vec<(f64, f64)> = places(&series[0]).iter().map(|(x, y)| (*x, (y * 1e9).round() / 1e9)).collect();
+    let rounded: Vec<(f64, f64)> = coordinates(&series[0]).iter().map(|(x, y)| (*x, (y * 1e9).round() / 1e9)).collect();
     assert_eq!(rounded, [(2.0, 0.5), (8.0, 0.1)], "without empty cells, the slowest, and what failed");
 }
 
 #[test]
-fn a_setting_that_never_converged_gets_an_arrow_and_a_note() {
-    let (_, figures) = of(sweep);
-    let figure = named(&figures, "convergence");
-    assert_eq!(places(&figure.panels[0].series[0]), [(500.0, 0.0), (f64::INFINITY, 1.0)]);
+fn unconverged_setting_gets_arrow_and_note() {
+    let (_, figures) = load_figures(write_sweep_fixture);
+    let figure = find_figure(&figures, "convergence");
+    assert_eq!(coordinates(&figure.panels[0].series[0]), [(500.0, 0.0), (f64::INFINITY, 1.0)]);
     assert_eq!(figure.panels[0].series[0].points[0].x_interval, Some((400.0, f64::INFINITY)));
     assert_eq!(figure.notes.len(), 3, "{:?}", figure.notes);
     assert_terms(&figure.notes[0], &["Not reached", "3/2/2"]);
@@ -223,19 +223,19 @@ fn a_setting_that_never_converged_gets_an_arrow_and_a_note() {
 
 #[test]
 fn any_metric_is_drawn_against_any_axis_or_metric() {
-    let (results, _) = of(sweep);
+    let (results, _) = load_figures(write_sweep_fixture);
     let Results::Sweep(sweep) = &results else { panic!("it is a sweep") };
     let figure = figures::against(sweep, "get.latency.p999", "r", None).expect("both are there");
     assert_eq!(figure.name, "get-latency-p999-ms-against-r");
     assert_eq!(figure.panels.len(), 1, "n does not vary");
     let series = &figure.panels[0].series;
     assert_eq!(series.iter().map(|series| series.name.as_str()).collect::<Vec<_>>(), ["w=1", "w=2", "w=3"]);
-    assert_eq!(series.iter().map(places).collect::<Vec<_>>(), [[(1.0, 10.0)], [(2.0, 30.0)], [(3.0, 90.0)]]);
+    assert_eq!(series.iter().map(coordinates).collect::<Vec<_>>(), [[(1.0, 10.0)], [(2.0, 30.0)], [(3.0, 90.0)]]);
     let figure = figures::against(sweep, "stale.fraction", "put.latency.p999_ms", Some("n")).expect("both are there");
     let labels: Vec<_> = figure.panels[0].series[0].points.iter().filter_map(|point| point.label.as_deref()).collect();
     assert_eq!((figure.panels.len(), labels), (1, vec!["r=1, w=1", "r=2, w=2", "r=3, w=3"]));
     let figure = figures::against(sweep, "ops.success in cut", "get.success in cut", Some("n")).expect("it has a cut");
-    assert_eq!(places(&figure.panels[0].series[0]), [(0.9, 1.0), (0.5, 0.75)]);
+    assert_eq!(coordinates(&figure.panels[0].series[0]), [(0.9, 1.0), (0.5, 0.75)]);
     assert!(figure.notes[0].ends_with("ops.success: n=3, r=3, w=3."), "{:?}", figure.notes);
     let wrong = |y, x, by| figures::against(sweep, y, x, by).expect_err("it is wrong");
     assert!(wrong("stale.fracton", "r", None).contains("stale.fraction"));
@@ -244,11 +244,11 @@ fn any_metric_is_drawn_against_any_axis_or_metric() {
 }
 
 #[test]
-fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fault() {
-    let (_, figures) = of(run);
+fn timeline_has_gaps_for_missing_values_and_shades_faults() {
+    let (_, figures) = load_figures(write_run_fixture);
     let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
     assert_eq!(names, ["timeline", "latency", "load"]);
-    let figure = named(&figures, "timeline");
+    let figure = find_figure(&figures, "timeline");
     let labels: Vec<&str> = figure.panels.iter().map(|panel| panel.y.label.as_str()).collect();
     assert_eq!(
         labels,
@@ -260,59 +260,60 @@ fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fau
     assert_eq!(latency.len(), 1, "no put has a P99");
     assert_eq!(latency[0].points.iter().map(|point| point.x).collect::<Vec<_>>(), [0.0, 1.0, 2.0, 3.0, 4.0]);
     assert!(latency[0].points[1].y.is_nan());
-    assert_eq!(places(&figure.panels[3].series[0]), [(0.0, 0.0), (1.0, 0.25), (2.0, 0.0), (3.0, 0.0), (4.0, 0.0)]);
+    assert_eq!(coordinates(&figure.panels[3].series[0]), [(0.0, 0.0), (1.0, 0.25), (2.0, 0.0), (3.0, 0.0), (4.0, 0.0)]);
     let shades: Vec<(f64, f64, &str)> = figure.shades.iter().map(|s| (s.from, s.to, s.label.as_str())).collect();
     assert_eq!(shades, [(1.0, 2.5, "split"), (3.0, 4.0, "dead")], "what does not end lasts until the end");
 }
 
 #[test]
-fn the_timeline_leaves_out_the_idle_end_of_a_run() {
+fn timeline_omits_idle_end_of_run() {
     let scenario = r#"{ "version": 1, "duration": "3s", "settle": "20s", "cluster": { "nodes": 3 },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } } } ], "measure": { "bucket": "1s" } }"#;
     let directory = folder(&[("s.json", scenario)]);
-    directory.ok("run s.json --out out");
+    directory.run_ok("run s.json --out out");
     let figures = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
-    let figure = named(&figures, "timeline");
+    let figure = find_figure(&figures, "timeline");
     assert_eq!(figure.x.most, Some(4.0));
     assert_terms(&figure.notes[0], &["idle", "23 s"]);
 }
 
 #[test]
-fn timeouts_stay_out_of_the_timelines_p99_and_marks_of_the_only_fault_have_no_label() {
+fn timeline_p99_excludes_timeouts_and_single_fault_is_unlabelled() {
     let mut scenario = trade_offs::fixture("split", 1);
     scenario["settle"] = json!("2s");
     scenario["network"] = json!({ "client": "1ms", "within_region": "1ms" });
     let directory = folder(&[("s.json", &scenario.to_string())]);
-    directory.ok("run s.json --out out");
+    directory.run_ok("run s.json --out out");
     let all = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
-    let gets = &named(&all, "timeline").panels[1].series[0];
+    let gets = &find_figure(&all, "timeline").panels[1].series[0];
     let p99: Vec<f64> = gets.points.iter().map(|point| point.y).filter(|ms| !ms.is_nan()).collect();
     // A get that succeeds takes two round trips of 2 ms.
     assert!(p99.len() >= 20 && p99.iter().all(|ms| (ms - 4.0).abs() < 0.05), "{p99:?}");
 
     scenario["sweep"]["axes"] = json!([{ "name": "r", "path": "cluster.replication.r", "values": [2, 3] }]);
-    let all = figures::all(&Results::read(&trade_offs::swept(&scenario).join("out")).expect("it was written"));
-    let figure = named(&all, "availability");
+    let all = figures::all(&Results::read(&trade_offs::run_sweep(&scenario).join("out")).expect("it was written"));
+    let figure = find_figure(&all, "availability");
     assert_eq!(figure.title, "Success rate during faults");
     assert!(figure.panels[0].series.iter().flat_map(|series| &series.points).all(|point| point.label.is_none()));
 }
 
 #[test]
-fn the_load_of_nodes_has_a_bar_each_and_the_mean() {
-    let (_, figures) = of(run);
-    let figure = named(&figures, "load");
+fn load_figure_has_bar_per_node_and_mean_line() {
+    let (_, figures) = load_figures(write_run_fixture);
+    let figure = find_figure(&figures, "load");
     assert_eq!(figure.x.scale, Scale::Names(vec!["A".into(), "B".into(), "C".into()]));
     assert_eq!(figure.panels.len(), 2, "nobody coordinated");
     let [bars, mean] = &figure.panels[0].series[..] else { panic!("two series") };
-    assert_eq!((bars.mark, places(bars)), (SeriesStyle::Bars, vec![(0.0, 0.5), (1.0, 0.25), (2.0, 0.25)]));
+    assert_eq!((bars.mark, coordinates(bars)), (SeriesStyle::Bars, vec![(0.0, 0.5), (1.0, 0.25), (2.0, 0.25)]));
     assert_eq!(mean.mark, SeriesStyle::Dashed);
     assert!(mean.points.iter().all(|point| (point.y - 1.0 / 3.0).abs() < 1e-12));
 }
 
 #[test]
 fn labels_are_drawn_on_top_of_lines() {
-    let (_, figures) = of(sweep);
-    let text = String::from_utf8(plot::svg(named(&figures, "latency-get"), &Sheet::default())).expect("it is text");
+    let (_, figures) = load_figures(write_sweep_fixture);
+    let text =
+        String::from_utf8(plot::svg(find_figure(&figures, "latency-get"), &Sheet::default())).expect("it is text");
     let first = text.find("aria-label=\"3/").expect("settings have labels");
     let lines = text[first..].matches("<polyline").count();
     assert_eq!(lines, 0, "labels lie on lines, not below them");
@@ -321,9 +322,9 @@ fn labels_are_drawn_on_top_of_lines() {
 }
 
 #[test]
-fn a_figure_has_the_same_bytes_each_time() {
-    for make in [sweep, run] {
-        for figure in of(make).1 {
+fn figure_output_is_deterministic() {
+    for make in [write_sweep_fixture, write_run_fixture] {
+        for figure in load_figures(make).1 {
             let svg = plot::svg(&figure, &Sheet::default());
             assert_eq!(svg, plot::svg(&figure, &Sheet::default()), "{}", figure.name);
             let text = String::from_utf8(svg).expect("it is text");
@@ -334,8 +335,8 @@ fn a_figure_has_the_same_bytes_each_time() {
             );
         }
     }
-    let (_, figures) = of(run);
-    let figure = named(&figures, "latency");
+    let (_, figures) = load_figures(write_run_fixture);
+    let figure = find_figure(&figures, "latency");
     let png = plot::png(figure, &Sheet::default());
     assert_eq!(png, plot::png(figure, &Sheet::default()));
     // Check the signature and the size, which is twice that of the SVG. No chunk records a time or a creator.
@@ -357,8 +358,8 @@ fn a_figure_has_the_same_bytes_each_time() {
 #[test]
 #[ignore = "slow"]
 fn nan_infinite_and_extreme_values_are_drawn_without_a_panic() {
-    let (_, figures) = of(run);
-    let plain = named(&figures, "latency");
+    let (_, figures) = load_figures(write_run_fixture);
+    let plain = find_figure(&figures, "latency");
     let extremes = [0.0, -1.0, f64::NAN, f64::INFINITY, 1e300, 1e-300, 5.0];
     for scale in [Scale::Linear, Scale::Log, Scale::Names(vec!["a".into(), "b".into()]), Scale::Names(Vec::new())] {
         for mark in [SeriesStyle::Line, SeriesStyle::Step, SeriesStyle::Dots, SeriesStyle::Bars, SeriesStyle::Dashed] {
@@ -384,10 +385,10 @@ fn nan_infinite_and_extreme_values_are_drawn_without_a_panic() {
 }
 
 #[test]
-fn figures_go_beside_the_results_and_are_named() {
+fn figures_are_written_beside_results_and_listed() {
     let directory = folder(&[]);
-    run(&directory.path().join("small/run-7"));
-    sweep(&directory.path().join("small/sweep"));
+    write_run_fixture(&directory.path().join("small/run-7"));
+    write_sweep_fixture(&directory.path().join("small/sweep"));
     let output = common::run(&["plot", "small", "--format", "svg"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
@@ -408,11 +409,11 @@ fn figures_go_beside_the_results_and_are_named() {
 }
 
 #[test]
-fn figures_of_choose_and_sweep_for_one_scenario_get_different_file_names() {
+fn choose_and_sweep_figures_get_different_file_names() {
     let directory = folder(&[]);
-    sweep(&directory.join("small/choose"));
-    sweep(&directory.join("small/sweep"));
-    let listed = directory.ok("plot small --figure scorecard --format svg");
+    write_sweep_fixture(&directory.join("small/choose"));
+    write_sweep_fixture(&directory.join("small/sweep"));
+    let listed = directory.run_ok("plot small --figure scorecard --format svg");
     assert_eq!(listed, "small/figures/choose-scorecard.svg\nsmall/figures/scorecard.svg\n");
 }
 
@@ -423,9 +424,9 @@ fn attribute(svg: &str, name: &str) -> f64 {
 }
 
 #[test]
-fn figures_fit_a_column_of_a_paper() {
+fn figures_fit_paper_column() {
     let directory = folder(&[]);
-    sweep(&directory.path().join("s"));
+    write_sweep_fixture(&directory.path().join("s"));
     let draw = |options: &str| {
         let arguments = "plot s --figure trade-off-get --format svg ".to_string() + options;
         let output = common::run(&arguments.split_whitespace().collect::<Vec<_>>(), directory.path());
@@ -463,25 +464,25 @@ fn invalid_results_are_refused_with_their_location() {
     type Change = fn(&Path);
     /// A name, a change, the arguments, the exit status, and parts of the error.
     type Case = (&'static str, Change, &'static [&'static str], i32, &'static [&'static str]);
-    let no_summary: Change = |dir| finish(&dir.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
+    let no_summary: Change = |dir| write_results(&dir.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
     let cases: [Case; 18] = [
         ("nothing", |_| {}, &["empty"], 2, &["empty: "]),
         ("no results", |dir| fs::create_dir(dir.join("empty")).unwrap(), &["empty"], 2, &["no results"]),
         (
             "ragged",
-            |dir| forge(&dir.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),
+            |dir| replace_result_file(&dir.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),
             &["r"],
             2,
             &["timeline.csv:3: "],
         ),
         (
             "no number",
-            |dir| forge(&dir.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
+            |dir| replace_result_file(&dir.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
             &["r"],
             2,
             &["staleness.csv:3: fresh", "number", r#""x1""#],
         ),
-        ("no JSON", |dir| forge(&dir.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
+        ("no JSON", |dir| replace_result_file(&dir.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
         ("no summary", no_summary, &["r"], 2, &["summary.json: `format`", "number"]),
         ("missing", |dir| fs::remove_file(dir.join("r/latency.csv")).unwrap(), &["r"], 2, &["latency.csv: "]),
         ("edited", |dir| edit(&dir.join("s/summary.csv"), "0.008", "0.007"), &["s"], 2, &["summary.csv: ", "damaged"]),
@@ -494,7 +495,9 @@ fn invalid_results_are_refused_with_their_location() {
         ),
         (
             "later format",
-            |dir| write(&dir.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)]),
+            |dir| {
+                write_files(&dir.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)])
+            },
             &["r"],
             2,
             &["dynamo-sim 9.0.0"],
@@ -507,7 +510,7 @@ fn invalid_results_are_refused_with_their_location() {
         ("too low", |_| {}, &["s", "--height", "1cm"], 2, &["--height: scorecard needs"]),
         (
             "two of a name",
-            |dir| ["a/x/s", "b/x/s"].iter().for_each(|path| sweep(&dir.join(path))),
+            |dir| ["a/x/s", "b/x/s"].iter().for_each(|path| write_sweep_fixture(&dir.join(path))),
             &["a/x/s", "b/x/s", "-o", "out"],
             2,
             &["would both be"],
@@ -516,8 +519,8 @@ fn invalid_results_are_refused_with_their_location() {
     ];
     for (name, change, arguments, code, fragments) in cases {
         let directory = folder(&[]);
-        run(&directory.path().join("r"));
-        sweep(&directory.path().join("s"));
+        write_run_fixture(&directory.path().join("r"));
+        write_sweep_fixture(&directory.path().join("s"));
         change(directory.path());
         let output = common::run(&[&["plot"], arguments].concat(), directory.path());
         let stderr = text(&output.stderr);
@@ -529,7 +532,7 @@ fn invalid_results_are_refused_with_their_location() {
 }
 
 #[test]
-fn plot_draws_a_timeline_from_the_results_of_the_run_command() {
+fn plot_draws_timeline_from_run_results() {
     let directory = folder(&[]);
     let scenario = r#"{ "version": 1, "duration": "3s", "settle": "1s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 0.5, "put": 0.5 } } ],

@@ -2,15 +2,15 @@
 
 use serde_json::{Value as Json, json};
 
-use super::publication::tool;
-use super::trade_offs::swept;
+use super::publication::run_tool;
+use super::trade_offs::run_sweep;
 use crate::common::{Folder, folder};
 
 /// Runs a sweep over 25 labels and four rates.
 fn hundred_settings() -> Folder {
     let labels = ["zażółć".into(), "λ=1".into()].into_iter().chain((3..=25).map(|number| format!("row{number}x")));
     let points: Vec<_> = labels.map(|label: String| json!({ "label": label, "set": { "r": 1 } })).collect();
-    swept(
+    run_sweep(
         &json!({ "version": 2, "duration": "300ms", "settle": "0s", "cluster": { "nodes": 3 }, "clients": [{ "name": "app", "rate": "100/s" }],
         "network": { "within_region": { "exponential": { "mean": "1ms" } } },
         "sweep": { "seeds": 3, "axes": [{ "name": "variant", "points": points },
@@ -20,25 +20,25 @@ fn hundred_settings() -> Folder {
 
 #[test]
 #[ignore = "needs pdflatex with booktabs, and pdftotext of Poppler"]
-fn latex_has_every_row_of_a_long_table_on_its_pages() {
+fn latex_long_table_keeps_every_row_across_pages() {
     let folder = hundred_settings();
     let numbers =
         ["get.latency.mean", "put.latency.mean", "get.latency.p50", "ops.success", "stale.fraction", "ops.throughput"];
     let numbers = numbers.map(|name| format!("--y {name}")).join(" ");
     for (options, packages) in [("", "booktabs,graphicx"), ("--no-title", "booktabs")] {
-        folder.ok(&format!("plot out {numbers} {options} -o t.tex"));
+        folder.run_ok(&format!("plot out {numbers} {options} -o t.tex"));
         let preamble = format!(r"\documentclass{{article}}\usepackage[T1]{{fontenc}}\usepackage{{lmodern,{packages}}}");
         folder.write("paper.tex", preamble + r"\begin{document}\noindent\input{t.tex}\end{document}");
-        let log = tool(&folder, "pdflatex", &["-interaction=nonstopmode", "-halt-on-error", "paper.tex"]);
+        let log = run_tool(&folder, "pdflatex", &["-interaction=nonstopmode", "-halt-on-error", "paper.tex"]);
         assert!(!log.contains("Overfull") && !log.contains("too large"), "{log}");
-        let pages = tool(&folder, "pdftotext", &["-layout", "paper.pdf", "-"]);
+        let pages = run_tool(&folder, "pdftotext", &["-layout", "paper.pdf", "-"]);
         let rows = pages.lines().filter(|line| line.contains("00/s")).count();
         let blocks = pages.matches("row25x").count() / 4;
         assert!(blocks > 0 && rows == 100 * blocks && pages.contains("ół"), "{rows} rows: {pages}");
     }
 }
 
-fn levels(threads: Json, show: Json) -> Json {
+fn read_level_scenario(threads: Json, show: Json) -> Json {
     json!({ "version": 2, "duration": "1s", "settle": "0s", "cluster": { "nodes": 3, "replication": { "w": 1 } },
         "network": { "within_region": { "exponential": { "mean": "5ms" } } },
         "clients": [{ "name": "app", "count": 1, "arrival": { "closed": {} }, "mix": { "get": 1 } }], "show": show,
@@ -47,7 +47,7 @@ fn levels(threads: Json, show: Json) -> Json {
 }
 
 /// Returns whether the labels are at the line ends. In a legend they would share one row.
-fn has_names_at_ends(folder: &Folder, name: &str) -> bool {
+fn has_line_end_labels(folder: &Folder, name: &str) -> bool {
     let svg = folder.read(&format!("figures/{name}.svg"));
     let height = |label: &str| {
         let element = svg.split(&format!(">{label}</text>")).next().unwrap().rsplit("<text").next().unwrap();
@@ -57,29 +57,29 @@ fn has_names_at_ends(folder: &Folder, name: &str) -> bool {
 }
 
 #[test]
-fn lines_whose_ends_meet_get_a_legend_and_so_do_all_figures_of_their_set() {
+fn colliding_line_labels_switch_figure_set_to_legend() {
     let mean = json!({ "name": "mean", "y": "get.latency.mean", "x": "threads", "by": "r" });
     let cdf = json!({ "name": "cdf", "y": "get.latency", "by": "r", "where": { "threads": 4 }, "x_axis": "0..50" });
-    let folder = swept(&levels(json!([1, 4]), json!({ "figures": [mean, cdf] })));
-    folder.ok("plot out --format svg --text");
-    assert_eq!(["mean", "cdf"].map(|name| has_names_at_ends(&folder, name)), [false, false]);
+    let folder = run_sweep(&read_level_scenario(json!([1, 4]), json!({ "figures": [mean, cdf] })));
+    folder.run_ok("plot out --format svg --text");
+    assert_eq!(["mean", "cdf"].map(|name| has_line_end_labels(&folder, name)), [false, false]);
     // A figure of the set looks the same when it is drawn alone.
-    folder.ok("plot out --figure mean --text -o figures/alone.svg");
+    folder.run_ok("plot out --figure mean --text -o figures/alone.svg");
     assert_eq!(folder.read("figures/alone.svg"), folder.read("figures/mean.svg"));
-    folder.ok("plot out --y get.latency.mean --x threads --by r --text -o figures/own.svg");
-    assert!(has_names_at_ends(&folder, "own"));
+    folder.run_ok("plot out --y get.latency.mean --x threads --by r --text -o figures/own.svg");
+    assert!(has_line_end_labels(&folder, "own"));
     // All lines of the success rate end at 100 %.
-    folder.ok("plot out --y get.latency.mean --y ops.success --x threads --by r --text --format svg");
-    assert!(!has_names_at_ends(&folder, "get-latency-mean-ms-against-threads"));
+    folder.run_ok("plot out --y get.latency.mean --y ops.success --x threads --by r --text --format svg");
+    assert!(!has_line_end_labels(&folder, "get-latency-mean-ms-against-threads"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_axis_is_logarithmic_if_that_spaces_its_values_more_evenly() {
+fn axis_is_logarithmic_if_spacing_is_more_even() {
     for (threads, is_log) in [([1, 4, 7, 10], false), ([1, 2, 5, 10], true)] {
-        let folder = swept(&levels(json!(threads), json!(null)));
+        let folder = run_sweep(&read_level_scenario(json!(threads), json!(null)));
         let render = |options: &str| {
-            folder.ok(&format!("plot out --y get.latency.mean --x threads --by r {options} -o f.svg"));
+            folder.run_ok(&format!("plot out --y get.latency.mean --x threads --by r {options} -o f.svg"));
             folder.read("f.svg")
         };
         assert_eq!(render("") == render("--x-axis log"), is_log, "{threads:?}");
@@ -87,12 +87,12 @@ fn an_axis_is_logarithmic_if_that_spaces_its_values_more_evenly() {
 }
 
 #[test]
-fn show_gives_all_its_figures_a_size_and_a_format() {
+fn show_section_sets_default_size_and_format() {
     let figures = json!([{ "name": "a", "y": "get.latency.mean" }, { "name": "b", "y": "ops.throughput", "format": "svg", "width": "100mm" },
         { "name": "t", "kind": "table" }]);
     let show = json!({ "width": "84mm", "height": "60mm", "no_title": true, "format": "pdf", "figures": figures });
-    let results = swept(&levels(json!([1, 2]), show.clone()));
-    results.ok("plot out --figure a --figure b --figure t");
+    let results = run_sweep(&read_level_scenario(json!([1, 2]), show.clone()));
+    results.run_ok("plot out --figure a --figure b --figure t");
     let files = results.files("figures");
     assert_eq!(files.keys().collect::<Vec<_>>(), ["a.pdf", "b.svg", "t.csv", "t.md", "t.tex"]);
     // 84 mm are 238.1 pt, and 60 mm are 170.1.
@@ -103,18 +103,22 @@ fn show_gives_all_its_figures_a_size_and_a_format() {
     {
         let mut wrong = show.clone();
         wrong[field] = value;
-        folder(&[("s.json", &levels(json!([1, 2]), wrong).to_string())]).refused("validate s.json", 2, message);
+        folder(&[("s.json", &read_level_scenario(json!([1, 2]), wrong).to_string())]).assert_refused(
+            "validate s.json",
+            2,
+            message,
+        );
     }
 }
 
 #[test]
-fn a_cell_that_failures_reach_is_hatched_and_not_shaded() {
-    let folder = swept(
+fn heatmap_cell_affected_by_failures_is_hatched() {
+    let folder = run_sweep(
         &json!({ "version": 2, "duration": "3s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
         "clients": [{ "rate": "200/s", "mix": { "put": 1 } }], "script": [{ "at": "1s", "crash": "n1" }],
         "sweep": { "seeds": 2, "axes": { "w": [1, 2, 3], "r": [1] } } }),
     );
-    folder.ok("plot out --y put.latency.p90 --x w --by r --kind heatmap -o f.svg");
+    folder.run_ok("plot out --y put.latency.p90 --x w --by r --kind heatmap -o f.svg");
     let svg = folder.read("f.svg").to_lowercase();
     assert!(svg.contains("hatched"));
     assert_eq!(svg.matches("#872a04").count(), 1, "only the slowest sound cell has the darkest shade");

@@ -14,9 +14,9 @@ fn width_mm(png: &[u8]) -> f64 {
 }
 
 #[test]
-fn a_png_has_the_requested_width() {
+fn png_has_requested_physical_width() {
     let folder = folder(&[("a.json", &scenario_text("folders/small"))]);
-    folder.ok("run a.json -o out");
+    folder.run_ok("run a.json -o out");
     for (command, expected_mm) in [
         ("plot out --figure latency --width 85mm", 85.0),
         ("plot out --figure latency --width 85mm --font-size 9pt", 85.0),
@@ -24,7 +24,7 @@ fn a_png_has_the_requested_width() {
         ("plot out --figure latency", 254.0),
         ("trace a.json --to 20ms --format png --width 180mm", 180.0),
     ] {
-        folder.ok(&format!("{command} -o figure.png"));
+        folder.run_ok(&format!("{command} -o figure.png"));
         let found_mm = width_mm(&std::fs::read(folder.join("figure.png")).unwrap());
         assert!((found_mm - expected_mm).abs() < 0.15, "{command}: {found_mm}");
     }

@@ -6,29 +6,29 @@ use std::process::Command;
 
 use super::label_overlap::assert_legible;
 use super::trade_offs::{drawings, number};
-use crate::common::{self, Folder, PROGRAM, assert_golden, folder, printed, read, text};
+use crate::common::{self, Folder, PROGRAM, assert_golden, combined_output, folder, read, text};
 
 /// Writes the sweep fixture to `s`. Its curves have points at 10, 30 and 90 ms, with 1 %, 0.2 % and no stale reads.
-pub fn small() -> Folder {
+pub fn small_sweep() -> Folder {
     let folder = folder(&[]);
-    super::sweep(&folder.join("s"));
+    super::write_sweep_fixture(&folder.join("s"));
     folder
 }
 
-pub fn tool(folder: &Folder, program: &str, arguments: &[&str]) -> String {
+pub fn run_tool(folder: &Folder, program: &str, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).current_dir(folder.path()).output().expect(program);
-    assert!(output.status.success(), "{}", printed(&output));
-    printed(&output)
+    assert!(output.status.success(), "{}", combined_output(&output));
+    combined_output(&output)
 }
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn availability_in_the_cookbook_agrees_with_the_binomial_formula() {
+fn cookbook_availability_matches_binomial_formula() {
     let page = read("docs/cookbook.md");
     let blocks = page.split_once("<!-- file: availability.json -->").expect("the recipe").1.split("```").skip(1);
     let blocks: Vec<&str> = blocks.step_by(2).filter_map(|block| Some(block.split_once('\n')?.1)).collect();
     let folder = folder(&[("availability.json", blocks[0]), ("binomial.awk", blocks[1])]);
-    tool(&folder, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    run_tool(&folder, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
     let name = "figures/harms-failed-operations-fraction-against-p";
     assert_golden(
         "results/reference/availability.svg",
@@ -37,7 +37,7 @@ fn availability_in_the_cookbook_agrees_with_the_binomial_formula() {
     );
     common::copy(&folder.join("results/availability/sweep"), &folder.join("out"));
     assert_legible(&drawings(&folder));
-    folder.ok("plot out --y harms.failed_operations.fraction --x p --reference binomial.csv --format csv");
+    folder.run_ok("plot out --y harms.failed_operations.fraction --x p --reference binomial.csv --format csv");
     let rows = folder.table(&format!("{name}.csv"));
     let (formula, simulated): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row["setting"].is_empty());
     assert_eq!(simulated.len(), 15);
@@ -57,8 +57,8 @@ fn availability_in_the_cookbook_agrees_with_the_binomial_formula() {
 }
 
 #[test]
-fn labels_are_renamed_whole_or_in_parts_and_only_once() {
-    let folder = small();
+fn rename_replaces_whole_or_partial_labels_once() {
+    let folder = small_sweep();
     let plot = "plot s --figure trade-off-get --format svg --text --rename W=1=W=2 --rename W=2=<both> --rename N=RF";
     let output = folder.command(plot).args(["--rename", "Stale reads=P(stale)"]).output().expect("it starts");
     let svg = folder.read("figures/trade-off-get.svg");
@@ -66,14 +66,14 @@ fn labels_are_renamed_whole_or_in_parts_and_only_once() {
         assert_eq!(svg.matches(&format!(">{label}</text>")).count(), 1, "{label}: {}", text(&output.stderr));
     }
     assert!(svg.contains(">Stale reads against"), "words within a sentence stay");
-    folder.exits("plot s --figure quorums --format pdf --rename R=読", 0, &["font has no '読'"]);
+    folder.assert_exit("plot s --figure quorums --format pdf --rename R=読", 0, &["font has no '読'"]);
 }
 
 #[test]
-fn points_beyond_the_axis_limits_are_left_out_and_counted() {
-    let folder = small();
+fn points_outside_axis_limits_are_omitted_and_counted() {
+    let folder = small_sweep();
     let marks = |options: &str, messages: &[&str]| {
-        folder.exits(&format!("plot s --figure trade-off-get --format svg --no-title {options}"), 0, messages);
+        folder.assert_exit(&format!("plot s --figure trade-off-get --format svg --no-title {options}"), 0, messages);
         let svg = folder.read("figures/trade-off-get.svg");
         let marks = svg.lines().filter(|line| line.starts_with("<use xlink:href=\"#m"));
         marks.map(|mark| super::attribute(mark, "x")).collect::<Vec<f64>>()
@@ -87,11 +87,11 @@ fn points_beyond_the_axis_limits_are_left_out_and_counted() {
 }
 
 #[test]
-fn a_reference_is_read_as_spreadsheets_save_it() {
-    let folder = small();
+fn reference_csv_accepts_spreadsheet_exports() {
+    let folder = small_sweep();
     for table in ["series,x,y\n=a,1.5,0.02\n=a,40,0.005\n", "\u{feff}Y (%);X;Series\r\n2;1,5;=a\r\n0,5;40;=a\r\n\r\n"] {
         folder.write("paper.csv", table);
-        folder.ok("plot s --figure trade-off-get,latency-get --reference paper.csv --format csv");
+        folder.run_ok("plot s --figure trade-off-get,latency-get --reference paper.csv --format csv");
         for figure in ["trade-off-get", "latency-get"] {
             let rows = folder.table(&format!("figures/{figure}.csv"));
             let points =
@@ -103,9 +103,9 @@ fn a_reference_is_read_as_spreadsheets_save_it() {
 
 #[test]
 #[ignore = "slow"]
-fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
-    let folder = small();
-    super::run(&folder.join("r"));
+fn inapplicable_option_is_rejected_before_writing() {
+    let folder = small_sweep();
+    super::write_run_fixture(&folder.join("r"));
     folder.write("word.csv", "x,y\n1,2\n2,many\n");
     folder.write("other.csv", "a,b\n1,2\n");
     folder.write("wars.csv", "n,r,w,source,metric,value\n5,1,1,predicted,fresh_at(0s),0.5\n");
@@ -130,34 +130,34 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
         ("s --reference other.csv", "series,x,y"),
         ("s --figure visibility --reference wars.csv", "the same settings"),
     ] {
-        folder.refused(&format!("plot {options}"), 2, message);
+        folder.assert_refused(&format!("plot {options}"), 2, message);
         assert!(!folder.join("figures").exists(), "{options}");
     }
 }
 
 #[test]
-fn a_metric_is_renamed_by_its_name_in_cyrillic_or_vietnamese_letters() {
-    let folder = small();
+fn rename_supports_cyrillic_and_vietnamese_labels() {
+    let folder = small_sweep();
     let rules = ["--y", "ops.success in cut", "--rename", "ops.success in cut=Успішність", "--rename", "r=Số lượt đọc"];
     let output = folder.command("plot s --x r --text -o paper/up.svg").args(rules).output().expect("it starts");
-    assert_eq!(printed(&output).trim(), "paper/up.svg", "no letter is missing");
+    assert_eq!(combined_output(&output).trim(), "paper/up.svg", "no letter is missing");
     let svg = folder.read("paper/up.svg");
     assert!(svg.contains(">Успішність<") && svg.contains(">Số lượt đọc<"));
 }
 
 #[test]
-fn tiny_shares_are_written_as_powers_of_ten() {
-    let folder = small();
-    folder.ok("plot s --figure trade-off-get --y-axis log,1e-15..1 --text -o tiny.svg");
+fn tiny_fractions_are_written_as_powers_of_ten() {
+    let folder = small_sweep();
+    folder.run_ok("plot s --figure trade-off-get --y-axis log,1e-15..1 --text -o tiny.svg");
     let svg = folder.read("tiny.svg");
     assert!(svg.contains(">10⁻¹²<") && svg.contains(">1<") && !svg.contains("0.0000"));
     assert!("×⁻⁰¹²³⁴⁵⁶⁷⁸⁹".chars().all(dynamo_sim::plot::has_glyph));
 }
 
 #[test]
-fn the_same_results_give_the_same_pdf() {
-    let [first, second] = [small(), small()].map(|folder| {
-        folder.ok("plot s --format pdf");
+fn pdf_output_is_deterministic() {
+    let [first, second] = [small_sweep(), small_sweep()].map(|folder| {
+        folder.run_ok("plot s --format pdf");
         folder.files("figures")
     });
     assert!(first["trade-off.pdf"].starts_with(b"%PDF-") && first == second);
@@ -166,12 +166,12 @@ fn the_same_results_give_the_same_pdf() {
 #[test]
 #[ignore = "needs pdffonts, pdfinfo and pdftotext of Poppler"]
 fn poppler_finds_the_font_the_size_and_the_labels() {
-    let folder = small();
-    folder.ok("plot s --figure trade-off --format pdf --width 3in --height 4in --no-title -o .");
-    let fonts = common::one_line(&tool(&folder, "pdffonts", &["trade-off.pdf"]));
+    let folder = small_sweep();
+    folder.run_ok("plot s --figure trade-off --format pdf --width 3in --height 4in --no-title -o .");
+    let fonts = common::one_line(&run_tool(&folder, "pdffonts", &["trade-off.pdf"]));
     assert!(fonts.contains("DejaVuSans CID TrueType Identity-H yes yes yes"), "{fonts}");
-    assert!(tool(&folder, "pdfinfo", &["trade-off.pdf"]).contains("216 x 288 pts"));
-    let labels = tool(&folder, "pdftotext", &["trade-off.pdf", "-"]);
+    assert!(run_tool(&folder, "pdfinfo", &["trade-off.pdf"]).contains("216 x 288 pts"));
+    let labels = run_tool(&folder, "pdftotext", &["trade-off.pdf", "-"]);
     for label in ["Stale reads", "N=3: raising W", "none seen", "R+W≤N", "†"] {
         assert!(labels.contains(label) && !labels.contains("Error"), "{label}: {labels}");
     }
@@ -179,15 +179,15 @@ fn poppler_finds_the_font_the_size_and_the_labels() {
 
 /// The axis lists its loads out of order. Each curve must still rise along them.
 #[test]
-fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
+fn metric_against_metric_forms_curve_along_remaining_axis() {
     let scenario = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1 } },
       "network": { "within_region": { "exponential": { "mean": "5ms" } } },
       "clients": [{ "name": "app", "rate": "100/s", "keys": 2 }],
       "sweep": { "seeds": 2, "axes": { "r": [1, 2], "clients.app.rate": ["400/s", "100/s", "200/s"] } } }"#;
     let folder = folder(&[("s.json", scenario)]);
-    folder.ok("sweep s.json -o out");
+    folder.run_ok("sweep s.json -o out");
     let plot = "plot out --y harms.stale_reads.fraction --x ops.throughput --by r --rename r=";
-    folder.exits(&format!("{plot} --no-title -o f.csv"), 0, &["rate", "100/s, 200/s, 400/s"]);
+    folder.assert_exit(&format!("{plot} --no-title -o f.csv"), 0, &["rate", "100/s, 200/s, 400/s"]);
     let (marks, settings) = (folder.table("f.csv"), folder.table("out/summary.csv"));
     let along: Vec<_> = marks.iter().map(|row| format!("{} {}", row["series"], row["rate"])).collect();
     assert_eq!(along, ["1 100/s", "1 200/s", "1 400/s", "2 100/s", "2 200/s", "2 400/s"]);
@@ -197,7 +197,7 @@ fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
         assert_eq!(number(mark, "y"), number(setting, "harms.stale_reads.fraction"), "as in the table");
     }
     // A point with zero on the horizontal axis keeps its vertical position.
-    folder.ok("sweep s.json -o strict --set cluster.replication.w=3 --set cluster.replication.quorum=strict");
-    folder.ok("plot strict --y get.latency.p50 --x stale.fraction --by r --text --no-title -o f.svg");
+    folder.run_ok("sweep s.json -o strict --set cluster.replication.w=3 --set cluster.replication.quorum=strict");
+    folder.run_ok("plot strict --y get.latency.p50 --x stale.fraction --by r --text --no-title -o f.svg");
     assert!(!folder.read("f.svg").contains(">never<") && !folder.read("f.svg").contains(">none seen<"));
 }

@@ -3,12 +3,12 @@
 use dynamo_sim::{FigureChoice, FigureScope, Results};
 use serde_json::{Value as Json, json};
 
-use super::trade_offs::{number, swept};
+use super::trade_offs::{number, run_sweep};
 use crate::common::{Folder, folder, search_size};
 
 /// Returns a scenario in which only disks take time and nothing queues. A read takes as long as the fastest replica
 /// that it queries.
-fn reads(axes: Json) -> Json {
+fn read_scenario(axes: Json) -> Json {
     json!({ "version": 2, "duration": "1s",
         "cluster": { "nodes": 3, "replication": { "r": 1, "quorum": "strict" }, "reads": { "ask": 1 }, "read_repair": "off",
             "anti_entropy": "off", "membership": { "gossip_every": "never" },
@@ -21,8 +21,8 @@ fn reads(axes: Json) -> Json {
 /// `slow` case shares all its random numbers with the baseline, so only histogram rounding remains.
 #[test]
 #[ignore = "slow: a search"]
-fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
-    let scenario = reads(json!([{ "name": "case", "points": [{ "label": "base", "set": {} },
+fn ratio_intervals_cover_exact_value_in_most_sweeps() {
+    let scenario = read_scenario(json!([{ "name": "case", "points": [{ "label": "base", "set": {} },
         { "label": "two", "set": { "cluster.reads.ask": 2 } },
         { "label": "slow", "set": { "cluster.storage.read.exponential.mean": "3ms" } },
         { "label": "busy", "set": { "clients.app.rate": "450/s" } }] }]));
@@ -37,8 +37,8 @@ fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
     // With a true coverage of 95 %, the chance of falling below either threshold is less than 0.4 %.
     let (sweeps, min_covered) = search_size((30, 25), (200, 180));
     for sweep in 0..sweeps {
-        folder.ok(&format!("sweep s.json -q -j 1 -o out --force --seeds {}..{}", 5 * sweep + 1, 5 * sweep + 5));
-        folder.ok(&format!("plot out --kind table --baseline case=base -o t.csv{options}"));
+        folder.run_ok(&format!("sweep s.json -q -j 1 -o out --force --seeds {}..{}", 5 * sweep + 1, 5 * sweep + 5));
+        folder.run_ok(&format!("plot out --kind table --baseline case=base -o t.csv{options}"));
         let rows = folder.table("t.csv");
         for ((name, ratios), covered) in known.iter().zip(&mut covered) {
             for ((row, exact), covered) in rows[1..].iter().zip(ratios).zip(covered) {
@@ -54,20 +54,20 @@ fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
 }
 
 /// Runs a sweep in which each read takes a constant disk time plus the client's round trip.
-fn constant() -> Folder {
+fn constant_latency_sweep() -> Folder {
     let mut scenario =
-        reads(json!([{ "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "4ms", "8ms"] },
+        read_scenario(json!([{ "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "4ms", "8ms"] },
         { "name": "trip", "path": "network.client", "values": ["0s", "500us"] }]));
     scenario["cluster"]["storage"]["read"] = json!("1ms");
-    swept(&scenario)
+    run_sweep(&scenario)
 }
 
 #[test]
 #[ignore = "slow"]
-fn each_setting_is_divided_by_the_baseline_with_its_other_values() {
-    let folder = constant();
+fn each_setting_is_divided_by_its_matching_baseline() {
+    let folder = constant_latency_sweep();
     let ratios = |options: &str| {
-        folder.ok(&format!("plot out --y get.latency.mean --x disk --by trip -o f.csv {options}"));
+        folder.run_ok(&format!("plot out --y get.latency.mean --x disk --by trip -o f.csv {options}"));
         let mut rows = folder.table("f.csv");
         rows.sort_by_key(|row| row["setting"].clone());
         rows.iter().map(|row| (number(row, "y") * 1e3).round() / 1e3).collect::<Vec<_>>()
@@ -77,12 +77,12 @@ fn each_setting_is_divided_by_the_baseline_with_its_other_values() {
         assert_eq!(ratios(&format!("{kind} --baseline disk=1ms")), [1.0, 1.0, 4.0, 2.5, 8.0, 4.5], "{kind}");
     }
     assert_eq!(ratios("--baseline disk=4ms --baseline network.client=0.5ms --where disk=8ms"), [1.6, 1.8]);
-    folder.exits(
+    folder.assert_exit(
         "plot out --y get.latency.mean --baseline disk=1ms --kind bars --no-title",
         0,
         &["relative to 1ms", "paired seeds"],
     );
-    folder.exits(
+    folder.assert_exit(
         "plot out --y harms.failed_operations.fraction --baseline disk=1ms -o t.md --no-title",
         0,
         &["baseline is 0"],
@@ -90,10 +90,12 @@ fn each_setting_is_divided_by_the_baseline_with_its_other_values() {
 }
 
 #[test]
-fn bars_stand_side_by_side_from_zero_and_keep_their_names_in_a_column() {
-    let folder = constant();
-    folder.ok("plot out --y get.latency.mean --x disk --by trip --kind bars --width 84mm --no-title --text -o f.svg \
-        --rename 1ms=Flash_with_a_battery --rename 4ms=Unbelievable --rename 8ms=Spinning");
+fn bars_are_grouped_and_keep_labels_at_column_width() {
+    let folder = constant_latency_sweep();
+    folder.run_ok(
+        "plot out --y get.latency.mean --x disk --by trip --kind bars --width 84mm --no-title --text -o f.svg \
+        --rename 1ms=Flash_with_a_battery --rename 4ms=Unbelievable --rename 8ms=Spinning",
+    );
     let svg = folder.read("f.svg");
     assert!(["Flash_with_", "Unbelievable", "Spinning"].iter().all(|name| svg.contains(name)), "{svg}");
     let results = Results::open(folder.join("out")).expect("they were written");
@@ -107,8 +109,8 @@ fn bars_stand_side_by_side_from_zero_and_keep_their_names_in_a_column() {
 
 #[test]
 #[ignore = "slow"]
-fn a_kind_or_baseline_that_cannot_apply_is_refused() {
-    let folder = constant();
+fn inapplicable_kind_or_baseline_is_rejected() {
+    let folder = constant_latency_sweep();
     for (options, message) in [
         ("--kind bars", "in --y"),
         ("--baseline disk=1ms", "in --y"),
@@ -123,7 +125,7 @@ fn a_kind_or_baseline_that_cannot_apply_is_refused() {
         ("--y get.count --baseline disk=1ms --baseline disk=4ms", "two values"),
         ("--figure latency-get --format latex", "only a table"),
     ] {
-        folder.refused(&format!("plot out {options}"), 2, message);
+        folder.assert_refused(&format!("plot out {options}"), 2, message);
         assert!(!folder.join("figures").exists(), "{options}");
     }
 }

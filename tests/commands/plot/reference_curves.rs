@@ -3,13 +3,13 @@
 use serde_json::json;
 
 use super::label_overlap::assert_legible;
-use super::publication::small;
-use super::trade_offs::{drawings, fixture, swept};
+use super::publication::small_sweep;
+use super::trade_offs::{drawings, fixture, run_sweep};
 use crate::common::Folder;
 
 /// Plots with `paper.csv` as the reference, and returns the given columns of the reference points.
-fn drawn(folder: &Folder, options: &str, columns: &[&str], message: &str) -> String {
-    folder.exits(&format!("plot {options} --reference paper.csv -o data.csv"), 0, &[message]);
+fn reference_points(folder: &Folder, options: &str, columns: &[&str], message: &str) -> String {
+    folder.assert_exit(&format!("plot {options} --reference paper.csv -o data.csv"), 0, &[message]);
     let rows = folder.table("data.csv");
     let reference_rows = rows.iter().filter(|row| row["setting"].is_empty());
     let points = reference_rows.map(|row| columns.iter().map(|column| &row[*column][..]).collect::<Vec<_>>().join(" "));
@@ -18,8 +18,8 @@ fn drawn(folder: &Folder, options: &str, columns: &[&str], message: &str) -> Str
 
 #[test]
 #[ignore = "slow"]
-fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables() {
-    let folder = small();
+fn reference_file_accepts_units_and_table_dialects() {
+    let folder = small_sweep();
     let (one_curve, two_curves) = ("reference 1 0.5; reference 20 0.07", "A 1 0.5; A 20 0.07; B 2 0.3; B 9 0.1");
     for (table, points, message) in [
         ("x (s),y\n0.001,0.5\n0.02,0.07\n", one_curve, ""),
@@ -37,7 +37,11 @@ fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables()
         ("x,y\n1,50\n", "reference 1 50", "above 100%"),
     ] {
         folder.write("paper.csv", table);
-        assert_eq!(drawn(&folder, "s --figure trade-off-get", &["series", "x", "y"], message), points, "{table}");
+        assert_eq!(
+            reference_points(&folder, "s --figure trade-off-get", &["series", "x", "y"], message),
+            points,
+            "{table}"
+        );
     }
     for (table, message) in [
         ("x (kB),y\n1,0.5\n", "paper.csv:2: x"),
@@ -47,30 +51,30 @@ fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables()
         ("1,2,0.5\n2,3,0.4\n", "series,x,y"),
     ] {
         folder.write("paper.csv", table);
-        folder.refused("plot s --figure trade-off-get --reference paper.csv", 2, message);
+        folder.assert_refused("plot s --figure trade-off-get --reference paper.csv", 2, message);
     }
 }
 
 #[test]
-fn a_reference_curve_is_drawn_on_top_in_the_matching_panel() {
+fn reference_curve_is_drawn_on_top_in_matching_panel() {
     let mut scenario = fixture("vis", 1);
     scenario["duration"] = json!("1s");
-    let folder = swept(&scenario);
+    let folder = run_sweep(&scenario);
     // With R=1 or W=1 an operation takes no time, so the lines start at zero on a logarithmic axis.
     assert_legible(&drawings(&folder));
-    folder.ok("plot out --figure trade-off-get --x-axis log --text -o curves.svg");
+    folder.run_ok("plot out --figure trade-off-get --x-axis log --text -o curves.svg");
     assert!(folder.read("curves.svg").contains(">W=1</text>"));
 
     folder.write("paper.csv", "W,x,y\n1,0,0.6\n1,9,0.2\n2.0,1,0.3\n2.0,8,0.1\n3,0,0.1\n");
-    let points = drawn(&folder, "out --figure visibility", &["panel", "x"], "the W of 1 point");
+    let points = reference_points(&folder, "out --figure visibility", &["panel", "x"], "the W of 1 point");
     assert_eq!(points, "N=3, W=1 0; N=3, W=1 9; N=3, W=2 1; N=3, W=2 8");
-    folder.ok("plot out --figure visibility --where w=1 --reference paper.csv -o top.svg");
+    folder.run_ok("plot out --figure visibility --where w=1 --reference paper.csv -o top.svg");
     let svg = folder.read("top.svg");
     let (below, _) = svg.split_once("dasharray=\"5 3\"").expect("the reference");
     assert_eq!(below.matches("stroke-width=\"4.5\"").count(), 2, "the lines of R=1 and R=2");
 
-    folder.write("wars.csv", folder.ok("predict s.json --no-simulation --trials 100 --format csv"));
-    folder.exits(
+    folder.write("wars.csv", folder.run_ok("predict s.json --no-simulation --trials 100 --format csv"));
+    folder.assert_exit(
         "plot out --figure visibility --reference wars.csv --no-title -o wars.svg",
         0,
         &["replicas coordinate"],

@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_sim::{Figure, FigureChoice, FigureScope, Layout, Results};
 use serde_json::{Value as Json, json};
 
-use super::trade_offs::swept;
-use crate::common::Dice;
+use super::trade_offs::run_sweep;
+use crate::common::TestRng;
 
-fn axis(dice: &mut Dice, name: &str) -> (Json, Vec<String>) {
+fn random_axis(rng: &mut TestRng, name: &str) -> (Json, Vec<String>) {
     let (path, mut values) = match name {
-        "r" => ("r", dice.pick(&[json!([1, 2, 3]), json!(["one", "quorum", "all"])])),
-        "w" => ("w", dice.pick(&[json!([1, 2, 3]), json!(["any", "quorum", "one"])])),
+        "r" => ("r", rng.pick(&[json!([1, 2, 3]), json!(["one", "quorum", "all"])])),
+        "w" => ("w", rng.pick(&[json!([1, 2, 3]), json!(["any", "quorum", "one"])])),
         "rate" => ("clients.app.rate", json!(["200/s", "300/s", "400/s"])),
         _ => ("cluster.reads.order", json!(["random", "least_outstanding"])),
     };
     let items = values.as_array_mut().expect("a list");
-    let rotation = dice.between(0, 1) as usize;
+    let rotation = rng.between(0, 1) as usize;
     items.rotate_left(rotation);
     let labels = items.iter().map(|value| value.as_str().map_or(value.to_string(), String::from)).collect();
     (json!({ "name": name, "path": path, "values": values }), labels)
@@ -64,14 +64,14 @@ fn all_figures(results: &Results, axes: &[&str], only: &[(String, String)]) -> V
 
 #[test]
 #[ignore = "slow: a search"]
-fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
+fn each_label_has_one_style_across_random_sweeps() {
     let mut labels = 0;
     for seed in 0..6 {
-        let mut dice = Dice::new(seed);
+        let mut rng = TestRng::new(seed);
         let mut names = vec!["r", "w", "rate", "order"];
-        (0..2).for_each(|_| _ = names.remove(dice.between(0, names.len() as u64 - 1) as usize));
-        let (axes, values): (Vec<_>, Vec<_>) = names.iter().map(|name| axis(&mut dice, name)).unzip();
-        let folder = swept(&scenario(&axes));
+        (0..2).for_each(|_| _ = names.remove(rng.between(0, names.len() as u64 - 1) as usize));
+        let (axes, values): (Vec<_>, Vec<_>) = names.iter().map(|name| random_axis(&mut rng, name)).unzip();
+        let folder = run_sweep(&scenario(&axes));
         let results = Results::open(folder.join("out")).expect("they were written");
         let mut filters = vec![Vec::new()];
         for (name, values) in names.iter().zip(&values) {
@@ -112,17 +112,17 @@ fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
 
 #[test]
 #[ignore = "slow"]
-fn a_style_is_drawn_alike_in_charts_grids_and_reports() {
+fn styles_apply_consistently_to_figures_and_reports() {
     let axes = [
         json!({ "name": "order", "path": "cluster.reads.order", "values": ["random", "least_outstanding"] }),
-        axis(&mut Dice::new(0), "rate").0,
+        random_axis(&mut TestRng::new(0), "rate").0,
     ];
     let mut file = scenario(&axes);
     file["show"] = json!({ "style": ["least_outstanding=green,wedge,spaced", "nobody=red"] });
-    let folder = swept(&file);
+    let folder = run_sweep(&file);
     for figure in ["--y get.latency --where rate=300/s", "--y get.latency.mean --x clients.app.rate"] {
         let render = |options: &str| {
-            folder.ok(&format!("plot out {figure} --by order -o f.svg {options}"));
+            folder.run_ok(&format!("plot out {figure} --by order -o f.svg {options}"));
             Vec::from_iter(strokes(&folder.read("f.svg")))
         };
         // Blue, green and pink from the Okabe-Ito palette.
@@ -134,7 +134,7 @@ fn a_style_is_drawn_alike_in_charts_grids_and_reports() {
     assert!(results.report().expect("it is made").contains("stroke-dasharray=\"12 8\""));
     let mut figures = results.figures().expect("they are drawn").into_iter();
     assert!(figures.any(|figure| figure.svg(&Layout::default()).expect("it is drawn").contains("\"12 8\"")));
-    folder.exits("plot out --format csv", 0, &["show.style: no line is called \"nobody\""]);
-    folder.refused("plot out --style random=teal", 2, "the colours blue, red");
-    folder.refused("plot out --style randon=red", 2, "\"random\"");
+    folder.assert_exit("plot out --format csv", 0, &["show.style: no line is called \"nobody\""]);
+    folder.assert_refused("plot out --style random=teal", 2, "the colours blue, red");
+    folder.assert_refused("plot out --style randon=red", 2, "\"random\"");
 }

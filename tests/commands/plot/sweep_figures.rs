@@ -12,7 +12,7 @@ use dynamo_sim::view::figures::{against, drawings};
 use serde_json::{Value as Json, json};
 
 use crate::common::{
-    Folder, assert_terms, count_with_terms, folder, one_line, printed, read_json, status, tested_program, text,
+    Folder, assert_terms, combined_output, count_with_terms, folder, one_line, read_json, status, tested_program, text,
 };
 
 fn fixture(name: &str) -> Json {
@@ -20,20 +20,20 @@ fn fixture(name: &str) -> Json {
 }
 
 /// A sweep on disk, with its standard output and figures.
-struct Swept {
+struct SweepOutput {
     folder: Folder,
-    screen: String,
+    stdout: String,
     results: Results,
     drawings: Vec<Drawing>,
 }
 
-impl Swept {
-    fn of(scenario: &Json) -> Swept {
+impl SweepOutput {
+    fn run(scenario: &Json) -> SweepOutput {
         let folder = folder(&[("s.json", &scenario.to_string())]);
         let output = folder.run("sweep s.json --out out");
-        assert!(matches!(status(&output), 0 | 1 | 3), "{}", printed(&output));
+        assert!(matches!(status(&output), 0 | 1 | 3), "{}", combined_output(&output));
         let results = Results::read(&folder.join("out")).expect("they were written");
-        Swept { screen: one_line(&text(&output.stdout)), drawings: drawings(&results), results, folder }
+        SweepOutput { stdout: one_line(&text(&output.stdout)), drawings: drawings(&results), results, folder }
     }
 
     fn drawing(&self, name: &str) -> &Drawing {
@@ -43,7 +43,7 @@ impl Swept {
             .unwrap_or_else(|| panic!("no figure {name}"))
     }
 
-    fn card(&self, name: &str) -> &Scorecard {
+    fn scorecard(&self, name: &str) -> &Scorecard {
         let Drawing::Scorecard(card) = self.drawing(name) else { panic!("{name} is a chart") };
         card
     }
@@ -54,24 +54,24 @@ impl Swept {
     }
 }
 
-fn texts(card: &Scorecard, row: usize) -> Vec<&str> {
+fn cell_texts(card: &Scorecard, row: usize) -> Vec<&str> {
     card.rows[row].cells.iter().map(|cell| cell.text.as_str()).collect()
 }
 
 #[test]
 #[ignore = "slow"]
-fn writes_that_a_minority_of_runs_lost_are_drawn() {
-    let swept = Swept::of(&fixture("one-copy-wins"));
+fn writes_lost_in_minority_of_runs_are_drawn() {
+    let swept = SweepOutput::run(&fixture("one-copy-wins"));
     let runs = swept.folder.table("out/runs.csv");
     let lost = runs.iter().filter(|run| run["setting"] == "0").map(|run| run["lost.writes"].parse::<u64>());
     let lost: Vec<u64> = lost.map(|lost| lost.expect("a count")).filter(|lost| *lost > 0).collect();
     assert!((1..4).contains(&lost.len()), "the median of 8 runs is 0: {lost:?}");
     let total: u64 = lost.iter().sum();
-    let card = swept.card("lost-writes");
-    assert_eq!(texts(card, 0)[1], format!("{} of 8", lost.len()));
-    assert_eq!(texts(card, 0)[2].replace(',', ""), total.to_string());
-    assert_eq!(texts(card, 1), ["none seen", "0 of 8 (≤ 36.9%)", "0"], "a zero has its upper bound");
-    let card = swept.card("scorecard");
+    let card = swept.scorecard("lost-writes");
+    assert_eq!(cell_texts(card, 0)[1], format!("{} of 8", lost.len()));
+    assert_eq!(cell_texts(card, 0)[2].replace(',', ""), total.to_string());
+    assert_eq!(cell_texts(card, 1), ["none seen", "0 of 8 (≤ 36.9%)", "0"], "a zero has its upper bound");
+    let card = swept.scorecard("scorecard");
     let column = card.columns.iter().position(|column| column.title == "Lost writes").expect("some were lost");
     assert!(card.rows[0].cells[column].note.ends_with(&format!("in {} of 8 runs", lost.len())), "{card:?}");
     assert!(card.rows.iter().all(|row| row.verdict != Verdict::Dominated), "{card:?}");
@@ -83,13 +83,13 @@ fn writes_that_a_minority_of_runs_lost_are_drawn() {
 #[test]
 #[ignore = "slow"]
 fn latency_is_drawn_from_a_window_that_has_operations() {
-    let swept = Swept::of(&fixture("frontier-no-latency"));
+    let swept = SweepOutput::run(&fixture("frontier-no-latency"));
     let pooled = swept.folder.table("out/summary.csv");
     let pooled: Vec<f64> =
         pooled.iter().map(|row| row["pooled.get.latency.p999_ms"].parse().expect("a number")).collect();
-    let card = swept.card("scorecard");
+    let card = swept.scorecard("scorecard");
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
-    assert_eq!(swept.card("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
+    assert_eq!(swept.scorecard("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
     assert!(count_with_terms(&card.notes, &["6 runs", "guarantee"]) > 0, "{:?}", card.notes);
 }
@@ -105,12 +105,12 @@ fn load_curve() -> Json {
 }
 
 #[test]
-fn a_sweep_over_load_has_a_curve_and_says_where_its_bound_breaks() {
-    let swept = Swept::of(&load_curve());
+fn load_sweep_curve_shows_where_bound_is_violated() {
+    let swept = SweepOutput::run(&load_curve());
     assert_eq!(swept.drawings[0].caption().name, "throughput-latency", "it comes first");
     let figure = swept.chart("throughput-latency");
     assert_terms(&figure.title, &["get.latency.p90 < 3.5 ms", "1000/s and 4/ms"]);
-    assert!(swept.screen.contains(figure.title.as_str()) && !swept.screen.contains("dominated"), "{}", swept.screen);
+    assert!(swept.stdout.contains(figure.title.as_str()) && !swept.stdout.contains("dominated"), "{}", swept.stdout);
     assert_eq!(figure.x.scale, Scale::Linear);
     let [curve, bound] = &figure.panels[0].series[..] else { panic!("{:?}", figure.panels[0]) };
     let sides: Vec<(f64, bool)> = curve.points.iter().map(|point| (point.x, point.y < 3.5)).collect();
@@ -147,9 +147,9 @@ fn small_quorum_example() -> Json {
 }
 
 #[test]
-fn the_scorecard_marks_the_chosen_setting_and_why_each_other_is_rejected() {
-    let swept = Swept::of(&small_quorum_example());
-    let card = swept.card("scorecard");
+fn scorecard_marks_chosen_setting_and_rejection_reasons() {
+    let swept = SweepOutput::run(&small_quorum_example());
+    let card = swept.scorecard("scorecard");
     assert_terms(&card.title, &["N=3 R=2 W=2", "cheapest", "3 bounds"]);
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);
@@ -166,18 +166,21 @@ fn the_scorecard_marks_the_chosen_setting_and_why_each_other_is_rejected() {
     let Drawing::Grids(grids) = swept.drawing("quorums") else { panic!("it is a grid") };
     let failed = grids.sections[1].grids[0].cells[2][0].as_ref().and_then(|cell| cell.value).expect("R=3 fails");
     assert!((failed - card.rows[2].cells[3].value.expect("a share")).abs() < 1e-6, "the grid agrees: {failed}");
-    swept.folder.ok("plot out --figure scorecard --format svg --text --width 84mm --height 60mm --no-title -o .");
+    swept.folder.run_ok("plot out --figure scorecard --format svg --text --width 84mm --height 60mm --no-title -o .");
     let svg = swept.folder.read("scorecard.svg");
-    assert!(texts(card, 0).iter().all(|text| svg.contains(&format!(">{text}</text>"))) && !svg.contains('…'), "{svg}");
+    assert!(
+        cell_texts(card, 0).iter().all(|text| svg.contains(&format!(">{text}</text>"))) && !svg.contains('…'),
+        "{svg}"
+    );
 }
 
 #[test]
-fn the_scorecard_shows_named_quorum_levels() {
+fn scorecard_shows_named_quorum_levels() {
     let mut scenario = small_quorum_example();
     let point = |label: &str, r: u64| json!({ "label": label, "set": { "cluster.replication.r": r } });
     scenario["sweep"] = json!({ "axes": [{ "name": "r", "points": [point("one", 1), point("quorum", 2)] }] });
-    let swept = Swept::of(&scenario);
-    let labels: Vec<String> = swept.card("scorecard").rows.iter().map(|row| row.labels.join("/")).collect();
+    let swept = SweepOutput::run(&scenario);
+    let labels: Vec<String> = swept.scorecard("scorecard").rows.iter().map(|row| row.labels.join("/")).collect();
     assert_eq!(labels, ["3/one/2", "3/quorum/2"]);
 }
 
@@ -187,7 +190,7 @@ fn drawing_costs(tens: usize) -> [f64; 2] {
     let mut scenario = fixture("sweep-1000");
     scenario["sweep"]["axes"][0]["values"].as_array_mut().expect("a list").truncate(tens);
     let folder = folder(&[("s.json", &scenario.to_string())]);
-    folder.ok("sweep s.json --out out --quiet");
+    folder.run_ok("sweep s.json --out out --quiet");
     ["plot out --format svg", "report out"].map(|command| {
         let counted = Command::new("valgrind")
             .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"])

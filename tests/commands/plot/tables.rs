@@ -4,14 +4,14 @@
 
 use serde_json::{Value as Json, json};
 
-use super::publication::tool;
-use super::trade_offs::{number, swept};
+use super::publication::run_tool;
+use super::trade_offs::{number, run_sweep};
 use crate::common::{Folder, PROGRAM, folder, one_line, read};
 
 const LABELS: [&str; 3] = ["50% a_b & c\\d", "[x]*{y}$#|λ--", "=1+1"];
 
 /// Returns a sweep whose labels need escaping. With R = 1 a few reads are stale, and in most runs none.
-fn odd_labels() -> Json {
+fn special_label_scenario() -> Json {
     let points = LABELS.iter().zip(1..).map(|(label, r)| json!({ "label": label, "set": { "r": r } }));
     json!({ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1, "quorum": "strict" } },
         "network": { "within_region": { "exponential": { "mean": "1ms" } } },
@@ -23,9 +23,9 @@ fn odd_labels() -> Json {
 
 #[test]
 #[ignore = "slow"]
-fn the_table_has_the_numbers_of_the_screen() {
-    let folder = swept(&odd_labels());
-    folder.ok("plot out --kind table");
+fn table_files_match_summary_values() {
+    let folder = run_sweep(&special_label_scenario());
+    folder.run_ok("plot out --kind table");
     let (rows, summary) = (folder.table("figures/table.csv"), folder.json("out/summary.json"));
     let columns: Vec<_> =
         summary["columns"].as_array().expect("a list").iter().filter(|column| column["is_hidden"] != true).collect();
@@ -60,24 +60,24 @@ fn the_table_has_the_numbers_of_the_screen() {
         "{markdown}"
     );
     let table = markdown.split_once("\n\n").expect("a caption follows").0;
-    assert!(folder.ok("sweep s.json -o again --format markdown").contains(table), "{table}");
+    assert!(folder.run_ok("sweep s.json -o again --format markdown").contains(table), "{table}");
 }
 
 #[test]
 #[ignore = "needs pdflatex with booktabs, and pdftotext of Poppler"]
 fn latex_compiles_the_tables_and_includes_a_figure() {
-    let folder = swept(&odd_labels());
-    folder.ok("plot out -o wide.tex");
-    folder.ok("plot out --y get.latency.mean --baseline read_level==1+1 --no-title -o bare.tex");
-    folder.ok("plot out --y put.latency.mean --kind bars --width 84mm -o bars.pdf");
+    let folder = run_sweep(&special_label_scenario());
+    folder.run_ok("plot out -o wide.tex");
+    folder.run_ok("plot out --y get.latency.mean --baseline read_level==1+1 --no-title -o bare.tex");
+    folder.run_ok("plot out --y put.latency.mean --kind bars --width 84mm -o bars.pdf");
     folder.write(
         "paper.tex",
         r"\documentclass{article}\usepackage[T1]{fontenc}\usepackage{lmodern,booktabs,graphicx}
           \begin{document}\noindent\input{bare.tex}\par\includegraphics{bars.pdf}\input{wide.tex}\end{document}",
     );
-    let log = tool(&folder, "pdflatex", &["-interaction=nonstopmode", "-halt-on-error", "paper.tex"]);
+    let log = run_tool(&folder, "pdflatex", &["-interaction=nonstopmode", "-halt-on-error", "paper.tex"]);
     assert!(!log.contains("Overfull") && !log.contains("Missing"), "{log}");
-    let page = tool(&folder, "pdftotext", &["-layout", "paper.pdf", "-"]);
+    let page = run_tool(&folder, "pdftotext", &["-layout", "paper.pdf", "-"]);
     let letters = page.replace(char::is_whitespace, "");
     for label in LABELS {
         assert!(letters.matches(&label.replace(' ', "")).count() >= 2, "{label}: {page}");
@@ -87,12 +87,12 @@ fn latex_compiles_the_tables_and_includes_a_figure() {
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn the_artifact_of_the_guide_has_six_figures_and_a_table_that_a_reviewer_redraws() {
+fn artifact_guide_figures_can_be_redrawn_from_results() {
     let page = read("docs/artifact.md");
     let blocks = page.split_once("<!-- file: hedging.json -->").expect("the recipe").1.split("```").skip(1);
     let blocks: Vec<&str> = blocks.step_by(2).filter_map(|block| Some(block.split_once('\n')?.1)).collect();
     let folder = folder(&[("hedging.json", &blocks[0].replace("\"seeds\": 8", "\"seeds\": 2"))]);
-    tool(&folder, "bash", &["-ec", &blocks[1].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    run_tool(&folder, "bash", &["-ec", &blocks[1].replace("dynamo-sim", "\"$0\""), PROGRAM]);
     let files = folder.files("results/hedging/figures");
     let names = files.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
     assert_eq!(
@@ -103,12 +103,12 @@ fn the_artifact_of_the_guide_has_six_figures_and_a_table_that_a_reviewer_redraws
     assert_eq!(files.values().filter(|file| String::from_utf8_lossy(file).contains("[0 0 238.1")).count(), 6);
     let reviewer = crate::common::folder(&[]);
     crate::common::copy(&folder.join("results/hedging/sweep"), &reviewer.join("results/hedging/sweep"));
-    tool(&reviewer, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    run_tool(&reviewer, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
     crate::common::assert_same_files(&files, &reviewer.files("redrawn"));
 }
 
-fn with_reference() -> Folder {
-    let mut scenario = odd_labels();
+fn folder_with_reference() -> Folder {
+    let mut scenario = special_label_scenario();
     scenario["show"] = json!({ "figures": [{ "name": "tail", "y": "get.latency", "reference": { "file": "theory.csv" },
         "format": "csv", "width": "84mm", "no_title": true }] });
     folder(&[("s.json", &scenario.to_string()), ("theory.csv", "series,x,y\ntheory,1,10%\ntheory,9,90%\n")])
@@ -116,28 +116,28 @@ fn with_reference() -> Folder {
 
 #[test]
 #[ignore = "slow"]
-fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
-    let folder = with_reference();
+fn reference_is_stored_and_editing_it_reuses_runs() {
+    let folder = folder_with_reference();
     let ends = || {
-        folder.exits("plot out --figure tail", 0, &["tail: "]);
+        folder.assert_exit("plot out --figure tail", 0, &["tail: "]);
         let rows = folder.table("figures/tail.csv");
         rows.iter().filter(|row| row["series"] == "theory").map(|row| number(row, "x")).collect::<Vec<_>>()
     };
-    folder.ok("sweep s.json -o out");
+    folder.run_ok("sweep s.json -o out");
     assert_eq!(ends(), [1.0, 9.0]);
     folder.write("theory.csv", "series,x,y\ntheory,2,10%\ntheory,8,90%\n");
-    folder.exits("sweep s.json -o out", 0, &["18 runs were taken"]);
+    folder.assert_exit("sweep s.json -o out", 0, &["18 runs were taken"]);
     std::fs::remove_file(folder.join("theory.csv")).expect("it is there");
     assert_eq!(ends(), [2.0, 8.0]);
-    folder.ok("replay out");
-    folder.ok("plot out --figure tail --width 5in -o wide/r.pdf");
+    folder.run_ok("replay out");
+    folder.run_ok("plot out --figure tail --width 5in -o wide/r.pdf");
     assert!(String::from_utf8_lossy(&folder.files("wide")["r.pdf"]).contains("[0 0 360"));
-    folder.refused("validate s.json", 2, "show.figures.0.reference");
+    folder.assert_refused("validate s.json", 2, "show.figures.0.reference");
 }
 
 #[test]
-fn a_wrong_option_in_show_is_an_error_before_any_run() {
-    let folder = with_reference();
+fn invalid_show_option_fails_validation() {
+    let folder = folder_with_reference();
     for (set, message) in [
         ("width=84", "like 84mm"),
         ("width=2mm", "from 50mm"),
@@ -150,13 +150,13 @@ fn a_wrong_option_in_show_is_an_error_before_any_run() {
         scenario["show"]["figures"][0][field] =
             if value.starts_with('{') { serde_json::from_str(value).expect("JSON") } else { json!(value) };
         folder.write("wrong.json", scenario.to_string());
-        folder.refused("validate wrong.json", 2, message);
+        folder.assert_refused("validate wrong.json", 2, message);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_ranking_prefers_reads_without_siblings_unless_it_is_told_otherwise() {
+fn ranking_by_siblings_prefers_fewer_unless_overridden() {
     // Blind writes to one key create siblings, but writes spread over many keys create hardly any.
     let folder = folder(&[(
         "s.json",
@@ -172,6 +172,6 @@ fn a_ranking_prefers_reads_without_siblings_unless_it_is_told_otherwise() {
     ] {
         let output = folder.command("sweep s.json -q -o out --force --by").arg(by).output().expect("it starts");
         assert_eq!(folder.json("out/summary.json")["answer"]["settings"][0]["setting"], first, "{by}: {output:?}");
-        folder.ok("replay out");
+        folder.run_ok("replay out");
     }
 }

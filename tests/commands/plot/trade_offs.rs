@@ -20,9 +20,9 @@ pub fn fixture(name: &str, seeds: u64) -> Json {
 }
 
 /// Runs a sweep. Returns a folder with the scenario in `s.json` and the results in `out`.
-pub fn swept(scenario: &Json) -> Folder {
+pub fn run_sweep(scenario: &Json) -> Folder {
     let folder = folder(&[("s.json", &scenario.to_string())]);
-    folder.ok("sweep s.json -q -o out");
+    folder.run_ok("sweep s.json -q -o out");
     folder
 }
 
@@ -46,10 +46,10 @@ fn curves_and_grids(all: &[Drawing]) -> (&Facets, &Grids) {
 fn each_setting_is_plotted_and_visibility_matches_the_prediction() {
     let mut scenario = fixture("curves", 2);
     scenario["duration"] = json!("300ms");
-    let folder = swept(&scenario);
+    let folder = run_sweep(&scenario);
     assert_legible(&drawings(&folder));
-    folder.write("wars.csv", folder.ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
-    folder.ok("plot out --format csv --percentile 99 --reference wars.csv");
+    folder.write("wars.csv", folder.run_ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
+    folder.run_ok("plot out --format csv --percentile 99 --reference wars.csv");
     let (marks, settings) = (folder.table("figures/trade-off.csv"), folder.table("out/summary.csv"));
     // Each half has N × N points, for N = 3 and 5.
     assert_eq!(marks.len(), 2 * (9 + 25));
@@ -76,8 +76,8 @@ fn each_setting_is_plotted_and_visibility_matches_the_prediction() {
 
 #[test]
 #[ignore = "slow"]
-fn guaranteed_zero_stale_reads_are_marked_differently_from_none_observed() {
-    let folder = swept(&fixture("rare", 2));
+fn guaranteed_zero_staleness_is_distinguished_from_none_observed() {
+    let folder = run_sweep(&fixture("rare", 2));
     let (all, settings) = (drawings(&folder), folder.table("out/summary.csv"));
     assert_legible(&all);
     let zero = |setting: u64| match ["n", "r", "w", "harms.stale_reads.total"]
@@ -102,15 +102,18 @@ fn guaranteed_zero_stale_reads_are_marked_differently_from_none_observed() {
         assert_eq!((cell.value == Some(0.0)).then_some(labels), zero(cell.setting));
     }
     // With N=3 and W=3 every zero is guaranteed, so the caption needs no caveat.
-    let caption =
-        folder.exits("plot out --figure quorums --format svg --no-title --where n=3 --where w=3", 0, &["3 settings"]);
+    let caption = folder.assert_exit(
+        "plot out --figure quorums --format svg --no-title --where n=3 --where w=3",
+        0,
+        &["3 settings"],
+    );
     assert!(!caption.contains("may still"), "{caption}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
-    let folder = swept(&fixture("untidy", 1));
+fn named_levels_sort_by_latency_and_overlap_is_no_guarantee() {
+    let folder = run_sweep(&fixture("untidy", 1));
     let mut all = drawings(&folder);
     assert_legible(&all);
     assert_eq!([0, 1].map(|index| all[index].caption().name), ["fault-quorums", "fault-trade-off"]);
@@ -132,31 +135,31 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
         grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_past_boundary).collect();
     assert_eq!(overlap, [false, false, false, false, true, true]);
     assert!(grids.legend.iter().any(|key| key.text.contains("no guarantee")));
-    folder.ok("plot out --figure visibility --format svg -o figures");
+    folder.run_ok("plot out --figure visibility --format svg -o figures");
     assert!(folder.read("figures/visibility.svg").contains("Only single points"));
 }
 
 #[test]
-fn an_additional_axis_gives_one_figure_file_per_value() {
+fn extra_axis_gives_one_figure_file_per_value() {
     let mut scenario = fixture("curves", 1);
     scenario["duration"] = json!("50ms");
     scenario["sweep"]["axes"][0] = json!({ "name": "x", "path": "network.client", "values": ["0s", "100us"] });
-    let folder = swept(&scenario);
+    let folder = run_sweep(&scenario);
     assert_legible(&drawings(&folder));
-    let files = folder.ok("plot out --figure trade-off,trade-off-get --format csv -o f");
+    let files = folder.run_ok("plot out --figure trade-off,trade-off-get --format csv -o f");
     assert_eq!(files, "f/trade-off-x-0s.csv\nf/trade-off-x-100us.csv\nf/trade-off-get.csv\n");
     assert!(folder.table("f/trade-off-x-100us.csv").iter().all(|mark| mark["x_axis"] == "100us"));
-    assert_eq!(folder.ok("plot out --figure quorums --where x=0s --format csv -o f"), "f/quorums.csv\n");
+    assert_eq!(folder.run_ok("plot out --figure quorums --where x=0s --format csv -o f"), "f/quorums.csv\n");
 }
 
 #[test]
-fn the_latency_distribution_follows_an_exponential_delay() {
-    let folder = swept(&json!({ "version": 1, "duration": "10s", "network": { "client": "0s" },
+fn latency_distribution_matches_exponential_delay() {
+    let folder = run_sweep(&json!({ "version": 1, "duration": "10s", "network": { "client": "0s" },
         "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
             "storage": { "read": { "exponential": { "mean": "1ms" } }, "workers": 64 } },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } }] }));
-    folder.ok("run s.json -o one");
-    folder.ok("plot out one --format csv");
+    folder.run_ok("run s.json -o one");
+    folder.run_ok("plot out one --format csv");
     for file in ["latency-get", "run-1-latency"] {
         let points = folder.table(&format!("figures/{file}.csv"));
         let tail = points.iter().filter(|point| number(point, "y") < 0.1);

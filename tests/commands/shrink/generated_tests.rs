@@ -17,7 +17,7 @@ fn project_with_test() -> Project {
         "clients": [{ "name": "app", "rate": "9/s", "mix": { "get": 1, "put": 1 } }], "expect": ["read_your_writes"],
     }));
     project.edit(WEAK_READS);
-    project.folder.exits(WRITE_TESTS, 1, &[]);
+    project.folder.assert_exit(WRITE_TESTS, 1, &[]);
     project
 }
 
@@ -39,11 +39,11 @@ fn report(project: &Project, command: &str, format: &str) -> String {
 }
 
 #[test]
-fn shrinking_a_seed_of_check_prefers_a_property_to_an_sla() {
+fn chaos_shrink_prefers_property_violation_to_sla() {
     let folder = project_with_two_violations().folder;
-    folder.ok(&format!("shrink {STEADY} --chaos --budget 1 -o property.json"));
+    folder.run_ok(&format!("shrink {STEADY} --chaos --budget 1 -o property.json"));
     assert_eq!(folder.json("property.json")["expect"][0]["property"], "read_your_writes");
-    folder.ok(&format!("shrink {STEADY} --budget 1 -o first.json"));
+    folder.run_ok(&format!("shrink {STEADY} --budget 1 -o first.json"));
     assert_eq!(folder.json("first.json")["expect"][0]["metric"], "get.count");
 }
 
@@ -58,7 +58,7 @@ fn reports_have_a_command_for_each_violation_in_its_setting() {
     assert!(markdown.contains(result["test_commands"]["read_your_writes"].as_str().unwrap()));
 
     for command in test_commands(&markdown) {
-        let (code, output) = project.run_printed(&format!("{command} --budget 1"));
+        let (code, output) = project.run_report_command(&format!("{command} --budget 1"));
         assert_eq!(code, 0, "{output}");
     }
     let tests: Vec<_> = project.tests().iter().map(|test| project.folder.json(test)).collect();
@@ -67,15 +67,15 @@ fn reports_have_a_command_for_each_violation_in_its_setting() {
 }
 
 #[test]
-fn the_command_for_an_sla_shrinks_it_although_a_property_is_violated_too() {
+fn sla_command_shrinks_sla_despite_property_violation() {
     let project = project_with_two_violations();
     let markdown = report(&project, &format!("check {STEADY} --seeds 1"), "markdown");
-    project.run_printed(&format!("{} --budget 1", test_commands(&markdown)[0]));
+    project.run_report_command(&format!("{} --budget 1", test_commands(&markdown)[0]));
     assert_eq!(project.folder.json(&project.tests()[0])["expect"][0]["metric"], "get.count");
 }
 
 #[test]
-fn reports_of_the_exhaustive_search_have_the_command() {
+fn exhaustive_reports_include_test_command() {
     let project = project_with_test();
     for format in ["markdown", "junit"] {
         let report = report(&project, &format!("check {STEADY} --exhaustive --faults 0"), format);
@@ -84,7 +84,7 @@ fn reports_of_the_exhaustive_search_have_the_command() {
 }
 
 #[test]
-fn a_violated_property_is_not_said_to_hold_except_in_its_junit_name() {
+fn violated_property_says_holds_only_in_junit_name() {
     let project = project_with_two_violations();
     project.folder.write("scenarios/other.json", r#"{ "extends": "steady.json", "expect": ["read_your_writes"] }"#);
     for seeds in [1, 2] {
@@ -111,41 +111,41 @@ fn project_with_two_keys() -> Project {
 const SWAPPED_OWNERS: &str = r#"cluster.ring.owners=["n2","n1"]"#;
 
 #[test]
-fn a_test_with_two_keys_fails_on_another_ring() {
+fn generated_test_with_two_keys_fails_on_another_ring() {
     let project = project_with_two_keys();
-    project.folder.ok(&format!("shrink {STEADY} --budget 1 --test -o test.json"));
+    project.folder.run_ok(&format!("shrink {STEADY} --budget 1 --test -o test.json"));
     assert_eq!(project.run_test("test.json", SWAPPED_OWNERS).0, 1);
 }
 
 #[test]
-fn a_test_without_roles_is_inconclusive_on_another_ring() {
+fn generated_test_without_roles_is_inconclusive_on_another_ring() {
     let project = project_with_two_keys();
     let load = r#"duration=2s clients=[{"rate":"2/s","keys":{"only":["a"]},"mix":{"get":1}}]"#;
     project.edit(load);
-    project.folder.ok(&format!("shrink {STEADY} --budget 1 --test -o test.json"));
+    project.folder.run_ok(&format!("shrink {STEADY} --budget 1 --test -o test.json"));
     for (edit, expected) in [("", 1), ("cluster.replication.n=2", 0), (SWAPPED_OWNERS, 3)] {
         let (code, output) = project.run_test("test.json", &format!("{load} {edit}"));
         assert_eq!(code, expected, "{edit}: {output}");
     }
-    project.folder.exits("check test.json --seeds 1", 3, &["regression.ring"]);
-    project.folder.ok("run test.json --force --set regression.ring=null");
+    project.folder.assert_exit("check test.json --seeds 1", 3, &["regression.ring"]);
+    project.folder.run_ok("run test.json --force --set regression.ring=null");
 
     // The hash must stay the same in later versions, or all such tests of users would become inconclusive.
     assert_eq!(project.folder.json("test.json")["regression"]["ring"], "cf8d91c54e5e244a14235be263635175");
 }
 
 #[test]
-fn a_test_ignores_the_experiment_and_the_delays_of_its_base() {
+fn generated_test_ignores_base_experiment_and_delays() {
     let project = project_with_test();
     for edit in UNRELATED_EDITS.into_iter().chain(["network.client=100ms"]) {
         let (code, output) = project.run_test(TEST, &format!("{WEAK_READS} {edit}"));
         assert_eq!(code, 1, "{edit}: {output}");
-        project.folder.ok(&format!("validate {STEADY}"));
+        project.folder.run_ok(&format!("validate {STEADY}"));
     }
 }
 
 #[test]
-fn a_test_follows_the_levels_of_its_group() {
+fn generated_test_inherits_client_group_levels() {
     let project = project_with_test();
     for (edit, expected) in [
         ("", 0),
@@ -167,17 +167,17 @@ fn generated_tests_are_not_searched_again() {
     let mut test = project.folder.json(TEST);
     test["about"] = "My own words".into();
     project.folder.write("scenarios/renamed.json", test.to_string());
-    project.folder.exits(WRITE_TESTS, 1, &["1 violated, 2 skipped"]);
-    project.folder.exits(&WRITE_TESTS.replace('*', "renamed"), 1, &[]);
+    project.folder.assert_exit(WRITE_TESTS, 1, &["1 violated, 2 skipped"]);
+    project.folder.assert_exit(&WRITE_TESTS.replace('*', "renamed"), 1, &[]);
     assert_eq!(project.tests(), ["scenarios/renamed.json", TEST]);
 }
 
 /// Generates the tests for a harmful edit, and checks that they fail only with that edit.
 #[track_caller]
 fn assert_undoing_fixes_the_test(name: &str, edit: &str) {
-    let project = Project::named(name);
+    let project = Project::from_fixture(name);
     project.edit(edit);
-    project.folder.exits(&format!("{WRITE_TESTS} --fail-fast 1"), 1, &[]);
+    project.folder.assert_exit(&format!("{WRITE_TESTS} --fail-fast 1"), 1, &[]);
     let test = &project.tests()[0];
     for (edit, expected) in [(edit, 1), ("", 0)] {
         let (code, output) = project.run_test(test, edit);
@@ -186,17 +186,17 @@ fn assert_undoing_fixes_the_test(name: &str, edit: &str) {
 }
 
 #[test]
-fn a_test_sends_no_updates_once_its_base_has_none() {
+fn generated_test_drops_updates_when_base_does() {
     assert_undoing_fixes_the_test("cassandra", "clients.0.mix.update=2");
 }
 
 #[test]
-fn a_test_uses_local_coordinators_once_its_group_does() {
+fn generated_test_inherits_local_coordinators() {
     assert_undoing_fixes_the_test("regions", "clients.1.location=nowhere");
 }
 
 #[test]
-fn a_test_with_load_keeps_the_levels_of_its_groups() {
+fn generated_test_with_load_keeps_group_levels() {
     // The cluster's own R = W = 1 also allows stale reads, but no group uses it.
     let project = Project::new(json!({
         "version": 2, "duration": "1s",
@@ -210,7 +210,7 @@ fn a_test_with_load_keeps_the_levels_of_its_groups() {
     }));
     let harmful = "clients.0.w=local_one";
     project.edit(harmful);
-    project.folder.ok(&format!("shrink {STEADY} --test -o test.json"));
+    project.folder.run_ok(&format!("shrink {STEADY} --test -o test.json"));
     assert!(project.folder.json("test.json")["clients"].is_array());
     for (edit, expected) in [(harmful, 1), ("", 0)] {
         let (code, output) = project.run_test("test.json", edit);

@@ -22,7 +22,7 @@ use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
 use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
 
-use crate::common::{self, Folder, copy_of, folder_with_scenario, one_line, run, status, text};
+use crate::common::{self, Folder, copy_fixtures, folder_with_scenario, one_line, run, status, text};
 
 fn build(spec: &Spec) -> Built {
     let text = spec.to_string();
@@ -32,38 +32,39 @@ fn build(spec: &Spec) -> Built {
 }
 
 /// Runs a scenario, and returns its digest and recorded requests.
-fn simulated(built: &Built) -> (u128, Recorder) {
+fn simulate(built: &Built) -> (u128, Recorder) {
     let mut recorder = Recorder::default();
     let end = cluster::run(&built.config, &mut [&mut recorder]);
     (end.digest, recorder)
 }
 
 /// A request as its client saw it: start time, kind, key, contacted node, and end time with outcome.
-type Seen = (u64, OpKind, String, Option<String>, Option<(u64, Outcome)>);
+type ObservedRequest = (u64, OpKind, String, Option<String>, Option<(u64, Outcome)>);
 
-fn seen(built: &Built, request: &Request) -> Seen {
+fn observe_request(built: &Built, request: &Request) -> ObservedRequest {
     let config = &built.config;
     let via = request.via.map(|node| config.node_names[node.index()].clone());
     let ended = request.ended.map(|(time, outcome)| (time.0, outcome));
     (request.began_at.0, request.kind, config.keys.name(request.key), via, ended)
 }
 
-fn all_seen(built: &Built, recorder: &Recorder) -> Vec<Seen> {
-    let mut observed: Vec<Seen> = recorder.requests.iter().map(|request| seen(built, request)).collect();
+fn observed_requests(built: &Built, recorder: &Recorder) -> Vec<ObservedRequest> {
+    let mut observed: Vec<ObservedRequest> =
+        recorder.requests.iter().map(|request| observe_request(built, request)).collect();
     observed.sort();
     observed
 }
 
-const CLASSES: [&str; 9] = ["crash", "pause", "slow", "cut", "link", "skew", "wipe", "join", "leave"];
+const FAULT_CLASSES: [&str; 9] = ["crash", "pause", "slow", "cut", "link", "skew", "wipe", "join", "leave"];
 
 fn spec(tree: &Json) -> Spec {
     decoded(tree).expect("it is a scenario")
 }
 
 /// Returns a scenario with random faults of the classes in `enabled`.
-fn under_chaos(seed: u64, enabled: &[&str], shape: &str) -> Spec {
+fn chaos_spec(seed: u64, enabled: &[&str], shape: &str) -> Spec {
     let mut chaos = json!({ "from": "1s", "present": 1, "down_at_once": 2 });
-    for class in CLASSES {
+    for class in FAULT_CLASSES {
         let every = json!({ "exponential": { "mean": "1500ms" } });
         let duration = json!({ "uniform": { "min": "200ms", "max": "2s" } });
         chaos[class] = match class {
@@ -112,35 +113,39 @@ fn random_faults_written_as_script_steps_give_the_same_run() {
         // Only scripted faults get a `recovery` window under load.
         windows.retain(|window| window.name != "recovery" || built.config.windows.contains(window));
         assert_eq!(windows, built.config.windows, "{case}: drawn faults are no windows");
-        assert_eq!(simulated(&built).0, simulated(&rebuilt).0, "{case}: {written}");
+        assert_eq!(simulate(&built).0, simulate(&rebuilt).0, "{case}: {written}");
         steps_seen += rebuilt.config.steps.len() - 1;
     };
     for seed in 1..=2 {
-        for class in CLASSES {
-            compare(&under_chaos(seed, &[class], "any"), &format!("{class}, seed {seed}"));
+        for class in FAULT_CLASSES {
+            compare(&chaos_spec(seed, &[class], "any"), &format!("{class}, seed {seed}"));
         }
-        compare(&under_chaos(seed, &CLASSES, "any"), &format!("all classes, seed {seed}"));
+        compare(&chaos_spec(seed, &FAULT_CLASSES, "any"), &format!("all classes, seed {seed}"));
     }
     for shape in ["halves", "isolate", "one_way", "bridge"] {
-        compare(&under_chaos(1, &["cut", "crash", "wipe"], shape), shape);
+        compare(&chaos_spec(1, &["cut", "crash", "wipe"], shape), shape);
     }
     assert!(steps_seen > 100, "{steps_seen} faults were written");
 }
 
 #[test]
-fn a_majorities_ring_partition_written_as_several_cuts_gives_the_same_responses() {
+fn majorities_ring_written_as_cuts_gives_same_responses() {
     for seed in 1..=3 {
-        let tree = under_chaos(seed, &["cut", "crash", "slow"], "majorities_ring");
+        let tree = chaos_spec(seed, &["cut", "crash", "slow"], "majorities_ring");
         let built = build(&tree);
         let written = faults::without_chaos(&tree, &built);
         let rebuilt = build(&written);
         assert!(rebuilt.config.steps.len() > built.config.steps.len(), "one cut became several");
-        assert_eq!(all_seen(&built, &simulated(&built).1), all_seen(&rebuilt, &simulated(&rebuilt).1), "seed {seed}");
+        assert_eq!(
+            observed_requests(&built, &simulate(&built).1),
+            observed_requests(&rebuilt, &simulate(&rebuilt).1),
+            "seed {seed}"
+        );
     }
 }
 
 /// Returns a scenario with a crash, a lossy link and a partition, whose only client group has the fields of `group`.
-fn with_group(group: &Json) -> Spec {
+fn spec_with_group(group: &Json) -> Spec {
     let mut users = json!({ "name": "users", "count": 3, "keys": { "uniform": { "count": 10 } } });
     for (name, value) in group.as_object().expect("it has fields") {
         users[name] = value.clone();
@@ -161,13 +166,14 @@ fn with_group(group: &Json) -> Spec {
 }
 
 /// Asserts that the clients' operations have the same results when a script issues them instead.
-fn compare_written_clients(spec: &Spec, case: &str) -> Vec<Seen> {
+fn assert_scripted_clients_match(spec: &Spec, case: &str) -> Vec<ObservedRequest> {
     let built = build(spec);
-    let (_, recorder) = simulated(&built);
+    let (_, recorder) = simulate(&built);
     let written = requests::without_clients(spec, &built, &recorder).expect("the clients can be written");
     assert!(written.clients.is_empty());
     let rebuilt = build(&written);
-    let (original, scripted) = (all_seen(&built, &recorder), all_seen(&rebuilt, &simulated(&rebuilt).1));
+    let (original, scripted) =
+        (observed_requests(&built, &recorder), observed_requests(&rebuilt, &simulate(&rebuilt).1));
     assert!(original.len() > 50, "{case}: {} requests", original.len());
     assert_eq!(original.len(), scripted.len(), "{case}");
     for (original, scripted) in original.iter().zip(&scripted) {
@@ -185,7 +191,7 @@ fn client_operations_written_as_script_steps_get_the_same_responses() {
     for arrival in [&closed, &open] {
         for data in [json!("blob"), json!({ "set": { "merge": "union" } }), json!("counter")] {
             let group = json!({ "arrival": arrival, "data": data, "mix": everything, "read_after": { "uniform": { "min": "1ms", "max": "9ms" } } });
-            let seen = compare_written_clients(&with_group(&group), &group.to_string());
+            let seen = assert_scripted_clients_match(&spec_with_group(&group), &group.to_string());
             assert!(
                 seen.iter().any(|(.., ended)| ended.is_some_and(|(_, outcome)| outcome != Outcome::Ok)),
                 "faults bit"
@@ -194,11 +200,11 @@ fn client_operations_written_as_script_steps_get_the_same_responses() {
     }
     let group = json!({ "arrival": open, "r": 1, "w": 3, "quorum": "strict", "timeout": "80ms", "context": "none",
         "routing": { "ring_aware": {} }, "mix": { "get": 1, "put": 1, "remove": 1 }, "data": { "set": { "merge": "or_set" } } });
-    compare_written_clients(&with_group(&group), "a quorum and a timeout of their own");
+    assert_scripted_clients_match(&spec_with_group(&group), "a quorum and a timeout of their own");
 }
 
 #[test]
-fn regional_clients_written_as_script_steps_keep_their_routes_and_partitions() {
+fn scripted_regional_clients_keep_routes_and_partitions() {
     let tree = json!({
         "version": 1, "seed": 2, "duration": "4s",
         "cluster": { "nodes": 6, "regions": ["east", "west"] },
@@ -210,18 +216,18 @@ fn regional_clients_written_as_script_steps_keep_their_routes_and_partitions() {
         ],
         "script": [ { "at": "1s", "for": "1s", "cut": { "between": ["region:east", "region:west"] } } ]
     });
-    compare_written_clients(&spec(&tree), "two regions");
+    assert_scripted_clients_match(&spec(&tree), "two regions");
 }
 
 #[test]
 fn client_driven_coordination_is_not_converted_to_script_steps() {
     let tree =
-        with_group(&json!({ "arrival": { "closed": {} }, "operations": 20, "routing": { "client_driven": {} } }));
+        spec_with_group(&json!({ "arrival": { "closed": {} }, "operations": 20, "routing": { "client_driven": {} } }));
     let built = build(&tree);
-    assert!(requests::without_clients(&tree, &built, &simulated(&built).1).is_none());
+    assert!(requests::without_clients(&tree, &built, &simulate(&built).1).is_none());
 }
 
-fn said(output: &Output) -> String {
+fn stderr(output: &Output) -> String {
     text(&output.stderr)
 }
 
@@ -237,7 +243,7 @@ fn read(path: &Path) -> Spec {
 }
 
 /// Returns a scenario in which partitions cause stale reads under a sloppy quorum, among much unrelated activity.
-fn stale() -> Json {
+fn stale_read_scenario() -> Json {
     json!({
         "version": 1, "duration": "12s", "settle": "2s",
         "cluster": { "nodes": 7, "racks": 3, "versioning": "dotted", "hints": { "scan_every": "2s" } },
@@ -251,15 +257,19 @@ fn stale() -> Json {
 
 #[test]
 #[ignore = "slow"]
-fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
-    let directory = folder("stale.json", &stale());
+fn failing_run_shrinks_to_small_reproducer() {
+    let directory = folder("stale.json", &stale_read_scenario());
     let path = directory.path();
     let shrink = |jobs: &str, out: &str| {
         run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "300"], path)
     };
     let serial = shrink("1", "one.json");
-    assert_eq!(status(&serial), 0, "{}", said(&serial));
-    assert!(said(&serial).contains("stale.reads") && said(&serial).contains("is still violated"), "{}", said(&serial));
+    assert_eq!(status(&serial), 0, "{}", stderr(&serial));
+    assert!(
+        stderr(&serial).contains("stale.reads") && stderr(&serial).contains("is still violated"),
+        "{}",
+        stderr(&serial)
+    );
     let tree = read(&path.join("one.json"));
     let (operations, faults) = script::counts(&tree);
     let built = build(&tree);
@@ -273,20 +283,20 @@ fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
     // The file alone reproduces the failure, with its own seed.
     let output = run(&["run", "one.json", "-q"], path);
-    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
+    assert_eq!(status(&output), 0, "{}\n{text}", stderr(&output));
     let validate = run(&["validate", "one.json"], path);
-    assert_eq!(status(&validate), 0, "{}", said(&validate));
+    assert_eq!(status(&validate), 0, "{}", stderr(&validate));
     // The result does not depend on the number of jobs.
     let parallel = shrink("3", "three.json");
-    assert_eq!(status(&parallel), 0, "{}", said(&parallel));
+    assert_eq!(status(&parallel), 0, "{}", stderr(&parallel));
     assert_eq!(text, std::fs::read_to_string(path.join("three.json")).expect("it is there"));
-    assert_eq!(said(&serial).replace("one.", "x."), said(&parallel).replace("three.", "x."));
+    assert_eq!(stderr(&serial).replace("one.", "x."), stderr(&parallel).replace("three.", "x."));
     let diagram = std::fs::read_to_string(path.join("one.svg")).expect("its diagram is there");
-    assert!(diagram.starts_with("<svg") && said(&serial).contains("its diagram is one.svg"), "{}", said(&serial));
+    assert!(diagram.starts_with("<svg") && stderr(&serial).contains("its diagram is one.svg"), "{}", stderr(&serial));
     // An existing file is not overwritten.
     let again = shrink("1", "one.json");
-    assert_eq!(status(&again), 4, "{}", said(&again));
-    assert!(said(&again).contains("--force"), "{}", said(&again));
+    assert_eq!(status(&again), 4, "{}", stderr(&again));
+    assert!(stderr(&again).contains("--force"), "{}", stderr(&again));
     assert_eq!(text, std::fs::read_to_string(path.join("one.json")).expect("it is there"));
     let left: Vec<_> =
         std::fs::read_dir(path).expect("it can be read").map(|entry| entry.expect("an entry").file_name()).collect();
@@ -295,7 +305,7 @@ fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
 
 #[test]
 #[ignore = "slow"]
-fn a_violated_latency_bound_shrinks_to_one_operation_and_one_fault() {
+fn latency_violation_shrinks_to_one_operation_and_fault() {
     let tree = json!({
         "version": 1, "duration": "3s", "cluster": { "nodes": 5 },
         "clients": [ { "name": "users", "arrival": { "closed": { "think": "50ms" } } } ],
@@ -304,22 +314,22 @@ fn a_violated_latency_bound_shrinks_to_one_operation_and_one_fault() {
     });
     let directory = folder("slow.json", &tree);
     let output = run(&["shrink", "slow.json", "-o", "out.json", "--budget", "100"], directory.path());
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     let shrunk = read(&directory.path().join("out.json"));
     assert_eq!(script::counts(&shrunk), (1, 1), "{shrunk}");
     let output = run(&["run", "out.json", "-q"], directory.path());
-    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", stderr(&output));
 }
 
 #[test]
 #[ignore = "slow"]
 fn shrinking_preserves_the_violated_property() {
-    let directory = folder("stale.json", &stale());
+    let directory = folder("stale.json", &stale_read_scenario());
     let path = directory.path();
     let arguments =
         ["shrink", "stale.json", "--seed", "3", "--where", "r=2", "--property", "regular", "--budget", "300"];
     let output = run(&arguments, path);
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     let tree = read(&path.join("stale-3-regular.json"));
     let text = tree.to_string();
     assert_eq!(tree.expect.encode(), json!([{ "property": "regular", "must": "break" }]), "{text}");
@@ -328,7 +338,7 @@ fn shrinking_preserves_the_violated_property() {
     let (operations, faults) = script::counts(&tree);
     assert!(nodes <= 6 && operations <= 10 && faults <= 4, "{text}");
     let output = run(&["run", "stale-3-regular.json", "-q"], path);
-    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
+    assert_eq!(status(&output), 0, "{}\n{text}", stderr(&output));
     // Without its script, the file no longer reproduces the violation.
     let without_script =
         ["run", "stale-3-regular.json", "-q", "-o", "mended", "--set", "script=[]", "--set", "duration=1s"];
@@ -337,7 +347,7 @@ fn shrinking_preserves_the_violated_property() {
 
 #[test]
 #[ignore = "slow"]
-fn a_violated_expectation_of_a_step_is_shrunk() {
+fn violated_step_expectation_is_shrunk() {
     let mut script = vec![
         json!({ "name": "p1", "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } }),
         json!({ "name": "loss", "at": "2s", "wipe": { "nodes": "B", "keys": ["K"] } }),
@@ -360,19 +370,19 @@ fn a_violated_expectation_of_a_step_is_shrunk() {
     let directory = folder("lost.json", &tree);
     let path = directory.path();
     let output = run(&["shrink", "lost.json"], path);
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     // An unnamed step is identified by its index.
     let shrunk = read(&path.join("lost-1-step-2.json"));
     let left = shrunk.to_string();
     assert!(matches!(&shrunk.cluster.nodes, Nodes::List(nodes) if nodes.len() == 3), "{left}");
     assert!(script::counts(&shrunk).0 <= 2 && script::counts(&shrunk).1 <= 1, "{left}");
     let output = run(&["run", "lost-1-step-2.json", "-q"], path);
-    assert_eq!(status(&output), 0, "{}\n{left}", said(&output));
+    assert_eq!(status(&output), 0, "{}\n{left}", stderr(&output));
 }
 
 #[test]
 #[ignore = "slow"]
-fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
+fn unscriptable_clients_are_shrunk_as_client_groups() {
     let tree = json!({
         "version": 1, "duration": "10s",
         "cluster": { "nodes": 5, "replication": { "quorum": "strict" }, "coordination": { "timeout": "300ms" } },
@@ -386,16 +396,16 @@ fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
     let directory = folder("own.json", &tree);
     let path = directory.path();
     let output = run(&["shrink", "own.json", "-o", "out.json", "--budget", "300"], path);
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     let shrunk = read(&path.join("out.json"));
     let output = run(&["run", "out.json", "-q"], path);
-    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", stderr(&output));
     assert!(script::counts(&shrunk).1 <= 1, "{shrunk}");
 }
 
 /// Shrinks a read that overtakes the session's own write, which needs unlucky delays. Returns the folder with
 /// `small.json`.
-fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
+fn shrink_race(cluster: &Json, network: &Json) -> Folder {
     let tree = json!({
         "version": 1, "duration": "2s", "cluster": cluster, "network": network,
         "clients": [ { "name": "app", "arrival": { "closed": {} }, "operations": 200, "timeout": "20ms",
@@ -404,7 +414,7 @@ fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
     });
     let directory = folder("race.json", &tree);
     let output = run(&["shrink", "race.json", "-o", "small.json"], directory.path());
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     directory
 }
 
@@ -412,25 +422,25 @@ fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
 const OTHER_BUILD: &str = "another build";
 
 /// Runs `file`, and returns the exit status and stdout joined into one line.
-fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
+fn run_scenario(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
     let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
     (status(&output), one_line(&text(&output.stdout)))
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_race_is_shrunk_with_fixed_delays_and_fails_under_any_seed() {
+fn shrunk_race_has_fixed_delays_and_reproduces_with_any_seed() {
     let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 } });
     let delay = json!({ "exponential": { "mean": "3ms" } });
     for network in [json!({ "within_region": delay }), json!({ "within_region": "1ms", "loss": 0.15 })] {
-        let directory = shrunk_race(&cluster, &network);
+        let directory = shrink_race(&cluster, &network);
         let small = read(&directory.path().join("small.json"));
         assert!(small.digest.is_none() && small.script.iter().all(|step| step.draws.is_none()), "{small}");
         assert_eq!(small.to_string().matches("\"legs\"").count(), 1, "only the write needs any: {small}");
         // Other seeds stand in for a build that samples different random numbers.
-        let (status, printed) = verdict("small.json", &["--seeds", "1000..1099"], directory.path());
+        let (status, printed) = run_scenario("small.json", &["--seeds", "1000..1099"], directory.path());
         assert_eq!(status, 0, "{small}\n{printed}");
-        let (status, printed) = verdict("small.json", &["--set", "cluster.replication.w=3"], directory.path());
+        let (status, printed) = run_scenario("small.json", &["--set", "cluster.replication.w=3"], directory.path());
         assert!(status != 0 && !printed.contains(OTHER_BUILD), "{printed}");
     }
 }
@@ -450,57 +460,57 @@ fn shrinking_removes_a_whole_chain_of_irrelevant_operations() {
     });
     let directory = folder("idle.json", &tree);
     let output = run(&["shrink", "idle.json", "-o", "small.json"], directory.path());
-    assert_eq!(status(&output), 0, "{}", said(&output));
+    assert_eq!(status(&output), 0, "{}", stderr(&output));
     let small = self::read(&directory.path().join("small.json"));
     assert_eq!(script::counts(&small), (2, 0), "{small}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
+fn seed_dependent_shrunk_failure_records_its_digest() {
     // A script step cannot fix the disk latency.
     let storage = json!({ "write": { "exponential": { "mean": "5ms" } }, "workers": "unlimited" });
     let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 }, "storage": storage });
-    let directory = shrunk_race(&cluster, &json!({ "within_region": "1ms" }));
+    let directory = shrink_race(&cluster, &json!({ "within_region": "1ms" }));
     let path = directory.path();
     let small = read(&path.join("small.json"));
     let digest = small.digest.unwrap_or_else(|| panic!("it depends on its seed: {small}"));
-    let (status, printed) = verdict("small.json", &[], path);
+    let (status, printed) = run_scenario("small.json", &[], path);
     assert!(status == 0 && printed.contains(&digest.to_string()), "{small}\n{printed}");
 
     // Changing the file's seed stands in for a build that samples different random numbers.
     let mut printed = (2..100).filter_map(|seed| {
         std::fs::write(path.join("later.json"), Spec { seed: Seed(seed), ..small.clone() }.to_string())
             .expect("writable");
-        Some(verdict("later.json", &[], path)).filter(|(status, _)| *status == 1)
+        Some(run_scenario("later.json", &[], path)).filter(|(status, _)| *status == 1)
     });
     let (_, printed) = printed.next().expect("some draws miss the failure");
     assert!(printed.contains(OTHER_BUILD) && printed.contains(&digest.to_string()), "{printed}");
 }
 
 #[test]
-fn a_failing_step_mentions_another_build_if_the_recorded_digest_differs() {
+fn failing_step_mentions_other_build_if_digest_differs() {
     let mut tree = json!({ "version": 1, "digest": "0".repeat(32), "cluster": { "nodes": 3 },
         "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "values": ["v"] } } ] });
     let blames_the_build = |tree: &Json, more: &[&str]| {
-        let (status, printed) = verdict("x.json", more, folder("x.json", tree).path());
+        let (status, printed) = run_scenario("x.json", more, folder("x.json", tree).path());
         assert_eq!(status, 1, "{printed}");
         printed.contains(OTHER_BUILD)
     };
     assert!(blames_the_build(&tree, &[]));
     assert!(!blames_the_build(&tree, &["--seed", "2"]) && !blames_the_build(&tree, &["--set", "cluster.nodes=4"]));
-    tree["digest"] = json!(format!("{:032x}", simulated(&build(&spec(&tree))).0));
+    tree["digest"] = json!(format!("{:032x}", simulate(&build(&spec(&tree))).0));
     assert!(!blames_the_build(&tree, &[]), "it is the same run");
     tree["digest"] = json!("12");
     let refused = run(&["validate", "x.json"], folder("x.json", &tree).path());
-    assert!(status(&refused) == 2 && said(&refused).contains("not a digest"), "{}", said(&refused));
+    assert!(status(&refused) == 2 && stderr(&refused).contains("not a digest"), "{}", stderr(&refused));
 }
 
 #[test]
-fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
+fn file_shrunk_by_old_release_is_not_reported_fixed() {
     let mut tree: Json = serde_json::from_str(include_str!("../../data/compat/old-shrunk.json")).expect("it is JSON");
     let has_caveat = |tree: &Json| {
-        let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
+        let (status, printed) = run_scenario("x.json", &[], folder("x.json", tree).path());
         assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
         printed.contains(OTHER_BUILD)
     };
@@ -513,15 +523,15 @@ fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
 }
 
 #[test]
-fn bad_usage_is_refused() {
+fn invalid_shrink_usage_is_rejected() {
     let passing = json!({ "version": 1, "cluster": { "nodes": 3 },
         "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "outcome": "ok" } } ],
         "expect": [ { "metric": "get.count", "equals": 1 }, { "property": "minimal_movement", "must": "break" } ] });
     let directory = folder("held.json", &passing);
     let refused = |arguments: &[&str], message: &str| {
         let output = run(arguments, directory.path());
-        assert_eq!(status(&output), 2, "{arguments:?}: {}", said(&output));
-        assert!(said(&output).contains(message), "{arguments:?}: {}", said(&output));
+        assert_eq!(status(&output), 2, "{arguments:?}: {}", stderr(&output));
+        assert!(stderr(&output).contains(message), "{arguments:?}: {}", stderr(&output));
         assert!(output.stdout.is_empty());
     };
     refused(&["shrink", "held.json"], "nothing is violated");
@@ -536,24 +546,24 @@ fn bad_usage_is_refused() {
 
 #[test]
 #[ignore = "slow"]
-fn a_shrunk_scenario_has_no_fault_without_effect() {
+fn shrunk_scenario_has_no_redundant_fault() {
     let folder = folder_with_scenario("compare/regressions/gate");
-    folder.ok("shrink s.json --chaos --seed 1 --set cluster.replication.quorum=sloppy -o small.json");
-    folder.ok("replay small.json");
+    folder.run_ok("shrink s.json --chaos --seed 1 --set cluster.replication.quorum=sloppy -o small.json");
+    folder.run_ok("replay small.json");
     let small = folder.json("small.json");
     for (index, _) in
         small["script"].as_array().unwrap().iter().enumerate().filter(|(_, step)| step["client"].is_null())
     {
-        folder.exits(&format!("replay small.json --set script.{index}=null"), 1, &[]);
+        folder.assert_exit(&format!("replay small.json --set script.{index}=null"), 1, &[]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_shrunk_violation_of_the_final_state_keeps_its_time_to_settle() {
-    let folder = copy_of(&["check"]);
-    folder.ok("shrink ci.json --chaos --seed 8 -o small.json");
+fn shrunk_final_state_violation_keeps_settle_time() {
+    let folder = copy_fixtures(&["check"]);
+    folder.run_ok("shrink ci.json --chaos --seed 8 -o small.json");
     assert_eq!(folder.json("small.json")["settle"], "60s");
     // With anti-entropy, the violation that the file expects is gone.
-    folder.exits(r#"run small.json --set cluster.anti_entropy={"every":"3s"}"#, 1, &["expected a violation"]);
+    folder.assert_exit(r#"run small.json --set cluster.anti_entropy={"every":"3s"}"#, 1, &["expected a violation"]);
 }

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::common::Folder;
 use crate::common::gate_scenarios;
 
-fn change(dir: &Folder, field: &str, value: Json) {
+fn set_cluster_field(dir: &Folder, field: &str, value: Json) {
     let mut base = dir.json("project/cluster.json");
     base["cluster"][field] = value;
     dir.write("project/cluster.json", base.to_string());
@@ -14,23 +14,23 @@ fn change(dir: &Folder, field: &str, value: Json) {
 fn set_flush(dir: &Folder, flush: &str) {
     let mut storage = dir.json("project/cluster.json")["cluster"]["storage"].clone();
     storage["flush"] = flush.into();
-    change(dir, "storage", storage);
+    set_cluster_field(dir, "storage", storage);
 }
 
 #[test]
 #[ignore = "slow"]
-fn tests_of_a_story_and_of_a_seed_stay_red_on_other_rings_until_the_bug_is_mended() {
+fn generated_tests_fail_on_other_rings_until_bug_is_fixed() {
     let dir = gate_scenarios();
     set_flush(&dir, "10s");
-    dir.exits("check project/s/chaos.json --exhaustive --faults 1 --test -o t", 1, &["1 fault"]);
-    dir.ok("shrink project/s/chaos.json --chaos --seed 10 --test -o t/shrunk.json");
+    dir.assert_exit("check project/s/chaos.json --exhaustive --faults 1 --test -o t", 1, &["1 fault"]);
+    dir.run_ok("shrink project/s/chaos.json --chaos --seed 10 --test -o t/shrunk.json");
     for (nodes, tokens) in [(6, 16), (6, 1), (6, 8), (6, 256), (7, 16), (9, 16), (30, 4)] {
-        change(&dir, "nodes", json!(nodes));
-        change(&dir, "ring", json!({ "random_tokens": { "per_node": tokens } }));
+        set_cluster_field(&dir, "nodes", json!(nodes));
+        set_cluster_field(&dir, "ring", json!({ "random_tokens": { "per_node": tokens } }));
         for (flush, status) in [("10s", 1), ("before_ack", 0)] {
             set_flush(&dir, flush);
             for test in ["chaos-read_your_writes", "shrunk"] {
-                dir.exits(&format!("run t/{test}.json --force"), status, &[&format!("{nodes} nodes")]);
+                dir.assert_exit(&format!("run t/{test}.json --force"), status, &[&format!("{nodes} nodes")]);
             }
         }
     }
@@ -43,48 +43,48 @@ const ROLES: &str = r#"{ "version": 2, "roles": { "key": "K", "places": { "n1": 
   "expect": ["put.success = 0"] }"#;
 
 #[test]
-fn a_role_is_played_by_the_node_at_its_place_on_every_ring() {
+fn role_resolves_by_preference_list_position_on_every_ring() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES);
-    dir.exits("run x.json --seeds 10", 0, &["stands for"]);
-    dir.exits("run x.json --seeds 10 --force --set roles.places.n1=4", 1, &["in 10 of 10 runs"]);
+    dir.assert_exit("run x.json --seeds 10", 0, &["stands for"]);
+    dir.assert_exit("run x.json --seeds 10 --force --set roles.places.n1=4", 1, &["in 10 of 10 runs"]);
 }
 
 #[test]
-fn roles_that_no_node_can_play_are_refused() {
+fn unresolvable_roles_are_rejected() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES);
     for (set, message) in
         [("n1=10", "from 1 to 9"), ("n1=0", "from 1 to 9"), ("n1=3", "two names"), ("n77=1", "no node")]
     {
-        dir.refused(&format!("run x.json --set roles.places.{set}"), 2, message);
+        dir.assert_refused(&format!("run x.json --set roles.places.{set}"), 2, message);
     }
-    dir.refused("run x.json --set roles.key=L", 2, "no step");
+    dir.assert_refused("run x.json --set roles.key=L", 2, "no step");
 }
 
 #[test]
-fn a_role_whose_node_is_gone_says_how_to_rename_it() {
+fn role_of_removed_node_suggests_new_name() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES.replace("n2", "n9"));
-    dir.refused("run x.json --set cluster.nodes=4", 2, "write `n2` in its place");
+    dir.assert_refused("run x.json --set cluster.nodes=4", 2, "write `n2` in its place");
     dir.write("x.json", ROLES);
-    dir.ok("run x.json --set cluster.nodes=4");
+    dir.run_ok("run x.json --set cluster.nodes=4");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_test_stays_red_when_its_copies_are_spread_over_regions() {
+fn generated_test_still_fails_with_multi_region_replicas() {
     let dir = gate_scenarios();
     let mut base = json!({
         "version": 2, "duration": "3s", "chaos": ["crash"], "cluster": { "nodes": 6 }, "expect": ["read_your_writes"],
         "clients": [{ "count": 2, "rate": "50/s", "keys": 5, "mix": { "get": 1, "put": 1 } }],
     });
     dir.write("x.json", base.to_string());
-    let output = dir.exits("check x.json --exhaustive --test -o t", 1, &["sloppy"]);
+    let output = dir.assert_exit("check x.json --exhaustive --test -o t", 1, &["sloppy"]);
     assert!(!output.contains("own quorums"), "{output}");
     base["cluster"]["regions"] = json!(["us", "eu"]);
     base["network"] = json!({ "between_regions": "80ms" });
     dir.write("x.json", base.to_string());
-    dir.exits("run t/x-read_your_writes.json --seeds 10", 1, &["in 10 of 10 runs"]);
-    dir.ok("run t/x-read_your_writes.json --seeds 10 --set cluster.replication.quorum=strict");
+    dir.assert_exit("run t/x-read_your_writes.json --seeds 10", 1, &["in 10 of 10 runs"]);
+    dir.run_ok("run t/x-read_your_writes.json --seeds 10 --set cluster.replication.quorum=strict");
 }

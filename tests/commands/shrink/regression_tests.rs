@@ -3,17 +3,17 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::exits;
-use crate::common::{Folder, copy_of, entries, folder};
+use crate::common::outcomes::assert_exit;
+use crate::common::{Folder, copy_fixtures, entries, folder};
 
 /// Asserts that `test` fails with its buggy base, passes with the fix, and fails again once the fix is reverted.
 #[track_caller]
-fn is_red_green_red(folder: &Folder, test: &str, base: &str, (bug, fix): (&str, &str)) {
+fn assert_fails_only_with_bug(folder: &Folder, test: &str, base: &str, (bug, fix): (&str, &str)) {
     let buggy = folder.read(base);
     assert!(buggy.contains(bug), "{buggy}");
     for (text, status) in [(&buggy, 1), (&buggy.replace(bug, fix), 0), (&buggy, 1)] {
         folder.write(base, text);
-        exits(folder, &format!("run {test} --force"), status, &[]);
+        assert_exit(folder, &format!("run {test} --force"), status, &[]);
     }
 }
 
@@ -25,39 +25,39 @@ const LAST_WRITE_WINS: (&str, &str) = ("last_write_wins", "dotted");
 
 #[test]
 #[ignore = "slow"]
-fn a_shrunk_test_has_no_cluster_and_names_its_base_from_its_own_folder() {
-    let folder = copy_of(&["verdicts"]);
+fn shrunk_test_extends_base_by_relative_path() {
+    let folder = copy_fixtures(&["verdicts"]);
     folder.write("tests/of/today/.keep", "");
-    exits(&folder, "shrink lww.json --test -o tests/of/today/lost.json", 0, &[]);
+    assert_exit(&folder, "shrink lww.json --test -o tests/of/today/lost.json", 0, &[]);
     let test = folder.json("tests/of/today/lost.json");
     assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../../../lww.json", null]));
     assert!(has_control_steps(&test), "{test}");
-    is_red_green_red(&folder, "tests/of/today/lost.json", "lww.json", LAST_WRITE_WINS);
+    assert_fails_only_with_bug(&folder, "tests/of/today/lost.json", "lww.json", LAST_WRITE_WINS);
     // A field in the test overrides the base.
     let mut fixed = test;
     fixed["cluster"] = json!({ "versioning": "dotted" });
     folder.write("tests/of/today/lost.json", fixed.to_string());
-    exits(&folder, "run tests/of/today/lost.json --force", 0, &[]);
+    assert_exit(&folder, "run tests/of/today/lost.json --force", 0, &[]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_test_of_a_store_follows_the_base_of_its_base() {
-    let folder = copy_of(&["verdicts/ci"]);
+fn store_test_follows_indirect_base() {
+    let folder = copy_fixtures(&["verdicts/ci"]);
     folder.write("cluster.json", folder.read("cluster-buggy.json"));
-    exits(&folder, "shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);
-    is_red_green_red(&folder, "test.json", "cluster.json", (r#""flush": "10s""#, r#""flush": "before_ack""#));
+    assert_exit(&folder, "shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);
+    assert_fails_only_with_bug(&folder, "test.json", "cluster.json", (r#""flush": "10s""#, r#""flush": "before_ack""#));
 }
 
 #[test]
-fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
-    let folder = copy_of(&["verdicts"]);
+fn exhaustive_check_uses_clients_and_faults_of_base() {
+    let folder = copy_fixtures(&["verdicts"]);
     let base = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "last_write_wins",
       "storage": { "flush": "10s" } }, "clients": [ { "rate": "9/s", "mix": { "put": 1 } } ], "chaos": ["crash"], "expect": ["lost.writes = 0"] }"#;
     folder.write("base.json", base);
     folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
     // The default clients issue updates, of which last write wins would lose one.
-    exits(
+    assert_exit(
         &folder,
         "check test.json --exhaustive --faults 1",
         0,
@@ -67,61 +67,66 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
 
 #[test]
 #[ignore = "slow"]
-fn a_test_keeps_its_setting_and_its_overrides_and_says_so() {
-    let folder = copy_of(&["verdicts"]);
+fn shrunk_test_keeps_and_reports_setting_and_overrides() {
+    let folder = copy_fixtures(&["verdicts"]);
     let sweep_fields = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
     folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, sweep_fields));
     let notice = "the test sets cluster.nodes, cluster.replication.r itself";
-    exits(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
+    assert_exit(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
     let test = folder.json("test.json");
     assert_eq!(json!([test["version"], test["cluster"]]), json!([1, { "nodes": 4, "replication": { "r": 1 } }]));
-    is_red_green_red(&folder, "test.json", "lww.json", LAST_WRITE_WINS);
+    assert_fails_only_with_bug(&folder, "test.json", "lww.json", LAST_WRITE_WINS);
 }
 
 #[test]
 #[ignore = "slow"]
-fn without_the_option_or_a_file_the_result_stands_alone() {
-    let folder = copy_of(&["verdicts"]);
-    exits(&folder, "run lww.json -o stored", 1, &[]);
+fn output_is_standalone_without_test_option_or_base_file() {
+    let folder = copy_fixtures(&["verdicts"]);
+    assert_exit(&folder, "run lww.json -o stored", 1, &[]);
     for command in ["shrink lww.json", "shrink stored --test"] {
-        exits(&folder, &format!("{command} -o small.json --force"), 0, &[]);
+        assert_exit(&folder, &format!("{command} -o small.json --force"), 0, &[]);
         let small = folder.json("small.json");
         assert!(small["extends"].is_null() && small["cluster"].is_object(), "{command}: {small}");
     }
-    exits(&folder, "check two.json --exhaustive --faults 0", 1, &[]);
+    assert_exit(&folder, "check two.json --exhaustive --faults 0", 1, &[]);
     assert!(folder.json("results/stories/two-stale-reads.json")["extends"].is_null());
 }
 
 #[test]
-fn a_test_never_replaces_its_base() {
-    let folder = copy_of(&["verdicts"]);
+fn shrunk_test_never_overwrites_its_base() {
+    let folder = copy_fixtures(&["verdicts"]);
     folder.write("own.json", r#"{ "extends": "lww.json" }"#);
     for file in ["own.json", "./lww.json"] {
-        exits(&folder, &format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
+        assert_exit(&folder, &format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
     }
 }
 
 #[test]
-fn a_story_becomes_a_test_that_follows_its_base() {
-    let folder = copy_of(&["verdicts"]);
+fn counterexample_becomes_test_that_follows_its_base() {
+    let folder = copy_fixtures(&["verdicts"]);
     let delays = r#""network": { "within_region": { "exponential": { "mean": "2ms" } } }, "chaos""#;
     folder.write("two.json", folder.read("two.json").replace(r#""chaos""#, delays));
-    exits(&folder, "check two.json --exhaustive --faults 0 --test -o tests", 1, &["run tests/two-stale-reads.json"]);
+    assert_exit(
+        &folder,
+        "check two.json --exhaustive --faults 0 --test -o tests",
+        1,
+        &["run tests/two-stale-reads.json"],
+    );
     let test = folder.json("tests/two-stale-reads.json");
     assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../two.json", null]));
     assert!(has_control_steps(&test), "{test}");
     let quorums = (r#""r": 1, "w": 1"#, r#""r": 2, "w": 2, "quorum": "strict""#);
-    is_red_green_red(&folder, "tests/two-stale-reads.json", "two.json", quorums);
+    assert_fails_only_with_bug(&folder, "tests/two-stale-reads.json", "two.json", quorums);
 }
 
 #[test]
-fn only_stories_that_fail_the_check_become_tests() {
+fn only_counterexamples_that_fail_check_become_tests() {
     let weak = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
       "clients": [ { "rate": "9/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "all", "stale.reads = 0" ] }"#;
     let folder = folder(&[("weak.json", weak)]);
-    exits(&folder, "check weak.json --exhaustive --faults 0 -o stories", 1, &[]);
-    exits(&folder, "check weak.json --exhaustive --faults 0 -o tests --test", 1, &[]);
+    assert_exit(&folder, "check weak.json --exhaustive --faults 0 -o stories", 1, &[]);
+    assert_exit(&folder, "check weak.json --exhaustive --faults 0 -o tests --test", 1, &[]);
     assert!(entries(folder.join("stories")).len() > 1);
     assert_eq!(entries(folder.join("tests")), [folder.join("tests/weak-stale-reads.json")]);
-    exits(&folder, "check weak.json --test", 2, &["--exhaustive"]);
+    assert_exit(&folder, "check weak.json --test", 2, &["--exhaustive"]);
 }

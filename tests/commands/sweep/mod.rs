@@ -41,14 +41,14 @@ const SMALL: &str = r#"{
 }"#;
 const RUNS: usize = 36;
 
-fn small() -> Folder {
+fn small_project() -> Folder {
     folder(&[("small.jsonc", SMALL)])
 }
 
 impl Folder {
     /// Starts a sweep into `out`, and stops it when the journal has some but not all runs. On a busy machine the sweep
     /// may finish before the test is scheduled. In that case the directory is restored and the sweep is retried.
-    fn stopped_midway(&self, stop: impl Fn(&mut Process)) -> Output {
+    fn stop_sweep_midway(&self, stop: impl Fn(&mut Process)) -> Output {
         std::fs::create_dir_all(self.join("out")).expect("it can be made");
         let before = self.files("out");
         let journal = self.join("out/journal.partial");
@@ -73,10 +73,10 @@ fn json(bytes: &[u8]) -> serde_json::Value {
 }
 
 #[test]
-fn csv_tables_of_two_sweeps_have_consistent_columns_and_can_be_concatenated() {
-    let dir = small();
-    dir.ok("sweep small.jsonc --seeds 1..2 --long -q -o one");
-    dir.ok("sweep small.jsonc --seeds 3..4 --long -q -o two");
+fn csv_column_types_are_consistent_across_sweeps() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc --seeds 1..2 --long -q -o one");
+    dir.run_ok("sweep small.jsonc --seeds 3..4 --long -q -o two");
     let is_text =
         |column: &str| ["digest", "status", "op", "outcome", "window", "axis", "metric", "unit"].contains(&column);
     for file in ["runs", "summary", "windows", "latency", "differences", "long"] {
@@ -113,9 +113,9 @@ fn csv_tables_of_two_sweeps_have_consistent_columns_and_can_be_concatenated() {
 }
 
 #[test]
-fn a_sweep_writes_the_same_files_with_any_jobs_or_shards() {
-    let dir = small();
-    dir.ok("sweep small.jsonc -o one -j 1 -q");
+fn output_is_independent_of_jobs_and_shards() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc -o one -j 1 -q");
     let expected = dir.files("one");
     let names = [
         "differences.csv",
@@ -138,62 +138,70 @@ fn a_sweep_writes_the_same_files_with_any_jobs_or_shards() {
         assert_eq!(manifest["files"][*name], hash, "{name}");
     }
     assert_eq!(manifest["digests"].as_array().map(Vec::len), Some(RUNS));
-    let printed = dir.ok("sweep small.jsonc -o two -j 2 --format json");
+    let printed = dir.run_ok("sweep small.jsonc -o two -j 2 --format json");
     assert_same_files(&expected, &dir.files("two"));
     assert_eq!(printed.as_bytes(), expected["summary.json"], "what is printed is the file");
-    dir.ok("run small.jsonc -o three -q");
+    dir.run_ok("run small.jsonc -o three -q");
     assert_same_files(&expected, &dir.files("three"));
     let shards = ["3", "1", "2"].map(|number| format!("results/small/shard-{number}-of-3"));
     for number in 1..=3 {
         // This is the command that a batch system runs: it starts a new shard, and leaves a complete one untouched.
-        dir.ok(&format!("sweep small.jsonc --shard {number}/3 --resume -q"));
+        dir.run_ok(&format!("sweep small.jsonc --shard {number}/3 --resume -q"));
     }
     let first = std::fs::metadata(dir.join(&shards[1])).and_then(|metadata| metadata.modified()).expect("it is there");
-    dir.ok("sweep small.jsonc --shard 1/3 --resume -q");
+    dir.run_ok("sweep small.jsonc --shard 1/3 --resume -q");
     let again = std::fs::metadata(dir.join(&shards[1])).and_then(|metadata| metadata.modified()).expect("it is there");
     assert_eq!(first, again, "nothing is written");
-    dir.ok(&format!("merge small.jsonc {} -o merged -q", shards.join(" ")));
+    dir.run_ok(&format!("merge small.jsonc {} -o merged -q", shards.join(" ")));
     assert_same_files(&expected, &dir.files("merged"));
     // A shard is the same with any number of jobs, too.
-    dir.ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
+    dir.run_ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
     assert_same_files(&dir.files(&shards[2]), &dir.files("second"));
 
-    dir.refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
-    dir.refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
-    dir.refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
+    dir.assert_refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
+    dir.assert_refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
+    dir.assert_refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
     dir.write("other.jsonc", SMALL.replace("500ms", "501ms"));
-    dir.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
-    dir.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "other --set");
-    dir.ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
-    dir.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
+    dir.assert_refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
+    dir.assert_refused(
+        &format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")),
+        2,
+        "other --set",
+    );
+    dir.run_ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
+    dir.assert_refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
     // Results of another version of the program are not mixed in.
     let journal = dir.join(&shards[1]).join("runs.jsonl");
     let intact = std::fs::read_to_string(&journal).expect("it is there");
     std::fs::write(&journal, intact.replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    dir.refused(
+    dir.assert_refused(
         &format!("merge small.jsonc {} -o no", shards.join(" ")),
         2,
         "runs.jsonl: it was written by dynamo-sim 9.",
     );
     let cut: String = intact.lines().take(3).map(|line| format!("{line}\n")).collect();
     std::fs::write(&journal, cut).expect("it can be written");
-    dir.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
+    dir.assert_refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
     std::fs::write(&journal, intact.replacen("\"seed\":", "\"sead\":", 1)).expect("it can be written");
-    dir.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl:2: the line is damaged");
+    dir.assert_refused(
+        &format!("merge small.jsonc {} -o no", shards.join(" ")),
+        2,
+        "runs.jsonl:2: the line is damaged",
+    );
     assert!(!dir.join("no").exists(), "nothing is written");
 }
 
 #[test]
-fn a_tiny_run_takes_about_a_kilobyte_of_a_shard() {
-    let dir = small();
+fn tiny_run_takes_about_one_kilobyte_per_shard_record() {
+    let dir = small_project();
     dir.write("tiny.json", include_str!("../../../benches/tiny.json"));
-    dir.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
+    dir.run_ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
     let bytes: usize = text(&dir.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
     assert!(bytes < 20 * 1_200, "{} bytes a run", bytes / 20);
 }
 
 /// Returns `count` offsets of bytes that match `wanted`, spread deterministically over `bytes`.
-fn places(bytes: &[u8], count: usize, wanted: impl Fn(u8) -> bool) -> Vec<usize> {
+fn sample_offsets(bytes: &[u8], count: usize, wanted: impl Fn(u8) -> bool) -> Vec<usize> {
     let offsets: Vec<usize> = (0..bytes.len()).filter(|&offset| wanted(bytes[offset])).collect();
     // A prime stride hits every kind of field.
     (0..count).map(|number| offsets[number * 7_919 % offsets.len()]).collect()
@@ -201,35 +209,35 @@ fn places(bytes: &[u8], count: usize, wanted: impl Fn(u8) -> bool) -> Vec<usize>
 
 #[test]
 #[ignore = "slow"]
-fn a_changed_digit_in_a_shard_is_detected() {
-    let dir = small();
+fn changed_digit_in_shard_is_detected() {
+    let dir = small_project();
     for number in 1..=2 {
-        dir.ok(&format!("sweep small.jsonc --seeds 2 --shard {number}/2 -q -o shard-{number}"));
+        dir.run_ok(&format!("sweep small.jsonc --seeds 2 --shard {number}/2 -q -o shard-{number}"));
     }
-    dir.ok("merge small.jsonc shard-1 shard-2 -q -o merged");
+    dir.run_ok("merge small.jsonc shard-1 shard-2 -q -o merged");
     for (file, count) in [("runs.jsonl", 80), ("manifest.json", 30), ("scenario.json", 10)] {
         let path = dir.join("shard-2").join(file);
         let intact = std::fs::read(&path).expect("it is there");
-        for offset in places(&intact, count, |byte| byte.is_ascii_digit()) {
+        for offset in sample_offsets(&intact, count, |byte| byte.is_ascii_digit()) {
             let mut damaged = intact.clone();
             damaged[offset] = b'0' + (damaged[offset] - b'0' + 1 + offset as u8 % 9) % 10;
             std::fs::write(&path, damaged).expect("it can be written");
             let message = if file == "runs.jsonl" { "shard-2/runs.jsonl" } else { "shard-2/" };
-            dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, message);
+            dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, message);
         }
         std::fs::write(&path, intact).expect("it can be written");
     }
     // The journal is intact, but the manifest is that of the same shard of a different sweep.
-    dir.ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
+    dir.run_ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
     std::fs::copy(dir.join("again/manifest.json"), dir.join("shard-2/manifest.json")).expect("it can be copied");
-    dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
+    dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
     std::fs::remove_file(dir.join("shard-2/manifest.json")).expect("it is there");
-    dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
+    dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
     assert!(!dir.join("no").exists(), "nothing is written");
 }
 
 /// Returns the `(setting, seed)` of each run in a journal.
-fn runs_of(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
+fn read_journal_runs(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
     let mut runs = Vec::new();
     let each = |record: Record, _| {
         let run = (record.kept.setting, record.kept.seed);
@@ -242,8 +250,8 @@ fn runs_of(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
 
 #[test]
 #[ignore = "slow"]
-fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
-    let dir = small();
+fn journal_detects_corruption_and_drops_only_torn_last_line() {
+    let dir = small_project();
     let loaded = load(&Memory::new("small.jsonc", SMALL), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let campaign = Campaign::new(loaded, Some((1, 3))).expect("they can be judged");
     let mut codec = Codec::new(&campaign);
@@ -274,18 +282,18 @@ fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
     let intact = std::fs::read(&path).expect("it is there");
     let mut read = |bytes: &[u8]| {
         std::fs::write(&path, bytes).expect("it can be written");
-        runs_of(&path, &mut codec)
+        read_journal_runs(&path, &mut codec)
     };
     assert_eq!(read(&intact), Ok(all_runs.clone()));
 
-    for position in places(&intact, 500, |byte| byte.is_ascii_digit()) {
+    for position in sample_offsets(&intact, 500, |byte| byte.is_ascii_digit()) {
         let mut damaged = intact.clone();
         damaged[position] = b'0' + (damaged[position] - b'0' + 1 + position as u8 % 9) % 10;
         let line = intact[..position].iter().filter(|byte| **byte == b'\n').count() + 1;
         let reason = read(&damaged).expect_err("a digit has changed");
         assert!(reason.contains(&format!("journal.partial:{line}: ")), "byte {position} is in line {line}: {reason}");
     }
-    for (number, position) in places(&intact, 1_000, |_| true).into_iter().enumerate() {
+    for (number, position) in sample_offsets(&intact, 1_000, |_| true).into_iter().enumerate() {
         let mut damaged = intact.clone();
         damaged[position] ^= 1 << (number % 8);
         let found = read(&damaged);
@@ -293,7 +301,7 @@ fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
         let is_torn = position == intact.len() - 1 && found.as_deref() == Ok(&all_runs[..all_runs.len() - 1]);
         assert!(found.is_err() || is_torn, "bit {} of byte {position} has changed", number % 8);
     }
-    for position in places(&intact, 300, |_| true).into_iter().chain([0, 1, intact.len() - 1, intact.len()]) {
+    for position in sample_offsets(&intact, 300, |_| true).into_iter().chain([0, 1, intact.len() - 1, intact.len()]) {
         let lines = intact[..position].iter().filter(|byte| **byte == b'\n').count();
         assert_eq!(
             read(&intact[..position]),
@@ -321,12 +329,12 @@ fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
 
 #[cfg(unix)]
 #[test]
-fn an_interrupted_sweep_goes_on_where_it_stopped() {
-    let dir = small();
-    dir.ok("sweep small.jsonc -o whole -q");
+fn interrupted_sweep_resumes_where_it_stopped() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc -o whole -q");
     let complete = dir.files("whole");
     for signal in ["INT", "TERM"] {
-        let output = dir.stopped_midway(|process| process.signal(signal));
+        let output = dir.stop_sweep_midway(|process| process.signal(signal));
         assert_eq!(output.status.code(), Some(130), "{signal}");
         let stderr = text(&output.stderr);
         assert!(stderr.contains("--resume"), "{stderr}");
@@ -357,28 +365,28 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
         assert_eq!(shown, [Some(median), Some(low), Some(high)]);
         assert!(numbers["level"].is_number(), "{numbers}");
 
-        dir.refused("sweep small.jsonc -o out", 4, "--resume");
-        dir.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
-        dir.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
-        dir.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
+        dir.assert_refused("sweep small.jsonc -o out", 4, "--resume");
+        dir.assert_refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
+        dir.assert_refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
+        dir.assert_refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
         assert_same_files(&left, &dir.files("out"));
-        dir.ok("sweep small.jsonc -o out --resume -q -j 2");
+        dir.run_ok("sweep small.jsonc -o out --resume -q -j 2");
         assert_same_files(&complete, &dir.files("out"));
         std::fs::remove_dir_all(dir.join("out")).expect("it can go");
     }
-    dir.refused("sweep small.jsonc -o whole --resume", 2, "nothing to resume");
-    dir.refused("sweep small.jsonc -o nowhere --resume", 2, "nothing to resume");
+    dir.assert_refused("sweep small.jsonc -o whole --resume", 2, "nothing to resume");
+    dir.assert_refused("sweep small.jsonc -o nowhere --resume", 2, "nothing to resume");
     assert!(!dir.join("nowhere").exists());
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_killed_sweep_can_be_resumed() {
-    let dir = small();
-    dir.ok("sweep small.jsonc -o out -q");
+fn killed_sweep_can_be_resumed() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc -o out -q");
     let complete = dir.files("out");
     // The sweep starts over on top of the old results, which stay until the new ones are complete.
-    dir.stopped_midway(|process| process.child.kill().expect("it is our child"));
+    dir.stop_sweep_midway(|process| process.child.kill().expect("it is our child"));
     let journal = dir.join("out/journal.partial");
     let mut left = dir.files("out");
     let lines = left.remove("journal.partial").expect("it is there");
@@ -386,31 +394,31 @@ fn a_killed_sweep_can_be_resumed() {
     // Only part of the last line reached the disk.
     let cut = &lines[..lines.len() - 100];
     std::fs::write(&journal, cut).expect("it can be written");
-    dir.ok("sweep small.jsonc -o out --resume -q");
+    dir.run_ok("sweep small.jsonc -o out --resume -q");
     assert_same_files(&complete, &dir.files("out"));
     // Not even the first line reached the disk in full.
     std::fs::write(&journal, &lines[..20]).expect("it can be written");
-    dir.ok("sweep small.jsonc -o out --resume -q");
+    dir.run_ok("sweep small.jsonc -o out --resume -q");
     assert_same_files(&complete, &dir.files("out"));
     // A line in the middle is damaged, or another program wrote the journal.
     let damaged = text(&lines).replacen("\"seed\":", "\"sead\":", 1);
     std::fs::write(&journal, damaged).expect("it can be written");
-    dir.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
     std::fs::write(&journal, text(&lines).replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    dir.refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
     std::fs::write(&journal, "no journal\n").expect("it can be written");
-    dir.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
     // Killed while writing the result files: the journal and some of the files exist, but the manifest does not.
     std::fs::write(&journal, &lines).expect("it can be written");
     std::fs::remove_file(dir.join("out/manifest.json")).expect("it is there");
-    dir.ok("sweep small.jsonc -o out --resume -q");
+    dir.run_ok("sweep small.jsonc -o out --resume -q");
     assert_same_files(&complete, &dir.files("out"));
 }
 
 #[test]
-fn the_aggregates_of_a_sweep_match_its_runs() {
-    let dir = small();
-    dir.ok("sweep small.jsonc -o out -q");
+fn aggregates_match_individual_runs() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc -o out -q");
     let runs = dir.table("out/runs.csv");
     let metric_values = |setting: &str, metric: &str| -> Vec<Option<f64>> {
         let setting_runs = runs.iter().filter(|row| row["setting"] == setting);
@@ -476,11 +484,11 @@ fn the_aggregates_of_a_sweep_match_its_runs() {
 }
 
 #[test]
-fn distributions_hold_the_samples_of_all_seeds() {
-    let dir = small();
-    dir.ok("sweep small.jsonc --set sweep.axes=[] --seeds 2 -q -o both");
+fn distributions_pool_samples_of_all_seeds() {
+    let dir = small_project();
+    dir.run_ok("sweep small.jsonc --set sweep.axes=[] --seeds 2 -q -o both");
     for seed in [1, 2] {
-        dir.ok(&format!("run small.jsonc --set sweep.axes=[] --seed {seed} -q -o {seed}"));
+        dir.run_ok(&format!("run small.jsonc --set sweep.axes=[] --seed {seed} -q -o {seed}"));
     }
     let mut compared = 0;
     for row in dir.table("both/latency.csv").iter().filter(|row| row["quantile"] == "1.0") {
@@ -503,9 +511,9 @@ fn distributions_hold_the_samples_of_all_seeds() {
 }
 
 #[test]
-fn the_summary_names_the_settings_on_the_pareto_frontier() {
-    let dir = small();
-    let printed = dir.ok("sweep small.jsonc -o out -j 2");
+fn summary_lists_pareto_frontier_settings() {
+    let dir = small_project();
+    let printed = dir.run_ok("sweep small.jsonc -o out -j 2");
     let summary = json(&dir.files("out")["summary.json"]);
     let mut setting = summary["settings"][2].clone();
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("guarantees")).is_some());
@@ -525,16 +533,16 @@ fn the_summary_names_the_settings_on_the_pareto_frontier() {
     assert_eq!(frontier["of"].as_array().map(Vec::len), Some(5), "vector clocks lose writes: {frontier}");
     assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");
     assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: all settings"));
-    assert!(dir.ok("report out --text --details").contains("On the frontier: all settings"));
+    assert!(dir.run_ok("report out --text --details").contains("On the frontier: all settings"));
     for text in ["skipped n=1, w=2, r=1", "12 seeds combined"] {
         assert!(printed.contains(text), "{printed}");
     }
 }
 
 #[test]
-fn a_dry_run_prints_the_plan_and_writes_nothing() {
-    let dir = small();
-    let plan = dir.ok("sweep small.jsonc --dry-run -j 2");
+fn dry_run_prints_plan_and_writes_nothing() {
+    let dir = small_project();
+    let plan = dir.run_ok("sweep small.jsonc --dry-run -j 2");
     for text in [
         "runs        36 (3 settings, seeds 1 to 12)",
         "operations  about 7,200",
@@ -545,34 +553,34 @@ fn a_dry_run_prints_the_plan_and_writes_nothing() {
     ] {
         assert!(plan.contains(text), "{plan}");
     }
-    let plan = dir.ok("sweep small.jsonc --dry-run --shard 2/5 --format json -o there");
+    let plan = dir.run_ok("sweep small.jsonc --dry-run --shard 2/5 --format json -o there");
     let plan = json(plan.as_bytes());
     assert_eq!((&plan["runs"], &plan["operations"], &plan["out"]), (&7.into(), &1400.0.into(), &"there".into()));
     assert_eq!(entries(dir.path()).len(), 1, "the scenario is alone");
 }
 
 #[test]
-fn bad_input_is_refused_before_anything_runs() {
-    let dir = small();
+fn invalid_input_is_rejected_before_running() {
+    let dir = small_project();
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
-        dir.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
+        dir.assert_refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
-    dir.refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
-    dir.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
+    dir.assert_refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
+    dir.assert_refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
     dir.write(
         "typo.json",
         SMALL
             .replace("  // A comment stays in the copy of the scenario.\n", "")
             .replace("cluster.replication.w", "cluster.replicaton.w"),
     );
-    dir.refused("sweep typo.json", 2, "typo.json:");
-    dir.refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
+    dir.assert_refused("sweep typo.json", 2, "typo.json:");
+    dir.assert_refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
     dir.write("file", "");
-    dir.refused("sweep small.jsonc -o file", 4, "is a file");
-    dir.refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
-    dir.refused("sweep small.jsonc --seeds 1000000", 2, "more than");
+    dir.assert_refused("sweep small.jsonc -o file", 4, "is a file");
+    dir.assert_refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
+    dir.assert_refused("sweep small.jsonc --seeds 1000000", 2, "more than");
     assert!(!dir.join("results").exists());
     if Path::new("/proc/version").exists() {
-        dir.refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
+        dir.assert_refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
     }
 }

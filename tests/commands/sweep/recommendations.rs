@@ -9,7 +9,7 @@ fn fixture(name: &str) -> Scenario {
     Scenario::load(root().join(format!("tests/data/advice/{name}.json"))).expect("it is there")
 }
 
-fn swept(scenario: &Scenario) -> Sweep {
+fn run_sweep(scenario: &Scenario) -> Sweep {
     scenario.sweep().expect("it is valid")
 }
 
@@ -22,7 +22,7 @@ fn frontier(results: &Results) -> Frontier {
 }
 
 /// Returns the detailed terminal output without styles and line breaks.
-fn screen(sweep: &Sweep) -> String {
+fn plain_details(sweep: &Sweep) -> String {
     let text = sweep.details(100).expect("it can be read");
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().unwrap_or_default().to_string();
@@ -31,16 +31,16 @@ fn screen(sweep: &Sweep) -> String {
 
 #[track_caller]
 fn assert_shows(sweep: &Sweep, parts: &[&str]) {
-    assert_has_all(&screen(sweep), parts);
+    assert_has_all(&plain_details(sweep), parts);
 }
 
-fn names(results: &Results, fit: Fit) -> Vec<String> {
+fn setting_names(results: &Results, fit: Fit) -> Vec<String> {
     results.answer().expect("there are bounds").with(fit).map(|setting| setting.name.clone()).collect()
 }
 
 #[test]
 #[ignore = "slow"]
-fn writes_lost_in_a_minority_of_runs_are_shown_and_affect_the_frontier() {
+fn writes_lost_in_minority_of_runs_affect_frontier() {
     let dir = folder(&[]);
     let sweep = fixture("one-copy-wins").seeds(100).validate().and_then(|plan| plan.sweep_into(dir.join("out")));
     let sweep = sweep.expect("it is valid");
@@ -61,7 +61,7 @@ fn writes_lost_in_a_minority_of_runs_are_shown_and_affect_the_frontier() {
 #[test]
 #[ignore = "slow"]
 fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
-    let sweep = swept(&fixture("rare-stale"));
+    let sweep = run_sweep(&fixture("rare-stale"));
     let stale = harm(&sweep, 0, HarmKind::StaleReads);
     assert!(stale.total > 0 && stale.is_rough() && stale.fraction < 1e-4, "{stale:?}");
     assert_eq!(frontier(&sweep).dominated, []);
@@ -72,7 +72,7 @@ fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
 #[ignore = "slow"]
 fn no_setting_dominates_one_that_lost_fewer_writes() {
     for seeds in [8, 30] {
-        let sweep = swept(&fixture("copysets").seeds(seeds));
+        let sweep = run_sweep(&fixture("copysets").seeds(seeds));
         let lost = |setting: u32| harm(&sweep, setting as usize, HarmKind::LostWrites).fraction;
         assert!(lost(2) > 0.0);
         for dominated in frontier(&sweep).dominated {
@@ -84,11 +84,11 @@ fn no_setting_dominates_one_that_lost_fewer_writes() {
 
 #[test]
 #[ignore = "slow"]
-fn a_higher_w_stays_on_the_frontier_although_no_write_was_lost() {
+fn higher_w_stays_on_frontier_without_observed_loss() {
     let short = fixture("durability").set("duration", "30d").expect("it is a field");
     let client_axis = short.clone().axis("w", "clients.app.w", [1, 2]).expect("it is a field");
     for (scenario, [faster, safer]) in [(short, ["N=3 R=2 W=1", "N=3 R=2 W=2"]), (client_axis, ["w=1", "w=2"])] {
-        let sweep = swept(&scenario);
+        let sweep = run_sweep(&scenario);
         let found = frontier(&sweep);
         assert_eq!(found.best, [0, 1]);
         let trade_off = &found.trade_offs[0];
@@ -100,7 +100,7 @@ fn a_higher_w_stays_on_the_frontier_although_no_write_was_lost() {
 
 #[test]
 fn latency_is_compared_in_a_window_that_has_operations() {
-    let sweep = swept(&fixture("frontier-no-latency"));
+    let sweep = run_sweep(&fixture("frontier-no-latency"));
     let found = frontier(&sweep);
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
     let dominated = &found.dominated[0];
@@ -112,7 +112,7 @@ fn latency_is_compared_in_a_window_that_has_operations() {
 
 #[test]
 fn fewer_than_five_seeds_give_no_frontier() {
-    let sweep = swept(&fixture("frontier-no-latency").seeds(4));
+    let sweep = run_sweep(&fixture("frontier-no-latency").seeds(4));
     let found = sweep.frontier().expect("there are several settings");
     assert!(!found.conclusive && found.dominated.is_empty());
     assert_has_all(&found.statements[0], &["5 seeds", "4"]);
@@ -120,7 +120,7 @@ fn fewer_than_five_seeds_give_no_frontier() {
 }
 
 #[test]
-fn the_table_shows_latency_in_the_window_that_is_compared() {
+fn table_shows_latency_of_compared_window() {
     // With R=3 a tenth of the reads time out while the node is down.
     let late = fixture("frontier-no-latency").overrides(
         [
@@ -131,14 +131,14 @@ fn the_table_shows_latency_in_the_window_that_is_compared() {
         ]
         .map(|(path, value)| (path.into(), value.into())),
     );
-    let sweep = swept(&late);
+    let sweep = run_sweep(&late);
     assert!(sweep.settings()[1].metric("get.latency.p99").is_some_and(|whole_run| whole_run > 500.0));
     assert_eq!(frontier(&sweep).window, "before");
     assert_shows(&sweep, &["before any fault", "latency is compared before the first fault"]);
     assert!(
-        !screen(&sweep).replace("1,000 ops/s", "").contains(" 1,00"),
+        !plain_details(&sweep).replace("1,000 ops/s", "").contains(" 1,00"),
         "a timeout is in the table: {}",
-        screen(&sweep)
+        plain_details(&sweep)
     );
 }
 
@@ -150,13 +150,13 @@ fn settings_at_different_loads_do_not_dominate_each_other() {
         .set("duration", "1500ms")
         .and_then(|short| short.axis("rate", rate, ["1000/s", "4500/s"]));
     let scenario = scenario.and_then(|scenario| scenario.require("get.latency.p50<4ms")).expect("it is valid").seeds(5);
-    let sweep = swept(&scenario);
+    let sweep = run_sweep(&scenario);
     let answer = sweep.answer().expect("there is a bound");
     assert_eq!((sweep.frontier(), answer.best.len()), (None, 0));
     let fit_of = |setting| answer.settings.iter().find(|judged| judged.setting == setting).map(|judged| judged.fit);
     assert_eq!([fit_of(0), fit_of(1)], [Some(Fit::Meets), Some(Fit::Undecided)]);
     assert_has_all(&answer.statement, &["get.latency.p50 < 4 ms", "1000/s", "undecided", "4500/s"]);
-    let both = swept(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
+    let both = run_sweep(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);
     assert!(found.statements[0].starts_with("On the frontier (rate=1000/s)"), "{found:?}");
     assert_eq!((found.statements.len(), found.best.len()), (2, 4), "the lighter load is faster, and dominates nothing");
@@ -164,18 +164,18 @@ fn settings_at_different_loads_do_not_dominate_each_other() {
 }
 
 #[test]
-fn a_large_sweep_names_a_few_of_the_settings_that_dominate_one() {
+fn large_sweep_caps_list_of_dominating_settings() {
     let tiny = r#"{ "version": 1, "duration": "100ms", "cluster": { "nodes": 3, "versioning": "dotted" },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } } ] }"#;
     let delays = (1..=14).map(|step| format!("{step}ms"));
     let scenario = Scenario::from_text(tiny).and_then(|tiny| tiny.axis("delay", "network.within_region", delays));
-    let found = frontier(&swept(&scenario.expect("it is valid").seeds(5)));
+    let found = frontier(&run_sweep(&scenario.expect("it is valid").seeds(5)));
     assert_eq!((&found.best[..], found.dominated.len()), (&[0][..], 13));
     assert_eq!(found.dominated[12].by, (0..10).collect::<Vec<u32>>(), "all would be quadratic");
 }
 
 /// Returns `slo.json` reduced to one setting for each outcome.
-fn slo_in_short() -> Scenario {
+fn reduced_slo_scenario() -> Scenario {
     let points = [[3, 1, 1], [3, 1, 2], [3, 2, 2]].map(|[n, r, w]| {
         let set = json!({ "cluster.replication.n": n, "cluster.replication.r": r, "cluster.replication.w": w });
         json!({ "label": format!("{n}/{r}/{w}"), "set": set })
@@ -185,10 +185,10 @@ fn slo_in_short() -> Scenario {
 
 #[test]
 #[ignore = "slow"]
-fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
-    let sweep = swept(&slo_in_short());
-    assert_eq!(names(&sweep, Fit::Meets), ["N=3 R=1 W=2"]);
-    assert_eq!(names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
+fn summary_opens_with_cheapest_setting_that_meets_bounds() {
+    let sweep = run_sweep(&reduced_slo_scenario());
+    assert_eq!(setting_names(&sweep, Fit::Meets), ["N=3 R=1 W=2"]);
+    assert_eq!(setting_names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
     assert_eq!(sweep.status(), Status::Violated, "the status follows each run");
     let details = anstream::adapter::strip_str(&sweep.details(100).expect("it can be read")).to_string();
     let opening = first_lines(2, &details);
@@ -202,23 +202,23 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
 
 #[test]
 #[ignore = "slow"]
-fn a_sweep_with_too_few_seeds_gives_no_verdict_but_names_the_best_setting_so_far() {
-    let answer = swept(&slo_in_short().seeds(2)).answer().expect("there are bounds");
+fn too_few_seeds_give_only_provisional_recommendation() {
+    let answer = run_sweep(&reduced_slo_scenario().seeds(2)).answer().expect("there are bounds");
     assert!(answer.best.is_empty(), "{answer:?}");
     assert_has_all(&answer.statement, &["2 seeds", "5", "so far", "N=3 R=1 W=2"]);
     assert_eq!(answer.with(Fit::Undecided).count(), 3);
 }
 
 #[test]
-fn opening_sweeps_of_old_releases_recomputes_the_pareto_front_and_the_recommendation() {
+fn opening_old_sweeps_recomputes_frontier_and_recommendation() {
     for release in ["be0eea6", "1b82a3f", "format-3"] {
         let dir: Folder = folder(&[]);
-        copy(&crate::common::released(release), dir.path());
+        copy(&crate::common::released_path(release), dir.path());
         assert!(dir.read("sweep/summary.json").contains("is dominated by"), "{release}: by three seeds");
         let stored = Results::open(dir.join("sweep")).expect("it opens");
         assert!(stored.frontier().is_some_and(|frontier| !frontier.conclusive && frontier.dominated.is_empty()));
         // Merging recomputes everything from the individual runs.
-        dir.ok("merge stored.json shard-1-of-2 shard-2-of-2 -o merged -q");
+        dir.run_ok("merge stored.json shard-1-of-2 shard-2-of-2 -o merged -q");
         let merged = Results::open(dir.join("merged")).expect("it opens");
         let counts = |results: &Results| -> Vec<_> {
             results.harms().iter().map(|harm| (harm.kind, harm.total, harm.operations, harm.runs_with)).collect()
@@ -230,18 +230,18 @@ fn opening_sweeps_of_old_releases_recomputes_the_pareto_front_and_the_recommenda
 
 #[test]
 #[ignore = "slow"]
-fn choose_finds_the_best_setting_in_a_fifth_of_the_runs_of_a_full_sweep() {
+fn choose_needs_under_a_fifth_of_full_sweep_runs() {
     let choice = fixture("slo").budget(80).choose().expect("it is valid");
     assert_eq!(choice.status(), Status::Passed);
-    assert_eq!(names(&choice, Fit::Meets), ["N=3 R=1 W=2"]);
+    assert_eq!(setting_names(&choice, Fit::Meets), ["N=3 R=1 W=2"]);
     assert_eq!(choice.answer().and_then(|answer| Some(answer.choice()?.name.clone())).as_deref(), Some("N=3 R=1 W=2"));
     assert!(choice.digests().len() < 22 * 80 / 5, "{} runs", choice.digests().len());
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn the_nrw_tradeoff_example_has_four_pareto_dominated_settings() {
-    let sweep = swept(&Scenario::example("nrw-tradeoff").expect("it is built in").seeds(search_size(5, 8)));
+fn nrw_tradeoff_example_has_four_dominated_settings() {
+    let sweep = run_sweep(&Scenario::example("nrw-tradeoff").expect("it is built in").seeds(search_size(5, 8)));
     let name = |setting: u32| {
         sweep.settings()[setting as usize].values().iter().map(|(_, value)| &value[..]).collect::<String>()
     };

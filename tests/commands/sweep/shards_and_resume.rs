@@ -3,9 +3,9 @@
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
 
-use crate::common::{Dice, copy_of, folder, one_line, printed, root, search_size};
+use crate::common::{TestRng, combined_output, copy_fixtures, folder, one_line, root, search_size};
 
-fn files(results: &Results) -> Vec<(String, String)> {
+fn result_files(results: &Results) -> Vec<(String, String)> {
     let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
     let mut contents: Vec<_> = results.file_names().map(|name| (name.to_string(), text(name))).collect();
     contents.sort();
@@ -13,9 +13,9 @@ fn files(results: &Results) -> Vec<(String, String)> {
 }
 
 #[track_caller]
-fn assert_one_road(scenario: &Scenario, case: &str) {
+fn assert_all_modes_agree(scenario: &Scenario, case: &str) {
     let (plan, folder) = (scenario.validate().expect(case), folder(&[]));
-    let on_disk = files(&plan.sweep_into(folder.join("disk")).unwrap());
+    let on_disk = result_files(&plan.sweep_into(folder.join("disk")).unwrap());
     let shards = [1, 2].map(|number| {
         let path = folder.join(&format!("shard-{number}"));
         plan.shard_into(Shard::new(number, 2).unwrap(), &path).unwrap();
@@ -32,7 +32,7 @@ fn assert_one_road(scenario: &Scenario, case: &str) {
         ("resumed", plan.sweep_into(Destination::new(folder.join("resumed")).existing(Existing::Resume))),
     ];
     for (mode, sweep) in modes {
-        let actual = files(&sweep.unwrap());
+        let actual = result_files(&sweep.unwrap());
         assert!(actual.iter().map(|(name, _)| name).eq(on_disk.iter().map(|(name, _)| name)), "{case}, {mode}");
         // The manifest differs whenever another file does.
         for ((name, actual), (_, stored)) in actual.iter().zip(&on_disk).rev() {
@@ -40,44 +40,44 @@ fn assert_one_road(scenario: &Scenario, case: &str) {
             assert!(actual == stored, "{case}, {mode}: {name} has {first:?}");
         }
     }
-    let output = one_line(&printed(&folder.run("replay disk --details")));
+    let output = one_line(&combined_output(&folder.run("replay disk --details")));
     assert!(output.contains("✓ Reproduced"), "{case}: {output}");
 }
 
-fn handed(name: &str) -> Scenario {
+fn fixture(name: &str) -> Scenario {
     Scenario::load(root().join("tests/data/numbers").join(name)).unwrap()
 }
 
 #[test]
-fn a_bound_on_freshness_has_one_verdict() {
-    let scenario = handed("busy.json").axis("r", "r", [1, 2]).unwrap().seeds(6);
-    assert_one_road(&scenario.require("fresh_at(5ms)>96%").unwrap(), "busy.json");
+fn freshness_bound_has_same_verdict_in_all_modes() {
+    let scenario = fixture("busy.json").axis("r", "r", [1, 2]).unwrap().seeds(6);
+    assert_all_modes_agree(&scenario.require("fresh_at(5ms)>96%").unwrap(), "busy.json");
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_axis_named_like_a_word_of_the_answer_is_not_taken_for_a_ranking() {
-    assert_one_road(&handed("named.json"), "named.json");
-    assert_one_road(&handed("named.json").rank_by("R").unwrap(), "named.json by R");
+fn axis_name_is_not_mistaken_for_ranking() {
+    assert_all_modes_agree(&fixture("named.json"), "named.json");
+    assert_all_modes_agree(&fixture("named.json").rank_by("R").unwrap(), "named.json by R");
 }
 
 #[test]
 #[ignore = "slow"]
-fn results_that_did_not_record_their_ranking_replay_with_it() {
-    let folder = copy_of(&["numbers"]);
+fn old_results_without_recorded_ranking_still_replay() {
+    let folder = copy_fixtures(&["numbers"]);
     for by in ["", "--by N", "--by get.latency.p50"] {
-        folder.ok(&format!("sweep named.json --show hints.created {by} -o old --force"));
-        crate::common::reseal(&folder.join("old"), |manifest| {
+        folder.run_ok(&format!("sweep named.json --show hints.created {by} -o old --force"));
+        crate::common::edit_sealed_manifest(&folder.join("old"), |manifest| {
             manifest["format"] = 12.into();
             manifest.as_object_mut().unwrap().shift_remove("request");
         });
-        folder.exits("replay old", 0, &["✓ Reproduced"]);
+        folder.assert_exit("replay old", 0, &["✓ Reproduced"]);
     }
 }
 
 /// Returns a small sweep with a fault, and with a bound, a ranking and a column on random metrics, and its description.
-fn drawn(seed: u64) -> (Scenario, String) {
-    let mut dice = Dice::new(seed);
+fn random_sweep(seed: u64) -> (Scenario, String) {
+    let mut rng = TestRng::new(seed);
     let text = format!(
         r#"{{ "version": 2, "duration": "600ms", "settle": "{}",
       "cluster": {{ "nodes": 4, "replication": {{ "w": {}, "quorum": "{}" }}, "read_repair": "{}" }},
@@ -86,19 +86,19 @@ fn drawn(seed: u64) -> (Scenario, String) {
         {{ "name": "probe", "rate": "50/s", "keys": "new", "key_prefix": "p", "mix": {{ "write_then_read": 1 }} }} ],
       "script": [ {{ "name": "away", "at": "200ms", "for": "200ms", "{}": "n2" }} ],
       "sweep": {{ "seeds": 5, "axes": {{ "r": [1, 3] }} }} }}"#,
-        dice.pick(&["0s", "1s"]),
-        dice.between(1, 3),
-        dice.pick(&["strict", "sloppy"]),
-        dice.pick(&["on", "off"]),
-        dice.pick(&["crash", "pause"]),
+        rng.pick(&["0s", "1s"]),
+        rng.between(1, 3),
+        rng.pick(&["strict", "sloppy"]),
+        rng.pick(&["on", "off"]),
+        rng.pick(&["crash", "pause"]),
     );
     let scenario = Scenario::from_text(&text).unwrap();
     let rare = ["fresh_at(3ms)", "visibility.p90", "stale.age.p50", "get.latency.p95"].map(String::from);
     let usual: Vec<_> = Metric::all().iter().map(Metric::to_string).collect();
     let mut number = || {
         loop {
-            let candidates = dice.pick(&[&rare[..], &usual, &usual]);
-            let name = dice.pick(candidates) + dice.pick(&["", "", " in away", " of app", " in after of probe"]);
+            let candidates = rng.pick(&[&rare[..], &usual, &usual]);
+            let name = rng.pick(candidates) + rng.pick(&["", "", " in away", " of app", " in after of probe"]);
             if scenario.clone().show(&name).is_ok_and(|shown| shown.validate().is_ok()) {
                 return name;
             }
@@ -120,14 +120,14 @@ fn drawn(seed: u64) -> (Scenario, String) {
     }
 }
 
-fn assert_drawn(seeds: std::ops::Range<u64>) {
-    seeds.map(drawn).for_each(|(scenario, case)| assert_one_road(&scenario, &case));
+fn assert_random_sweeps_agree(seeds: std::ops::Range<u64>) {
+    seeds.map(random_sweep).for_each(|(scenario, case)| assert_all_modes_agree(&scenario, &case));
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn many_drawn_sweeps_have_one_road() {
-    assert_drawn(0..search_size(5, 40));
+fn random_sweeps_agree_in_all_modes() {
+    assert_random_sweeps_agree(0..search_size(5, 40));
 }
 
 /// The examples whose three seeds take more than a second.
@@ -160,14 +160,14 @@ const LONG_EXAMPLES: [&str; 26] = [
     "zone-down",
 ];
 
-fn assert_short_examples(every: usize) {
+fn assert_short_examples_agree(every: usize) {
     for name in Scenario::examples().filter(|name| !LONG_EXAMPLES.contains(name)).step_by(every) {
-        assert_one_road(&Scenario::example(name).unwrap().seeds(3), name);
+        assert_all_modes_agree(&Scenario::example(name).unwrap().seeds(3), name);
     }
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn the_short_examples_have_one_road() {
-    assert_short_examples(search_size(24, 1));
+fn short_examples_agree_in_all_modes() {
+    assert_short_examples_agree(search_size(24, 1));
 }

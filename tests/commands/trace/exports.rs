@@ -17,13 +17,13 @@ const CHAOS: &[&str] = &["--chaos", "--seed", "3", "--set", "duration=4s"];
 const TIMEOUTS: &[&str] = &["tests/data/traces/perfetto-flows.json"];
 
 #[track_caller]
-fn traced(scenario_args: &[&str], options: &[&str]) -> String {
-    common::traced(&[scenario_args, options].concat())
+fn run_trace(scenario_args: &[&str], options: &[&str]) -> String {
+    common::trace_stdout(&[scenario_args, options].concat())
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_stale_read_is_found_with_the_write_that_it_missed() {
+fn stale_read_is_found_with_missed_write() {
     let (status, out, stderr) = run_in_root(&[&["trace"], CE3, &["--stale"]].concat());
     assert_eq!(status, 0, "{stderr}");
     assert!(stderr.ends_with(": 1 stale read: g1\n"), "{stderr}");
@@ -40,7 +40,7 @@ fn a_stale_read_is_found_with_the_write_that_it_missed() {
 }
 
 /// Returns whether `line` is in the subset of Mermaid that `trace` writes. Adds declared participants to `known`.
-fn is_mermaid(line: &str, known: &mut BTreeSet<String>) -> bool {
+fn is_valid_mermaid_line(line: &str, known: &mut BTreeSet<String>) -> bool {
     let Some(line) = line.strip_prefix("    ") else { return false };
     if line == "end" || (line.starts_with("rect rgba(") && line.ends_with(')')) {
         return true;
@@ -73,12 +73,12 @@ fn mermaid_output_follows_the_mermaid_grammar() {
     for scenario_args in
         [CART, CE3, &["scenarios/ce-2-failed-write-visible.json"], &["scenarios/hint-exercise.json", "--setting", "0"]]
     {
-        let text = traced(scenario_args, &["--format", "mermaid"]);
+        let text = run_trace(scenario_args, &["--format", "mermaid"]);
         let mut lines = text.lines();
         assert_eq!(lines.next(), Some("sequenceDiagram"));
         let mut known = BTreeSet::new();
         for line in lines {
-            assert!(is_mermaid(line, &mut known), "{line:?} of\n{text}");
+            assert!(is_valid_mermaid_line(line, &mut known), "{line:?} of\n{text}");
         }
         assert_eq!(text.matches("    rect ").count(), text.matches("    end\n").count(), "{text}");
         assert!(known.len() > 2 && text.contains("-->>"), "{text}");
@@ -86,7 +86,7 @@ fn mermaid_output_follows_the_mermaid_grammar() {
 }
 
 #[test]
-fn a_diagram_has_room_for_sixty_messages() {
+fn diagram_is_limited_to_sixty_messages() {
     let command =
         "trace quickstart --to 1s --format svg --set duration=6s --set settle=0s --set script=[] --set expect=[]";
     let (status, out, stderr) = run_in_root(&command.split(' ').collect::<Vec<_>>());
@@ -95,7 +95,7 @@ fn a_diagram_has_room_for_sixty_messages() {
     let folder = folder(&[]);
     let file = folder.join("cart.svg");
     let file = file.to_str().expect("a path");
-    assert_eq!(traced(CART, &["--format", "svg", "--width", "84mm", "--out", file]).trim(), file);
+    assert_eq!(run_trace(CART, &["--format", "svg", "--width", "84mm", "--out", file]).trim(), file);
     let svg = std::fs::read_to_string(file).expect("it was written");
     assert!(svg.contains("width=\"317.333") && svg.contains("aria-label=\"keeps [book] | [dvd]\""), "{}", &svg[..400]);
     let (status, _, stderr) = run_in_root(&[&["trace"], CART, &["--format", "svg", "--width", "40mm"]].concat());
@@ -110,7 +110,7 @@ fn number(event: &Json, field: &str) -> f64 {
 /// Checks each phase against the fields that the "Trace Event Format" defines for it.
 #[test]
 fn trace_events_have_their_documented_fields() {
-    let text = traced(CHAOS, &["--format", "perfetto", "--all"]);
+    let text = run_trace(CHAOS, &["--format", "perfetto", "--all"]);
     let trace: Json = serde_json::from_str(&text).expect("it is JSON");
     let events = trace["traceEvents"].as_array().expect("there are events");
     let (mut named, mut last) = (BTreeSet::new(), 0.0);
@@ -144,10 +144,11 @@ fn trace_events_have_their_documented_fields() {
 
 #[test]
 #[ignore = "slow"]
-fn a_flow_joins_the_two_slices_of_one_message() {
+fn perfetto_flow_links_send_and_receive_slices() {
     let client_driven = [TIMEOUTS, &["--set", "clients.app.routing=client_driven"]].concat();
     for scenario_args in [TIMEOUTS, &client_driven] {
-        let trace: Json = serde_json::from_str(&traced(scenario_args, &["--format", "perfetto"])).expect("it is JSON");
+        let trace: Json =
+            serde_json::from_str(&run_trace(scenario_args, &["--format", "perfetto"])).expect("it is JSON");
         let events = trace["traceEvents"].as_array().expect("there are events");
         let (mut open, mut ids) = (BTreeMap::new(), BTreeSet::new());
         for event in events {
@@ -187,8 +188,8 @@ fn field<'a>(line: &'a str, name: &str) -> &'a str {
 }
 
 #[test]
-fn jepsen_gets_every_timeout_as_a_failed_read_or_a_write_of_unknown_outcome() {
-    let edn = traced(TIMEOUTS, &["--format", "edn"]);
+fn jepsen_timeouts_are_failed_reads_or_indeterminate_writes() {
+    let edn = run_trace(TIMEOUTS, &["--format", "edn"]);
     let (mut busy, mut retired) = (BTreeSet::new(), BTreeSet::new());
     let mut timeouts: BTreeMap<(&str, &str), usize> = BTreeMap::new();
     for line in edn.lines().filter(|line| field(line, "process") != ":nemesis") {
@@ -204,14 +205,14 @@ fn jepsen_gets_every_timeout_as_a_failed_read_or_a_write_of_unknown_outcome() {
     }
     assert!(busy.is_empty(), "never completed: {busy:?}");
     assert_eq!(timeouts.keys().collect::<Vec<_>>(), [&(":read", ":fail"), &(":write", ":info")]);
-    let in_csv = traced(TIMEOUTS, &["--format", "csv"]).matches(",timeout,").count();
+    let in_csv = run_trace(TIMEOUTS, &["--format", "csv"]).matches(",timeout,").count();
     assert_eq!(timeouts.values().sum::<usize>(), in_csv);
 }
 
 #[test]
-fn a_fault_that_never_ends_is_not_stopped_by_the_nemesis() {
+fn permanent_fault_has_no_nemesis_stop_event() {
     let forever = r#"script=[{"at":"1s","crash":{"nodes":"n1"}},{"at":"0s","for":"1s","pause":{"nodes":"n2"}}]"#;
-    let edn = traced(TIMEOUTS, &["--format", "edn", "--set", forever]);
+    let edn = run_trace(TIMEOUTS, &["--format", "edn", "--set", forever]);
     assert_eq!((edn.matches(":f :start").count(), edn.matches(":f :stop").count()), (2, 1));
 }
 
@@ -226,7 +227,7 @@ fn verdicts(history: &History) -> Vec<(String, usize, bool)> {
 }
 
 #[test]
-fn jepsen_gets_the_history_of_the_run_with_its_faults() {
+fn jepsen_export_matches_history_and_includes_faults() {
     let folder = folder(&[]);
     let out = folder.join("run");
     let (status, _, stderr) = run_in_root(
@@ -236,20 +237,20 @@ fn jepsen_gets_the_history_of_the_run_with_its_faults() {
     let parsed =
         |text: &str| histories::parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
     let ours = parsed(&std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there"));
-    let edn = traced(CHAOS, &["--format", "edn"]);
+    let edn = run_trace(CHAOS, &["--format", "edn"]);
     let again = parsed(&edn);
     assert_eq!(verdicts(&again), verdicts(&ours), "the same keys, operations and verdicts");
     assert!(edn.contains(":process :nemesis, :type :info, :f :start, :value \""), "{edn}");
     assert_one_with_terms(&again.notices, &["client", "skipped", "4"]);
     let key = &verdicts(&ours)[0];
-    assert_eq!(verdicts(&parsed(&traced(CHAOS, &["--format", "edn", "--key", &key.0]))), std::slice::from_ref(key));
+    assert_eq!(verdicts(&parsed(&run_trace(CHAOS, &["--format", "edn", "--key", &key.0]))), std::slice::from_ref(key));
 }
 
 /// The CSV starts with the columns of a workload trace, so clients can replay the operations in another scenario.
 #[test]
 fn operations_can_be_replayed_from_their_csv() {
     let folder = folder(&[]);
-    let csv = traced(CHAOS, &["--format", "csv"]);
+    let csv = run_trace(CHAOS, &["--format", "csv"]);
     let rows = csv.lines().count() - 1;
     assert!(rows > 50 && csv.starts_with("at_ms,op,key,size_bytes,client,"), "{csv}");
     std::fs::write(folder.join("operations.csv"), &csv).expect("it is written");
@@ -274,7 +275,8 @@ fn every_export_numbers_the_sessions_of_a_group_from_1() {
     assert_eq!(status, 0, "{stderr}");
     let history = std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there");
     assert!(history.starts_with(r#"{"format":"dynamo-sim history","version":2,"#), "{history}");
-    let exports = ["text", "json", "csv", "edn", "perfetto"].map(|format| traced(scenario_args, &["--format", format]));
+    let exports =
+        ["text", "json", "csv", "edn", "perfetto"].map(|format| run_trace(scenario_args, &["--format", format]));
     for text in exports.iter().chain([&history]) {
         let sessions: BTreeSet<&str> = text.split("users/").skip(1).map(|rest| &rest[..1]).collect();
         assert_eq!(sessions, BTreeSet::from(["1", "2"]), "{}", &text[..400]);
@@ -283,14 +285,14 @@ fn every_export_numbers_the_sessions_of_a_group_from_1() {
 
 #[test]
 #[cfg(unix)]
-fn an_export_goes_through_a_named_pipe_and_leaves_it() {
+fn export_writes_to_named_pipe_without_replacing_it() {
     use std::process::{Command, Stdio};
     let dir = folder(&[]);
     let pipe = dir.join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let reader = common::Process::start(Command::new("cat").arg(&pipe).stdout(Stdio::piped()));
-    dir.ok("trace ce-2-failed-write-visible --format csv -o pipe");
+    dir.run_ok("trace ce-2-failed-write-visible --format csv -o pipe");
     assert!(!pipe.is_file(), "the pipe was replaced by a file");
     let read = common::text(&reader.output().stdout);
-    assert_eq!(read, dir.ok("trace ce-2-failed-write-visible --format csv"));
+    assert_eq!(read, dir.run_ok("trace ce-2-failed-write-visible --format csv"));
 }

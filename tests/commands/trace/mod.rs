@@ -15,8 +15,8 @@ use dynamo_sim::report::trace::{Lines, Style, Trace, TraceFilter};
 use serde_json::Value as Json;
 
 use crate::common::{
-    Invocation, Process, assert_golden, config, config_of, has_all, load_file, program, root, run_in_root,
-    scenario_text, text, traced,
+    Invocation, Process, assert_golden, build_run_config, config, has_all, load_file, program, root, run_in_root,
+    scenario_text, text, trace_stdout,
 };
 
 const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
@@ -38,7 +38,7 @@ const QUICKSTART: &[&str] = &[
 ];
 
 #[track_caller]
-fn refused(arguments: &[&str], expected: &[&str]) {
+fn assert_rejected(arguments: &[&str], expected: &[&str]) {
     let (status, out, stderr) = run_in_root(arguments);
     assert_eq!((status, out.as_str()), (2, ""), "{stderr}");
     for expected in expected {
@@ -47,42 +47,45 @@ fn refused(arguments: &[&str], expected: &[&str]) {
 }
 
 /// Returns the lines of a trace except those about script steps, faults and the end of the run.
-fn told(trace: &str) -> Vec<&str> {
+fn event_lines(trace: &str) -> Vec<&str> {
     trace.lines().filter(|line| !["  fault ", "  script ", "  run "].iter().any(|who| line.contains(who))).collect()
 }
 
 #[test]
-fn the_trace_of_a_sloppy_quorum_stale_read_matches_its_golden_file() {
-    assert_golden("tests/golden/ce-3-trace.txt", &traced(&[CE3]), "UPDATE_GOLDEN=1 cargo test trace::");
+fn sloppy_quorum_stale_read_trace_matches_golden_file() {
+    assert_golden("tests/golden/ce-3-trace.txt", &trace_stdout(&[CE3]), "UPDATE_GOLDEN=1 cargo test trace::");
 }
 
 #[test]
-fn trace_filters_select_the_events_of_one_operation_node_or_key() {
-    let all = traced(&[CE3]);
-    let by_op = traced(&[CE3, "--op", "g1"]);
+fn filters_select_events_by_operation_node_or_key() {
+    let all = trace_stdout(&[CE3]);
+    let by_op = trace_stdout(&[CE3, "--op", "g1"]);
     assert_eq!(
-        told(&by_op).len(),
+        event_lines(&by_op).len(),
         6,
         "a get, the own answer, a request, its answer, the client's answer, the end:\n{by_op}"
     );
-    assert!(told(&by_op).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{by_op}");
-    assert_eq!(traced(&[CE3, "--op", "bob#0"]), by_op, "the same operation by its client and number");
+    assert!(event_lines(&by_op).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{by_op}");
+    assert_eq!(trace_stdout(&[CE3, "--op", "bob#0"]), by_op, "the same operation by its client and number");
 
-    let by_node = traced(&[CE3, "--node", "E"]);
-    assert!(told(&by_node).len() > 5 && told(&by_node).iter().all(|line| line.contains('E')), "{by_node}");
+    let by_node = trace_stdout(&[CE3, "--node", "E"]);
+    assert!(
+        event_lines(&by_node).len() > 5 && event_lines(&by_node).iter().all(|line| line.contains('E')),
+        "{by_node}"
+    );
 
-    let by_time = traced(&[CE3, "--from", "50ms", "--to", "54ms"]);
+    let by_time = trace_stdout(&[CE3, "--from", "50ms", "--to", "54ms"]);
     assert_eq!(by_time.lines().count(), 6, "{by_time}");
     assert!(by_time.lines().last().is_some_and(|line| line.contains("STALE")), "{by_time}");
 
-    let operations = traced(&[CE3, "--kind", "operations"]);
+    let operations = trace_stdout(&[CE3, "--kind", "operations"]);
     assert_eq!(operations.lines().count(), 6, "three begin and three end:\n{operations}");
     assert!(operations.contains("begins: put K"), "{operations}");
 
-    let more = traced(&[CE3, "--all"]);
+    let more = trace_stdout(&[CE3, "--all"]);
     assert!(more.contains("(received)") && !all.contains("(received)"), "{more}");
 
-    let by_key = traced(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
+    let by_key = trace_stdout(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
     let is_frame = |event: &Json| event["kind"] == "faults";
     let events: Vec<Json> = by_key.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
     assert!(events.iter().filter(|event| !is_frame(event)).count() > 10, "{by_key}");
@@ -94,44 +97,44 @@ fn trace_filters_select_the_events_of_one_operation_node_or_key() {
 
 #[test]
 #[ignore = "slow"]
-fn a_session_of_a_group_can_be_followed() {
-    let followed = traced(&[QUICKSTART, &["--op", "shoppers/2#3"]].concat());
-    assert!(told(&followed).len() >= 4, "{followed}");
-    assert!(told(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
-    let split = traced(&[QUICKSTART, &["--kind", "messages"]].concat());
+fn op_filter_selects_operation_of_group_session() {
+    let followed = trace_stdout(&[QUICKSTART, &["--op", "shoppers/2#3"]].concat());
+    assert!(event_lines(&followed).len() >= 4, "{followed}");
+    assert!(event_lines(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
+    let split = trace_stdout(&[QUICKSTART, &["--kind", "messages"]].concat());
     for expected in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
         assert!(split.contains(expected), "nobody says {expected:?}");
     }
 }
 
 #[test]
-fn unknown_names_are_refused_with_the_nearest() {
-    refused(&["trace", CE3, "--node", "AA"], &["unknown node", "`A`"]);
-    refused(&["trace", CE3, "--key", "k"], &["unknown key", "K"]);
-    refused(&["trace", CE3, "--op", "g3"], &["unknown operation", "g"]);
-    refused(&["trace", CE3, "--op", "split"], &["unknown operation", "p1"]);
-    refused(&["trace", CE3, "--op", "bab#0"], &["unknown client", "`bob`"]);
-    refused(&["trace", CE3, "--from", "5s", "--to", "1s"], &["--from", "is after --to"]);
-    refused(&["trace", CE3, "--kind", "message"], &["`messages`"]);
-    refused(&["trace", CE3, "--from", "5"], &["needs a unit"]);
-    refused(&[&["trace"], QUICKSTART, &["--op", "shoppers/61#0"]].concat(), &["no such session", "1 to 60"]);
-    refused(&["replay", CE3, "--expect-digest", "12"], &["hexadecimal"]);
+fn unknown_names_are_rejected_with_suggestions() {
+    assert_rejected(&["trace", CE3, "--node", "AA"], &["unknown node", "`A`"]);
+    assert_rejected(&["trace", CE3, "--key", "k"], &["unknown key", "K"]);
+    assert_rejected(&["trace", CE3, "--op", "g3"], &["unknown operation", "g"]);
+    assert_rejected(&["trace", CE3, "--op", "split"], &["unknown operation", "p1"]);
+    assert_rejected(&["trace", CE3, "--op", "bab#0"], &["unknown client", "`bob`"]);
+    assert_rejected(&["trace", CE3, "--from", "5s", "--to", "1s"], &["--from", "is after --to"]);
+    assert_rejected(&["trace", CE3, "--kind", "message"], &["`messages`"]);
+    assert_rejected(&["trace", CE3, "--from", "5"], &["needs a unit"]);
+    assert_rejected(&[&["trace"], QUICKSTART, &["--op", "shoppers/61#0"]].concat(), &["no such session", "1 to 60"]);
+    assert_rejected(&["replay", CE3, "--expect-digest", "12"], &["hexadecimal"]);
 }
 
 #[test]
 fn tracing_a_sweep_requires_selecting_one_setting() {
-    refused(&["trace", CE1], &["2 settings", "--setting 1", "w=three"]);
-    refused(&["trace", CE1, "--setting", "2"], &["no setting 2", "0 to 1"]);
-    refused(&["replay", CE1, "--where", "v=three"], &["unknown axis", "`w`"]);
-    refused(&["replay", CE1, "--where", "w=tree"], &["`three`"]);
-    let by_number = traced(&[CE1, "--setting", "1"]);
-    assert_eq!(traced(&[CE1, "--where", "w=three"]), by_number);
-    assert_ne!(traced(&[CE1, "--where", "w=two"]), by_number);
+    assert_rejected(&["trace", CE1], &["2 settings", "--setting 1", "w=three"]);
+    assert_rejected(&["trace", CE1, "--setting", "2"], &["no setting 2", "0 to 1"]);
+    assert_rejected(&["replay", CE1, "--where", "v=three"], &["unknown axis", "`w`"]);
+    assert_rejected(&["replay", CE1, "--where", "w=tree"], &["`three`"]);
+    let by_number = trace_stdout(&[CE1, "--setting", "1"]);
+    assert_eq!(trace_stdout(&[CE1, "--where", "w=three"]), by_number);
+    assert_ne!(trace_stdout(&[CE1, "--where", "w=two"]), by_number);
     assert!(by_number.contains("(LOST: script)"), "{by_number}");
 }
 
 #[test]
-fn an_empty_trace_says_why_it_is_empty() {
+fn empty_trace_explains_why() {
     let (status, out, stderr) =
         run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0", "--set", "script.write=null"]);
     assert_eq!((status, out.as_str()), (0, ""));
@@ -143,9 +146,9 @@ fn an_empty_trace_says_why_it_is_empty() {
 
 #[test]
 #[ignore = "slow"]
-fn every_line_of_a_json_trace_has_a_time_a_kind_an_event_and_a_text() {
+fn json_trace_lines_have_required_fields() {
     for arguments in [&[CE3, "--all"][..], &[CE1, "--setting", "0"], QUICKSTART] {
-        let out = traced(&[arguments, &["--format", "json"]].concat());
+        let out = trace_stdout(&[arguments, &["--format", "json"]].concat());
         let mut last = 0.0;
         for line in out.lines() {
             let event: Json = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
@@ -163,7 +166,7 @@ fn every_line_of_a_json_trace_has_a_time_a_kind_an_event_and_a_text() {
         }
         assert!(out.lines().count() > 10);
     }
-    let out = traced(&[CE3, "--format", "json", "--op", "g1", "--kind", "operations"]);
+    let out = trace_stdout(&[CE3, "--format", "json", "--op", "g1", "--kind", "operations"]);
     let events: Vec<Json> = out.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
     assert_eq!((&events[0]["event"], &events[0]["client"]), (&Json::from("started"), &Json::from("bob")));
     let end = &events[1];
@@ -174,7 +177,7 @@ fn every_line_of_a_json_trace_has_a_time_a_kind_an_event_and_a_text() {
 fn tracing_does_not_change_the_run() {
     for (file, setting) in [(CE3, 0), (CE1, 1), ("scenarios/chaos.json", 0), ("scenarios/hint-exercise.json", 0)] {
         let path = root().join(file);
-        let config = config_of(&load_file(&path, &[]), setting, 3);
+        let config = build_run_config(&load_file(&path, &[]), setting, 3);
         for all in [false, true] {
             let lines = Lines::default();
             let filter = TraceFilter { all, ..TraceFilter::default() };
@@ -187,7 +190,7 @@ fn tracing_does_not_change_the_run() {
 }
 
 #[test]
-fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
+fn trace_shows_messages_held_by_pause_and_lost_in_crash() {
     let trace_with_pause = |fault: &str| {
         let text = format!(
             r#"{{ "version": 1, "settle": "100ms", "cluster": {{ "nodes": ["A", "B", "C"], "ring": {{ "owners": ["A", "B", "C"] }} }},
@@ -211,7 +214,7 @@ fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
 }
 
 #[test]
-fn a_run_is_replayed_and_its_digest_compared() {
+fn replay_compares_digest() {
     let (status, out, stderr) = run_in_root(&["replay", CE3]);
     assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{stderr}");
     let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
@@ -222,7 +225,7 @@ fn a_run_is_replayed_and_its_digest_compared() {
     assert_eq!(status, 1);
     assert!(stderr.contains(&digest), "{stderr}");
     assert!(!root().join("results/ce-3").join("replay").exists());
-    assert!(traced(&[CE3]).contains(&digest), "a trace ends with the name of the run");
+    assert!(trace_stdout(&[CE3]).contains(&digest), "a trace ends with the name of the run");
 }
 
 #[test]
@@ -239,7 +242,7 @@ fn two_processes_simulate_the_same_run() {
 }
 
 #[test]
-fn the_first_event_that_differs_is_named() {
+fn verify_reports_first_differing_event() {
     let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
     let (status, out, stderr) = run_in_root(&arguments);
     assert_eq!((status, stderr.as_str()), (1, ""), "{out}");
@@ -251,7 +254,7 @@ fn the_first_event_that_differs_is_named() {
 }
 
 #[test]
-fn both_processes_get_a_scenario_from_standard_input() {
+fn verify_passes_stdin_scenario_to_both_processes() {
     let scenario = std::fs::read(root().join(CE3)).expect("it is there");
     let mut process = Process::start(program(&["replay", "-", "--verify"], root()).stdin(Stdio::piped()));
     process.child.stdin.take().expect("it was asked for").write_all(&scenario).expect("it reads");
@@ -261,7 +264,7 @@ fn both_processes_get_a_scenario_from_standard_input() {
 }
 
 #[test]
-fn a_closed_pipe_ends_a_trace_without_an_error() {
+fn closed_pipe_ends_trace_without_error() {
     for command in [&["trace"][..], &["replay", "--stream"]] {
         // If the run continued without a reader, the test would time out.
         let arguments = [command, &["scenarios/quickstart.json", "--set", "duration=\"12000s\""]].concat();
@@ -279,21 +282,21 @@ fn a_closed_pipe_ends_a_trace_without_an_error() {
 #[test]
 fn text_says_initial_value_while_json_and_csv_keep_first_value() {
     let first_read = ["smallest", "--op", "users/1#0", "--to", "1s", "--format"];
-    let lines = traced(&[&first_read[..], &["json"]].concat());
+    let lines = trace_stdout(&[&first_read[..], &["json"]].concat());
     let events = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("a line is JSON"));
     let read = events.into_iter().find(|event| event.get("values").is_some()).expect("the operation reads");
     assert!(read["text"].as_str().is_some_and(|text| text.contains(": initial value ")), "{read}");
     assert_eq!(read["values"], serde_json::json!(["first value"]));
-    assert!(traced(&[&first_read[..], &["csv"]].concat()).contains("first value "));
+    assert!(trace_stdout(&[&first_read[..], &["csv"]].concat()).contains("first value "));
 }
 
 #[test]
-fn a_trace_names_the_client_or_node_that_assigned_a_timestamp() {
+fn trace_names_client_or_node_that_assigned_timestamp() {
     let trace = |set| {
-        Invocation::of("trace x.json", &scenario_text("judge/two-plain-writes"), &["sweep=null", "expect=[]", set])
+        Invocation::new("trace x.json", &scenario_text("judge/two-plain-writes"), &["sweep=null", "expect=[]", set])
     };
-    trace("cluster.versioning.last_write_wins.clock=client").must_say("by ann").must_say("by bob");
-    trace("cluster.versioning.last_write_wins.clock=node").must_say("by n1").must_not_say("by ann");
+    trace("cluster.versioning.last_write_wins.clock=client").assert_prints("by ann").assert_prints("by bob");
+    trace("cluster.versioning.last_write_wins.clock=node").assert_prints("by n1").assert_does_not_print("by ann");
 }
 
 /// Returns a trace of 20 keys with stale reads, timeouts, hints and repairs.
@@ -306,7 +309,7 @@ fn busy_trace() -> dynamo_sim::Trace {
 }
 
 #[test]
-fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
+fn key_filter_keeps_every_line_about_that_key() {
     let lines_about_k3 = |trace: dynamo_sim::Trace| {
         let lines = trace.background(true).export(dynamo_sim::TraceFormat::Json, &Default::default()).unwrap();
         let lines = String::from_utf8(lines).unwrap();
@@ -318,7 +321,7 @@ fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
 }
 
 #[test]
-fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
+fn searching_notable_keys_matches_searching_all_keys() {
     for (stale, failed, slowest) in [(true, false, 0), (false, true, 0), (false, false, 3)] {
         let mut finds = dynamo_sim::Finds::default();
         finds.stale = stale;
@@ -331,7 +334,7 @@ fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
 }
 
 #[test]
-fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
+fn late_hedged_read_is_still_traced_as_read() {
     let only_gets = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
         "network": { "within_region": { "exponential": { "mean": "5ms" } } },
         "clients": [ { "count": 5, "rate": "500/s", "keys": 20, "mix": { "get": 1 }, "hedge": "8ms" } ] }"#;
@@ -341,25 +344,25 @@ fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
 }
 
 #[test]
-fn a_search_of_a_part_of_the_run_says_nothing_about_the_rest() {
+fn search_in_time_range_reports_only_that_range() {
     let folder = crate::common::folder(&[]);
-    folder.exits("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
-    folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &["no such operation", "chosen"]);
+    folder.assert_exit("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
+    folder.assert_exit("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &["no such operation", "chosen"]);
 }
 
 #[test]
-fn the_trace_of_a_lost_write_shows_each_destroyed_copy_and_then_the_loss() {
+fn lost_write_trace_shows_each_destroyed_copy_then_loss() {
     let scenario = r#"{ "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off" }, "script": [
         { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1" } },
         { "at": "1s", "wipe": "n1" }, { "at": "2s", "wipe": ["n2", "n3"] } ] }"#;
     let dir = crate::common::folder(&[("s.json", scenario)]);
     let mut losses = Vec::new();
-    for line in dir.ok("trace s.json --lost --format json").lines() {
+    for line in dir.run_ok("trace s.json --lost --format json").lines() {
         let line: serde_json::Value = serde_json::from_str(line).unwrap();
         if line["event"] == "copy_lost" || line["event"] == "write_lost" {
             losses.push(format!("{} {}", line["at_ms"].as_f64().unwrap(), line["node"].as_str().unwrap_or("all")));
         }
     }
     assert_eq!(losses, ["1000 n1", "2000 n2", "2000 n3", "2000 all"]);
-    assert_eq!(dir.ok("trace s.json --lost").matches("LOST").count(), 1);
+    assert_eq!(dir.run_ok("trace s.json --lost").matches("LOST").count(), 1);
 }

@@ -9,9 +9,9 @@ const SATURATED: &str = r#"{ "version": 1, "warmup": "100ms", "duration": "500ms
   "expect": [ { "property": "metrics_match_history" } ] }"#;
 
 #[test]
-fn throughput_counts_the_operations_that_complete_in_the_window() {
-    let run = Invocation::of("run x.json --history --out out", SATURATED, &[]);
-    assert_eq!([run.must_pass().metric("ops.rate_per_s"), run.metric("ops.success")], [2_000.0, 1.0]);
+fn throughput_counts_operations_completed_in_window() {
+    let run = Invocation::new("run x.json --history --out out", SATURATED, &[]);
+    assert_eq!([run.assert_success().metric("ops.rate_per_s"), run.metric("ops.success")], [2_000.0, 1.0]);
     let history = run.folder.read("out/history.jsonl");
     let events = history.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("an event"));
     let returns = events.filter(|event| event["event"] == "return").filter_map(|event| event["at_ns"].as_u64());
@@ -23,15 +23,15 @@ fn throughput_counts_the_operations_that_complete_in_the_window() {
 }
 
 #[test]
-fn an_update_counts_as_one_operation_in_the_throughput() {
+fn throughput_counts_update_as_one_operation() {
     let run = run_text(SATURATED, &[r#"clients.u.mix={ "update": 1 }"#, "clients.u.arrival.open.rate=800/s"]);
     let [ops, update, get] =
-        ["ops", "update", "get"].map(|op| run.must_pass().metric(&format!("{op}.throughput_per_s")));
+        ["ops", "update", "get"].map(|op| run.assert_success().metric(&format!("{op}.throughput_per_s")));
     assert!(ops == update && (get + update - 1_000.0).abs() <= 5.0, "{ops} {update} {get}");
 }
 
 /// Briefly runs three nodes with four workers each at 20,000 operations per second, to obtain the load prediction.
-fn outlook(set: &[&str]) -> Invocation {
+fn run_three_nodes(set: &[&str]) -> Invocation {
     let three_nodes = [
         "cluster.nodes=3",
         "cluster.storage.workers=4",
@@ -50,55 +50,55 @@ const OFFERED_LOAD: &str = "offered_load";
 #[track_caller]
 fn predicted_overload(run: &Invocation) -> String {
     let mut notices = summary_notices_of_kind(&run.summary(), OFFERED_LOAD);
-    assert_eq!(notices.len(), 1, "{}", run.screen);
-    run.must_say(&notices[0]);
+    assert_eq!(notices.len(), 1, "{}", run.output);
+    run.assert_prints(&notices[0]);
     notices.remove(0)
 }
 
 /// A get takes 2 × 0.3 ms, and a put 0.1 ms on each live node: a mean of 0.51 ms over 12 disks, or 0.48 ms over 8.
 #[test]
-fn the_overload_notice_uses_the_busiest_phase_of_the_run() {
-    assert_terms(&predicted_overload(&outlook(&[])), &["n2", "down", "120%", "disks", "20000", "16667"]);
-    let outage = predicted_overload(&outlook(&["script.down.at=50ms", "script.down.for=20ms"]));
+fn overload_notice_uses_busiest_phase() {
+    assert_terms(&predicted_overload(&run_three_nodes(&[])), &["n2", "down", "120%", "disks", "20000", "16667"]);
+    let outage = predicted_overload(&run_three_nodes(&["script.down.at=50ms", "script.down.for=20ms"]));
     assert_terms(&outage, &["50ms", "n2", "down", "120%"]);
-    let brief_outage = predicted_overload(&outlook(&["script.down.at=50ms", "script.down.for=1ms"]));
+    let brief_outage = predicted_overload(&run_three_nodes(&["script.down.at=50ms", "script.down.for=1ms"]));
     assert!(has_term(&brief_outage, "85%") && !has_term(&brief_outage, "n2"), "{brief_outage}");
     let burst = r#"clients.app.arrival.open.phases=[{ "from": "50ms", "for": "50ms", "factor": 2 }]"#;
-    assert_terms(&predicted_overload(&outlook(&["script=[]", burst])), &["50ms", "170%", "disks", "40000"]);
+    assert_terms(&predicted_overload(&run_three_nodes(&["script=[]", burst])), &["50ms", "170%", "disks", "40000"]);
     let leave = r#"script=[{ "at": "50ms", "leave": { "node": "n4" } }]"#;
-    assert_terms(&predicted_overload(&outlook(&["cluster.nodes=4", leave])), &["85%"]);
+    assert_terms(&predicted_overload(&run_three_nodes(&["cluster.nodes=4", leave])), &["85%"]);
 }
 
 #[test]
-fn loads_of_client_groups_that_do_not_overlap_in_time_are_not_added() {
+fn loads_of_non_overlapping_groups_are_not_summed() {
     let group = |name: &str, when: &str| {
         format!(
             r#"{{ "name": "{name}", {when}: "250ms", "arrival": {{ "open": {{ "rate": "600/s" }} }}, "mix": {{ "get": 1 }} }}"#
         )
     };
     let groups = format!("clients=[{}, {}]", group("early", r#""stop""#), group("late", r#""start""#));
-    let summary = run_text(SATURATED, &[&groups]).must_pass().summary();
+    let summary = run_text(SATURATED, &[&groups]).assert_success().summary();
     let notices = summary_notices_of_kind(&summary, OFFERED_LOAD);
     assert!(notices.is_empty(), "{notices:?}");
 }
 
 #[test]
-fn a_disk_that_is_saturated_only_during_a_fault_is_named() {
+fn notice_names_disk_saturated_only_during_fault() {
     let slow = r#"script=[{ "name": "slow", "at": "1s", "for": "1s", "slow": { "nodes": "n1", "storage": 9 } }]"#;
     run_text(SATURATED, &["duration=3s", "clients.u.arrival.open.rate=100/s", slow])
-        .must_warn(&["disk", "n1", "90%", "slow"]);
+        .assert_warns(&["disk", "n1", "90%", "slow"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_collapse_below_capacity_is_attributed_to_stand_ins() {
+fn collapse_below_capacity_is_attributed_to_stand_ins() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
     let extra_load = "added to the load";
-    collapsed.must_say(extra_load);
+    collapsed.assert_prints(extra_load);
     let strict = run_file(
         "load/collapse-below-capacity",
         &["duration=30s", "measure.judge=false", "cluster.replication.quorum=strict"],
     );
-    assert!(!strict.says(extra_load), "{}", strict.screen);
+    assert!(!strict.contains_text(extra_load), "{}", strict.output);
     assert!(collapsed.metric("ops.success") < 0.5 && strict.metric("ops.success") > 0.99);
 }

@@ -11,7 +11,7 @@ mod surplus_replicas;
 mod throttles;
 mod worker_pools;
 
-use crate::common::{folder, one_line, printed, read_json, root, status};
+use crate::common::{combined_output, folder, one_line, read_json, root, status};
 use serde_json::Value as Json;
 
 fn fixture(name: &str) -> Json {
@@ -20,16 +20,16 @@ fn fixture(name: &str) -> Json {
 
 /// Runs a scenario, asserts that its expectations pass, and returns its summary.
 #[track_caller]
-fn passes(scenario: &Json) -> Json {
+fn run_passing(scenario: &Json) -> Json {
     let folder = folder(&[("s.json", &scenario.to_string())]);
     let output = folder.run("run s.json --out out");
-    assert_eq!(status(&output), 0, "{}", one_line(&printed(&output)));
+    assert_eq!(status(&output), 0, "{}", one_line(&combined_output(&output)));
     folder.json("out/summary.json")
 }
 
 /// Runs a scenario and returns the named metrics, such as `"get.latency.p99 in during"`.
 #[track_caller]
-fn numbers<const N: usize>(scenario: &Json, names: [&str; N]) -> [f64; N] {
+fn run_metrics<const N: usize>(scenario: &Json, names: [&str; N]) -> [f64; N] {
     let mut scenario = scenario.clone();
     scenario["show"] = serde_json::json!({ "metrics": &names[..] });
     let run = dynamo_sim::Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();

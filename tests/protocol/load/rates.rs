@@ -2,52 +2,52 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{fixture, passes};
+use super::{fixture, run_passing};
 
-fn rate(metric: &str, per_second: u32) -> Json {
+fn rate_expectation(metric: &str, per_second: u32) -> Json {
     json!({ "metric": metric, "close_to": format!("{per_second}/s"), "within": "0.5%" })
 }
 
 /// Four sessions, each with one read at a time.
 #[test]
-fn closed_loop_clients_with_a_fixed_operation_count_report_the_rate_that_the_disk_allows() {
+fn fixed_count_closed_loop_reports_disk_bound_rate() {
     let mut scenario = fixture("a-fixed-number-of-operations");
     for ms in [2, 8] {
         scenario["cluster"]["storage"]["read"] = json!(format!("{ms}ms"));
         scenario["expect"] =
-            json!(["get.rate", "get.throughput", "ops.goodput"].map(|metric| rate(metric, 4_000 / ms)));
-        passes(&scenario);
+            json!(["get.rate", "get.throughput", "ops.goodput"].map(|metric| rate_expectation(metric, 4_000 / ms)));
+        run_passing(&scenario);
     }
 }
 
 /// 4,000 reads in the first 2 s, 200 from 1 s to 3 s, and 200 from 10 s to 12 s.
 #[test]
-fn rates_use_each_groups_active_time_and_count_overlapping_time_once() {
+fn rates_use_union_of_group_active_times() {
     let mut scenario = fixture("a-fixed-number-of-operations");
     let group = |name, start, stop| json!({ "name": name, "start": start, "stop": stop, "mix": { "get": 1 }, "arrival": { "open": { "rate": "100/s", "spacing": "even" } } });
     scenario["clients"] = json!([scenario["clients"][0], group("early", "1s", "3s"), group("late", "10s", "12s")]);
     scenario["windows"] = json!({ "end": { "from": "11s", "to": "20s" }, "idle": { "from": "5s", "to": "6s" } });
     scenario["expect"] = json!([
-        rate("get.throughput", 4_400 / 5),
+        rate_expectation("get.throughput", 4_400 / 5),
         { "metric": "get.throughput", "client": "app", "close_to": "2000/s", "within": "0.5%" },
         { "metric": "get.rate", "client": "late", "close_to": "100/s", "within": "0.5%" },
         { "metric": "get.rate", "window": "end", "close_to": "100/s", "within": "1.5%" },
         { "metric": "get.rate", "window": "idle", "equals": "0/s" },
         { "property": "metrics_match_history" }
     ]);
-    passes(&scenario);
+    run_passing(&scenario);
 }
 
 /// One worker serves 500 reads of 2 ms per second.
 #[test]
-fn a_backlog_lowers_the_completed_throughput_but_not_the_offered_request_rate() {
+fn backlog_lowers_throughput_but_not_offered_rate() {
     for (limit, value) in [("stop", json!("400ms")), ("operations", json!(100))] {
         let mut scenario = fixture("a-fixed-number-of-operations");
         scenario["cluster"]["storage"]["workers"] = json!(1);
         scenario["cluster"]["replication"] = json!({ "quorum": "strict" });
         scenario["clients"][0]["arrival"] = json!({ "open": { "rate": "1000/s", "spacing": "even" } });
         scenario["clients"][0][limit] = value;
-        scenario["expect"] = json!([rate("get.rate", 1_000), rate("get.throughput", 500)]);
-        passes(&scenario);
+        scenario["expect"] = json!([rate_expectation("get.rate", 1_000), rate_expectation("get.throughput", 500)]);
+        run_passing(&scenario);
     }
 }

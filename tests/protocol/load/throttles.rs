@@ -2,17 +2,17 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{fixture, passes};
+use super::{fixture, run_passing};
 use crate::common::{count_with_terms, summary_notices};
 
 const TOO_LARGE: &str = "too large";
 
 fn has_notice(scenario: &Json, terms: &[&str]) -> bool {
-    count_with_terms(summary_notices(&passes(scenario)), terms) > 0
+    count_with_terms(summary_notices(&run_passing(scenario)), terms) > 0
 }
 
 #[test]
-fn a_transfer_too_small_to_be_throttled_gets_a_notice() {
+fn transfer_too_small_to_throttle_produces_notice() {
     let mut scenario = fixture("small-throttle");
     assert!(has_notice(&scenario, &["`batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
     // A seventh of 1,500 replicas of 1 kB takes 12 s from six sources at 3 kB/s, minus one batch.
@@ -23,7 +23,7 @@ fn a_transfer_too_small_to_be_throttled_gets_a_notice() {
 
 /// A node misses one value, which takes 100 s or 0.1 s at the throttled rate.
 #[test]
-fn a_value_too_large_for_the_hint_or_repair_throttle_gets_a_notice() {
+fn value_too_large_for_throttle_produces_notice() {
     for mechanism in ["hints", "anti_entropy"] {
         for (size, bypasses_throttle) in [("100kB", true), ("100B", false)] {
             let mut scenario = json!({

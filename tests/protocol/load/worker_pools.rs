@@ -2,17 +2,17 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{fixture, numbers};
+use super::{fixture, run_metrics};
 use crate::common::{assert_one_with_terms, summary_notices_of_kind};
 
 /// Under this load, a real Cassandra 4.1.10 failed no writes and had a write P50 of 13.8 ms and a read P99 of 2,947 ms.
 #[test]
-fn busy_reads_do_not_delay_the_writes_of_cassandra() {
+fn saturated_reads_do_not_delay_cassandra_writes() {
     let names = ["put.success", "put.latency.p50", "put.latency.p99", "get.latency.p99", "storage.utilization"];
     let mut scenario = fixture("busy-reads");
-    let [success, p50, p99, read_p99, utilization] = numbers(&scenario, names);
+    let [success, p50, p99, read_p99, utilization] = run_metrics(&scenario, names);
     scenario["clients"].as_array_mut().unwrap().remove(0);
-    let [p99_without_reads] = numbers(&scenario, ["put.latency.p99"]);
+    let [p99_without_reads] = run_metrics(&scenario, ["put.latency.p99"]);
     assert_eq!(success, 1.0);
     assert!(
         (p50 / 13.8 - 1.0).abs() < 0.1 && (p99 / p99_without_reads - 1.0).abs() < 0.1,
@@ -22,7 +22,7 @@ fn busy_reads_do_not_delay_the_writes_of_cassandra() {
 }
 
 /// Builds a one-node scenario in which each stage receives a request every 10 ms. A read takes 40 ms.
-fn one_node(storage: Json) -> Json {
+fn single_node_scenario(storage: Json) -> Json {
     let group = |name: &str| json!({ "name": name, "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "mix": { name: 1 } });
     let mut scenario = json!({
         "version": 1, "warmup": "1s", "duration": "5s",
@@ -38,31 +38,31 @@ fn one_node(storage: Json) -> Json {
 }
 
 #[test]
-fn a_full_queue_of_reads_refuses_no_write() {
-    let scenario = one_node(json!({ "write": "5ms", "queue": { "limit": 2 } }));
-    let [gets, puts, slowest] = numbers(&scenario, ["get.success", "put.success", "put.latency.max"]);
+fn full_read_queue_does_not_refuse_writes() {
+    let scenario = single_node_scenario(json!({ "write": "5ms", "queue": { "limit": 2 } }));
+    let [gets, puts, slowest] = run_metrics(&scenario, ["get.success", "put.success", "put.latency.max"]);
     assert!((gets - 0.25).abs() < 0.01 && puts == 1.0 && (slowest - 5.0).abs() < 0.01, "{gets}, {puts}, {slowest}");
 }
 
 #[test]
-fn utilization_is_that_of_the_busier_stage() {
+fn utilization_reports_busier_stage() {
     // Reads keep 4 of 10 workers busy, and writes 3.
     for (write_workers, expected) in [(json!(null), 0.4), (json!(4), 0.75), (json!("unlimited"), 0.4)] {
-        let scenario = one_node(json!({ "write": "30ms", "workers": 10, "write_workers": write_workers }));
-        let [utilization] = numbers(&scenario, ["storage.utilization"]);
+        let scenario = single_node_scenario(json!({ "write": "30ms", "workers": 10, "write_workers": write_workers }));
+        let [utilization] = run_metrics(&scenario, ["storage.utilization"]);
         assert!((utilization - expected).abs() < 1e-6, "{write_workers}: {utilization}");
     }
 }
 
 #[test]
-fn the_overload_notice_names_the_saturated_pool_of_workers() {
-    let scenario = one_node(json!({ "write": "30ms", "workers": 10, "write_workers": 2 }));
-    let notices = summary_notices_of_kind(&super::passes(&scenario), "offered_load");
+fn overload_notice_names_saturated_worker_pool() {
+    let scenario = single_node_scenario(json!({ "write": "30ms", "workers": 10, "write_workers": 2 }));
+    let notices = summary_notices_of_kind(&super::run_passing(&scenario), "offered_load");
     assert_one_with_terms(notices, &["150%", "writes", "`cluster.storage.write_workers`", "2"]);
 }
 
 #[test]
-fn hints_wait_with_the_writes_and_delay_no_read() {
+fn hints_use_write_pool_and_do_not_delay_reads() {
     let scenario = json!({
         "version": 1, "store": "cassandra-4.1", "duration": "60s", "settle": "0s",
         "cluster": {
@@ -75,16 +75,16 @@ fn hints_wait_with_the_writes_and_delay_no_read() {
         ],
         "script": [{ "at": "1s", "for": "10s", "crash": { "nodes": "n3" } }]
     });
-    let [hints, get, put] = numbers(&scenario, ["hints.delivered", "get.latency.max", "put.latency_ok.max"]);
+    let [hints, get, put] = run_metrics(&scenario, ["hints.delivered", "get.latency.max", "put.latency_ok.max"]);
     assert!(hints >= 90.0 && get < 1.1 && put > 25.0, "{hints}, {get}, {put}");
 }
 
 #[test]
-fn a_request_that_has_expired_takes_no_place_in_a_full_queue() {
+fn expired_request_frees_its_queue_slot() {
     // The first read is served until 40 ms. The second expires at 11 ms, so the third fits in the queue and waits 5 ms.
-    let mut scenario = one_node(json!({ "queue": { "limit": 1, "expire_after": "10ms" } }));
+    let mut scenario = single_node_scenario(json!({ "queue": { "limit": 1, "expire_after": "10ms" } }));
     let get = |at: u32| json!({ "at": format!("{at}ms"), "client": format!("c{at}"), "get": { "key": "K" } });
     (scenario["clients"], scenario["warmup"], scenario["script"]) =
         (json!([]), json!("0s"), json!([0, 1, 35].map(get)));
-    assert_eq!(numbers(&scenario, ["queue.refused", "queue.expired"]), [0.0, 1.0]);
+    assert_eq!(run_metrics(&scenario, ["queue.refused", "queue.expired"]), [0.0, 1.0]);
 }

@@ -1,44 +1,45 @@
 //! Tests anti-entropy: Merkle tree exchanges, their throttle, and the script step that starts one.
 
-use crate::common::{Invocation, run_file, run_text, scenario_text, three_owners};
+use crate::common::{Invocation, run_file, run_text, scenario_text, three_owner_scenario};
 
 #[test]
-fn anti_entropy_leaves_a_write_made_during_an_exchange_to_the_next_exchange() {
-    run_text(&scenario_text("anti_entropy/exchange-false-alarm"), &[]).must_pass();
+fn write_during_exchange_is_left_to_next_exchange() {
+    run_text(&scenario_text("anti_entropy/exchange-false-alarm"), &[]).assert_success();
     let slow = [
         r#"cluster.anti_entropy={"every":"3s","depth":1,"throttle":"5kB/s"}"#,
         r#"cluster.storage={"read":"5ms","write":"20ms"}"#,
     ];
-    Invocation::of("check -j 1 --seeds 79..79", "", &slow).must_pass();
+    Invocation::new("check -j 1 --seeds 79..79", "", &slow).assert_success();
 }
 
 #[test]
-fn a_script_step_runs_anti_entropy_although_it_is_turned_off() {
+fn script_step_runs_anti_entropy_even_if_disabled() {
     let steps = r#"{ "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["B"] } },
       { "at": "2s", "run": { "task": "anti_entropy", "node": "A" } },
       { "at": "3s", "run": { "task": "anti_entropy", "node": "B", "with": "C" } },
       { "at": "4s", "inspect": { "key": "K" }, "expect": { "copies": { "v1": 3 } } }"#;
-    let run = run_text(&three_owners(steps), &["settle=5min", r#"expect=[{ "property": "all" }]"#]);
-    assert_eq!(run.must_pass().metric("anti_entropy.rounds"), 2.0, "and no others");
+    let run = run_text(&three_owner_scenario(steps), &["settle=5min", r#"expect=[{ "property": "all" }]"#]);
+    assert_eq!(run.assert_success().metric("anti_entropy.rounds"), 2.0, "and no others");
 }
 
 #[test]
-fn a_lost_message_of_a_throttled_exchange_costs_no_more_than_without_the_throttle() {
+fn throttle_does_not_delay_recovery_from_lost_message() {
     // One key diverges, so the time average is the fraction of the run for which it did.
-    let [throttled, unthrottled] = [&[][..], &["cluster.anti_entropy.throttle=unlimited"]]
-        .map(|set| run_file("anti_entropy/throttled-exchange-hangs", set).must_exit(0).metric("divergent_keys.mean"));
+    let [throttled, unthrottled] = [&[][..], &["cluster.anti_entropy.throttle=unlimited"]].map(|set| {
+        run_file("anti_entropy/throttled-exchange-hangs", set).assert_status(0).metric("divergent_keys.mean")
+    });
     assert!(unthrottled > 0.08, "a lost message cost a timeout of 5 s in 72: {unthrottled}");
     assert_eq!(throttled, unthrottled);
 }
 
 #[test]
-fn a_throttled_exchange_does_not_time_out_while_it_waits_for_the_throttle() {
+fn exchange_does_not_time_out_while_throttled() {
     // Each key takes ten seconds, and one exchange must send all of them.
     let script = r#"script=[{"at": "0s", "wipe": {"nodes": "n1"}}, {"at": "1s", "run": {"task": "anti_entropy", "node": "n1", "with": "n3"}}]"#;
     let clients = r#"clients=[{"name": "u", "operations": 1, "arrival": {"open": {"rate": "1/s"}}, "mix": {"get": 1},
         "keys": {"uniform": {"count": 6}}, "value_size": "50kB"}]"#;
     let slow = ["duration=5s", "settle=70s", "cluster.anti_entropy.every=never", "cluster.read_repair=off"];
     let repaired = run_file("anti_entropy/throttled-exchange-hangs", &[&slow[..], &[script, clients]].concat());
-    assert_eq!(repaired.metric("divergent_keys.end"), 0.0, "{}", repaired.screen);
-    assert!(repaired.metric("recovery.time_ms") > 40_000.0, "{}", repaired.screen);
+    assert_eq!(repaired.metric("divergent_keys.end"), 0.0, "{}", repaired.output);
+    assert!(repaired.metric("recovery.time_ms") > 40_000.0, "{}", repaired.output);
 }

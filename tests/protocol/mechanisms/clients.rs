@@ -4,11 +4,14 @@ use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Finished, Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
 
-use super::{LOAD, SimulatedRun, each_has_more_in_its_second_run, each_makes_another_run, fails, script, simulate};
+use super::{
+    LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, failed_operations, scripted_scenario,
+    simulate,
+};
 use crate::common::config;
 
 #[test]
-fn each_client_option_has_its_effect() {
+fn client_options_take_effect() {
     let override_one = |field: &'static str, value| [(field, value)];
     let count = |run: &SimulatedRun| run.metric("ops.count");
     let closed = ("clients.users.arrival", r#"{"closed": {"think": "20ms"}}"#);
@@ -16,14 +19,14 @@ fn each_client_option_has_its_effect() {
     let siblings = |run: &SimulatedRun| run.metric("siblings.mean");
     let puts = mix(r#"{"get": 0.5, "put": 0.5}"#);
     let few_keys = ("clients.users.keys.*.count", "2");
-    each_has_more_in_its_second_run(&[
-        ("start", LOAD, &override_one("clients.users.start", r#""3s""#), &[], count),
-        ("stop", LOAD, &override_one("clients.users.stop", r#""1s""#), &[], count),
-        ("operations", LOAD, &override_one("clients.users.operations", "10"), &[], count),
-        ("rate", LOAD, &[], &override_one("clients.users.arrival.open.rate", r#""300/s""#), count),
+    assert_each_increases(&[
+        ("start", LOAD_SCENARIO, &override_one("clients.users.start", r#""3s""#), &[], count),
+        ("stop", LOAD_SCENARIO, &override_one("clients.users.stop", r#""1s""#), &[], count),
+        ("operations", LOAD_SCENARIO, &override_one("clients.users.operations", "10"), &[], count),
+        ("rate", LOAD_SCENARIO, &[], &override_one("clients.users.arrival.open.rate", r#""300/s""#), count),
         (
             "phases",
-            LOAD,
+            LOAD_SCENARIO,
             &[],
             &override_one(
                 "clients.users.arrival.open.phases",
@@ -31,36 +34,44 @@ fn each_client_option_has_its_effect() {
             ),
             count,
         ),
-        ("think", LOAD, &[("clients.users.arrival", r#"{"closed": {"think": "90ms"}}"#)], &[closed], count),
-        ("count", LOAD, &[closed], &[closed, ("clients.users.count", "9")], count),
-        ("one_at_a_time", LOAD, &[], &override_one("clients.users.one_at_a_time", "true"), |run| {
+        ("think", LOAD_SCENARIO, &[("clients.users.arrival", r#"{"closed": {"think": "90ms"}}"#)], &[closed], count),
+        ("count", LOAD_SCENARIO, &[closed], &[closed, ("clients.users.count", "9")], count),
+        ("one_at_a_time", LOAD_SCENARIO, &[], &override_one("clients.users.one_at_a_time", "true"), |run| {
             run.metric("ops.latency.mean")
         }),
         (
             "timeout",
-            LOAD,
+            LOAD_SCENARIO,
             &[("network.loss", "0.3")],
             &[("network.loss", "0.3"), ("clients.users.timeout", r#""5ms""#)],
-            fails,
+            failed_operations,
         ),
         (
             "retries",
-            LOAD,
+            LOAD_SCENARIO,
             &[("network.loss", "0.2"), ("clients.users.retries", "3")],
             &[("network.loss", "0.2")],
-            fails,
+            failed_operations,
         ),
-        ("context", LOAD, &[puts, few_keys], &[puts, few_keys, ("clients.users.context", r#""none""#)], siblings),
-        ("value_size", LOAD, &[], &override_one("clients.users.value_size", r#""50kB""#), |run| {
+        (
+            "context",
+            LOAD_SCENARIO,
+            &[puts, few_keys],
+            &[puts, few_keys, ("clients.users.context", r#""none""#)],
+            siblings,
+        ),
+        ("value_size", LOAD_SCENARIO, &[], &override_one("clients.users.value_size", r#""50kB""#), |run| {
             run.metric("bytes.foreground")
         }),
-        ("preload", LOAD, &[mix(r#"{"get": 1}"#), ("clients.users.preload", "false")], &[], |run| {
+        ("preload", LOAD_SCENARIO, &[mix(r#"{"get": 1}"#), ("clients.users.preload", "false")], &[], |run| {
             run.end.stored_keys.iter().sum::<u64>() as f64
         }),
-        ("mix", LOAD, &[mix(r#"{"get": 1}"#)], &[mix(r#"{"get": 1, "delete": 1}"#)], |run| run.metric("delete.count")),
+        ("mix", LOAD_SCENARIO, &[mix(r#"{"get": 1}"#)], &[mix(r#"{"get": 1, "delete": 1}"#)], |run| {
+            run.metric("delete.count")
+        }),
         (
             "read_after",
-            LOAD,
+            LOAD_SCENARIO,
             &[mix(r#"{"write_then_read": 1}"#), closed, ("clients.users.read_after", r#""500ms""#)],
             &[mix(r#"{"write_then_read": 1}"#), closed],
             count,
@@ -69,25 +80,25 @@ fn each_client_option_has_its_effect() {
 }
 
 #[test]
-fn each_routing_and_key_distribution_option_has_its_effect() {
+fn routing_and_key_distribution_options_take_effect() {
     let routing = |value| [("clients.users.routing", value)];
-    let hops = |run: &SimulatedRun| run.sum(|stats| stats.forwarded);
-    each_has_more_in_its_second_run(&[
-        ("ring_aware", LOAD, &routing(r#""ring_aware""#), &[], hops),
-        ("client_driven", LOAD, &routing(r#""client_driven""#), &[], hops),
-        ("among", LOAD, &[], &routing(r#"{"load_balancer": {"among": "n1"}}"#), |run| {
+    let hops = |run: &SimulatedRun| run.sum_over_nodes(|stats| stats.forwarded);
+    assert_each_increases(&[
+        ("ring_aware", LOAD_SCENARIO, &routing(r#""ring_aware""#), &[], hops),
+        ("client_driven", LOAD_SCENARIO, &routing(r#""client_driven""#), &[], hops),
+        ("among", LOAD_SCENARIO, &[], &routing(r#"{"load_balancer": {"among": "n1"}}"#), |run| {
             run.end.nodes[0].gets_coordinated as f64
         }),
     ]);
-    let join: &str = &LOAD.replace(
+    let join: &str = &LOAD_SCENARIO.replace(
         r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#,
         r#"{ "at": "1s", "join": { "node": "n7" } }"#,
     );
     let gossip = ("cluster.membership.gossip_every", r#""100ms""#);
-    each_makes_another_run(&[
+    assert_distinct_runs(&[
         (
             "pick",
-            LOAD,
+            LOAD_SCENARIO,
             &[
                 &[],
                 &routing(r#"{"load_balancer": {"pick": "in_turn"}}"#),
@@ -102,10 +113,10 @@ fn each_routing_and_key_distribution_option_has_its_effect() {
                 &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "1ms"}}"#)],
             ],
         ),
-        ("spacing", LOAD, &[&[], &[("clients.users.arrival.open.spacing", r#""even""#)]]),
+        ("spacing", LOAD_SCENARIO, &[&[], &[("clients.users.arrival.open.spacing", r#""even""#)]]),
         (
             "keys",
-            LOAD,
+            LOAD_SCENARIO,
             &[
                 &[],
                 &[("clients.users.keys", r#"{"zipf": {"count": 40}}"#)],
@@ -143,9 +154,9 @@ fn clients_fail_over_to_the_nearest_region() {
 
 /// Records the values that clients wrote.
 #[derive(Default)]
-struct Written(std::collections::BTreeSet<String>);
+struct WrittenValues(std::collections::BTreeSet<String>);
 
-impl Observer for Written {
+impl Observer for WrittenValues {
     fn interest(&self) -> Interest {
         Interest { operations: true, ..Interest::default() }
     }
@@ -170,8 +181,8 @@ fn each_data_type_and_merge_rule_writes_different_values() {
     for data in kinds {
         let set =
             [("clients.users.data", data), ("clients.users.keys.*.count", "1"), ("clients.users.context", r#""none""#)];
-        let config = config(LOAD, &set, 5);
-        let mut written = Written::default();
+        let config = config(LOAD_SCENARIO, &set, 5);
+        let mut written = WrittenValues::default();
         cluster::run(&config, &mut [&mut written]);
         assert!(written.0.len() > 10 && seen.insert(written.0), "{data} is written like another");
     }
@@ -179,7 +190,7 @@ fn each_data_type_and_merge_rule_writes_different_values() {
 
 /// Each item in a write is a distinct addition, even if a session re-adds an item that another client removed.
 #[test]
-fn an_item_added_again_to_an_or_set_survives_an_earlier_removal() {
+fn readded_or_set_item_survives_earlier_removal() {
     let update = |at: u32, client: &str, change: &str| {
         let via = if client == "amy" { "A" } else { "B" };
         format!(
@@ -194,5 +205,5 @@ fn an_item_added_again_to_an_or_set_survives_an_earlier_removal() {
         update(150, "amy", r#""add": "d""#),
         r#"{ "at": "200ms", "client": "zoe", "get": { "key": "K", "r": 3 } }"#.into(),
     ];
-    assert_eq!(simulate(&script(&steps.join(",")), &[]).values(5), ["[a, b, c, d, z]"]);
+    assert_eq!(simulate(&scripted_scenario(&steps.join(",")), &[]).values(5), ["[a, b, c, d, z]"]);
 }

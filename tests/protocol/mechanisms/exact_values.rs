@@ -20,19 +20,19 @@ fn assert_all_pass(cases: impl Iterator<Item = Json>, at_least: usize) {
 }
 
 #[test]
-fn times_rates_and_counts_match_hand_calculated_values() {
+fn times_rates_and_counts_match_calculated_values() {
     assert_all_pass(cases(), 100);
 }
 
 /// On a tiny cluster every node owns every key, so code that confuses two roles still gives the right value. A case
 /// sets `depends_on_size` if its arithmetic counts nodes or replicas, or needs a node to own every key.
 #[test]
-fn hand_calculated_values_also_hold_on_five_nodes_with_three_replicas() {
-    assert_all_pass(cases().filter(|case| case["depends_on_size"] != true).filter_map(on_five_nodes), 60);
+fn calculated_values_hold_on_five_nodes_with_three_replicas() {
+    assert_all_pass(cases().filter(|case| case["depends_on_size"] != true).filter_map(scale_to_five_nodes), 60);
 }
 
 /// Scales a case up to five nodes and N = 3. Returns `None` unless it lists the owners of a smaller cluster.
-fn on_five_nodes(mut case: Json) -> Option<Json> {
+fn scale_to_five_nodes(mut case: Json) -> Option<Json> {
     let cluster = &mut case["scenario"]["cluster"];
     let members = cluster["nodes"].as_array()?.iter().filter(|node| node["member"] != false).count();
     let replicas = cluster["replication"].get("n").map_or(Some(3), Json::as_u64)?;

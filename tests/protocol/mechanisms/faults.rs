@@ -1,70 +1,89 @@
 //! Tests storage and network options, and scripted and random faults of disks, links and processes.
 
-use super::{LOAD, SimulatedRun, each_has_more_in_its_second_run, each_makes_another_run, script, simulate};
+use super::{LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, scripted_scenario, simulate};
 
 #[test]
-fn each_storage_option_has_its_effect() {
+fn storage_options_take_effect() {
     let storage = |value| [("cluster.storage", value)];
     let get = |run: &SimulatedRun| run.metric("get.latency.mean");
     let put = |run: &SimulatedRun| run.metric("put.latency.mean");
     let slow = r#"{"read": "3ms", "write": "3ms"}"#;
-    each_has_more_in_its_second_run(&[
-        ("read", LOAD, &[], &storage(r#"{"read": "5ms"}"#), get),
-        ("write", LOAD, &[], &storage(r#"{"write": "5ms"}"#), put),
-        ("workers", LOAD, &storage(r#"{"read": "3ms", "write": "3ms", "workers": 8}"#), &storage(slow), |run| {
-            run.sum(|stats| stats.queue_wait)
-        }),
-        ("buffer", LOAD, &storage(slow), &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), |run| {
-            run.sum(|stats| stats.buffered_writes)
-        }),
-        ("buffer latency", LOAD, &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), &storage(slow), put),
+    assert_each_increases(&[
+        ("read", LOAD_SCENARIO, &[], &storage(r#"{"read": "5ms"}"#), get),
+        ("write", LOAD_SCENARIO, &[], &storage(r#"{"write": "5ms"}"#), put),
+        (
+            "workers",
+            LOAD_SCENARIO,
+            &storage(r#"{"read": "3ms", "write": "3ms", "workers": 8}"#),
+            &storage(slow),
+            |run| run.sum_over_nodes(|stats| stats.queue_wait),
+        ),
+        (
+            "buffer",
+            LOAD_SCENARIO,
+            &storage(slow),
+            &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#),
+            |run| run.sum_over_nodes(|stats| stats.buffered_writes),
+        ),
+        (
+            "buffer latency",
+            LOAD_SCENARIO,
+            &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#),
+            &storage(slow),
+            put,
+        ),
         (
             "durable_copies",
-            LOAD,
+            LOAD_SCENARIO,
             &storage(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 1}}"#),
             &storage(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 3}}"#),
             put,
         ),
-        ("cache", LOAD, &storage(slow), &storage(r#"{"read": "3ms", "write": "3ms", "cache": "on"}"#), |run| {
-            run.sum(|stats| stats.cache_hits)
-        }),
+        (
+            "cache",
+            LOAD_SCENARIO,
+            &storage(slow),
+            &storage(r#"{"read": "3ms", "write": "3ms", "cache": "on"}"#),
+            |run| run.sum_over_nodes(|stats| stats.cache_hits),
+        ),
         (
             "cache.count",
-            LOAD,
+            LOAD_SCENARIO,
             &storage(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 2}}"#),
             &storage(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 100}}"#),
-            |run| run.sum(|stats| stats.cache_hits),
+            |run| run.sum_over_nodes(|stats| stats.cache_hits),
         ),
         (
             "cache.hit",
-            LOAD,
+            LOAD_SCENARIO,
             &storage(r#"{"read": "3ms", "cache": {"hit": "0s"}}"#),
             &storage(r#"{"read": "3ms", "cache": {"hit": {"uniform": {"min": "1ms", "max": "3ms"}}}}"#),
             get,
         ),
     ]);
     let anti_entropy = ("cluster.anti_entropy.every", r#""300ms""#);
-    let wiped: &str = &LOAD.replace("\"script\": [", r#""script": [ { "at": "3s", "wipe": { "nodes": "n3" } }, "#);
+    let wiped: &str =
+        &LOAD_SCENARIO.replace("\"script\": [", r#""script": [ { "at": "3s", "wipe": { "nodes": "n3" } }, "#);
     let background =
         |value| [anti_entropy, ("cluster.storage.background", value), ("cluster.storage.read", r#""5ms""#)];
-    each_makes_another_run(&[(
+    assert_distinct_runs(&[(
         "background",
         wiped,
         &[&background(r#""unlimited""#), &background(r#"{"slices": {"count": 1}}"#)],
     )]);
-    each_has_more_in_its_second_run(&[
-        ("admission", LOAD, &background(r#""unlimited""#), &background(r#""admission""#), |run| {
-            run.sum(|stats| stats.slice_samples)
+    assert_each_increases(&[
+        ("admission", LOAD_SCENARIO, &background(r#""unlimited""#), &background(r#""admission""#), |run| {
+            run.sum_over_nodes(|stats| stats.slice_samples)
         }),
         (
             "admission.target",
-            LOAD,
+            LOAD_SCENARIO,
             &background(r#"{"admission": {"target": "1ms", "over": "1s"}}"#),
             &background(r#"{"admission": {"target": "1s", "over": "1s"}}"#),
-            |run| run.sum(|stats| stats.slices_granted),
+            |run| run.sum_over_nodes(|stats| stats.slices_granted),
         ),
     ]);
-    let tail = script(
+    let tail = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 } },
            { "at": "30ms", "for": "10ms", "crash": { "nodes": "all", "disk": "tail_lost" } },
            { "at": "90ms", "client": "z", "get": { "key": "K", "via": "B", "r": 1 } }"#,
@@ -76,39 +95,39 @@ fn each_storage_option_has_its_effect() {
 }
 
 #[test]
-fn each_network_option_has_its_effect() {
+fn network_options_take_effect() {
     let get = |run: &SimulatedRun| run.metric("get.latency.mean");
     let link = |fields: &str| format!(r#"[ {{ "between": ["n1", "all"], {fields} }} ]"#);
     let [delay, loss, duplicate, narrow] =
         [r#""delay": "20ms""#, r#""loss": 0.3"#, r#""duplicate": 0.5"#, r#""bandwidth": "20kB/s""#].map(link);
     let jitter = ("network.within_region", r#"{"exponential": {"mean": "5ms"}}"#);
     let fifo = link(r#""fifo": true"#);
-    each_has_more_in_its_second_run(&[
-        ("within_region", LOAD, &[], &[("network.within_region", r#""3ms""#)], get),
-        ("client", LOAD, &[], &[("network.client", r#""9ms""#)], get),
-        ("loss", LOAD, &[], &[("network.loss", "0.2")], get),
-        ("duplicate", LOAD, &[], &[("network.duplicate", "0.5")], |run| run.end.events as f64),
-        ("bandwidth", LOAD, &[], &[("network.bandwidth", r#""50kB/s""#)], get),
-        ("link delay", LOAD, &[], &[("network.links", &delay)], get),
-        ("link loss", LOAD, &[], &[("network.links", &loss)], get),
-        ("link duplicate", LOAD, &[], &[("network.links", &duplicate)], |run| run.end.events as f64),
-        ("link bandwidth", LOAD, &[], &[("network.links", &narrow)], get),
+    assert_each_increases(&[
+        ("within_region", LOAD_SCENARIO, &[], &[("network.within_region", r#""3ms""#)], get),
+        ("client", LOAD_SCENARIO, &[], &[("network.client", r#""9ms""#)], get),
+        ("loss", LOAD_SCENARIO, &[], &[("network.loss", "0.2")], get),
+        ("duplicate", LOAD_SCENARIO, &[], &[("network.duplicate", "0.5")], |run| run.end.events as f64),
+        ("bandwidth", LOAD_SCENARIO, &[], &[("network.bandwidth", r#""50kB/s""#)], get),
+        ("link delay", LOAD_SCENARIO, &[], &[("network.links", &delay)], get),
+        ("link loss", LOAD_SCENARIO, &[], &[("network.links", &loss)], get),
+        ("link duplicate", LOAD_SCENARIO, &[], &[("network.links", &duplicate)], |run| run.end.events as f64),
+        ("link bandwidth", LOAD_SCENARIO, &[], &[("network.links", &narrow)], get),
     ]);
-    each_makes_another_run(&[
-        ("fifo", LOAD, &[&[jitter], &[jitter, ("network.fifo", "true")]]),
-        ("link fifo", LOAD, &[&[jitter], &[jitter, ("network.links", &fifo)]]),
+    assert_distinct_runs(&[
+        ("fifo", LOAD_SCENARIO, &[&[jitter], &[jitter, ("network.fifo", "true")]]),
+        ("link fifo", LOAD_SCENARIO, &[&[jitter], &[jitter, ("network.links", &fifo)]]),
         (
             "within_rack",
-            LOAD,
+            LOAD_SCENARIO,
             &[&[("cluster.racks", "2")], &[("cluster.racks", "2"), ("network.within_rack", r#""100us""#)]],
         ),
     ]);
 }
 
 #[test]
-fn each_fault_option_has_its_effect() {
+fn fault_options_take_effect() {
     let faulty = |fault: &str| {
-        LOAD.replace(r#""crash": { "nodes": "n2" }"#, fault).replace(r#""name": "down", "#, r#""name": "f", "#)
+        LOAD_SCENARIO.replace(r#""crash": { "nodes": "n2" }"#, fault).replace(r#""name": "down", "#, r#""name": "f", "#)
     };
     let get = |run: &SimulatedRun| run.metric("get.latency.mean");
     let hits = |run: &SimulatedRun| run.end.faults[0].hits as f64;
@@ -119,7 +138,7 @@ fn each_fault_option_has_its_effect() {
     let pause = faulty(r#""pause": { "nodes": "n2" }"#);
     let cut = faulty(r#""cut": { "between": ["n2", ["n1", "n3", "n4", "n5", "n6"]] }"#);
     let one_way = faulty(r#""cut": { "from": "n2", "to": "all" }"#);
-    each_has_more_in_its_second_run(&[
+    assert_each_increases(&[
         ("slow.storage", &slow, &[disk], &[disk, ("script.f.slow.storage", "5")], get),
         ("slow.network", &slow, &[], &[("script.f.slow.network", "5")], get),
         ("link.slower", &link, &[], &[("script.f.link.slower", "20")], get),
@@ -131,17 +150,20 @@ fn each_fault_option_has_its_effect() {
         ("pause", &pause, &[("script.f", "null")], &[], |run| run.metric("get.latency.max")),
     ]);
     assert!(hits(&simulate(&cut, &[])) > hits(&simulate(&one_way, &[])) / 4.0 && hits(&simulate(&one_way, &[])) > 0.0);
-    let wipe =
-        LOAD.replace(r#""for": "1500ms", "crash": { "nodes": "n2" }"#, r#""wipe": { "nodes": "n2", "fraction": 0.3 }"#);
-    each_has_more_in_its_second_run(&[("wipe.fraction", &wipe, &[], &[("script.down.wipe.fraction", "1")], hits)]);
+    let wipe = LOAD_SCENARIO
+        .replace(r#""for": "1500ms", "crash": { "nodes": "n2" }"#, r#""wipe": { "nodes": "n2", "fraction": 0.3 }"#);
+    assert_each_increases(&[("wipe.fraction", &wipe, &[], &[("script.down.wipe.fraction", "1")], hits)]);
     let repeated = [("script.down.repeat", r#"{"every": "1700ms", "times": 2}"#), ("script.down.for", r#""300ms""#)];
-    assert_eq!((simulate(LOAD, &[]).end.faults.len(), simulate(LOAD, &repeated).end.faults.len()), (1, 2));
+    assert_eq!(
+        (simulate(LOAD_SCENARIO, &[]).end.faults.len(), simulate(LOAD_SCENARIO, &repeated).end.faults.len()),
+        (1, 2)
+    );
 }
 
 #[test]
-fn a_node_recovers_from_an_overlapping_pause_and_crash() {
+fn node_recovers_from_overlapping_pause_and_crash() {
     let both = |first: &str, second: &str| {
-        LOAD.replace(
+        LOAD_SCENARIO.replace(
             r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#,
             &format!(
                 r#"{{ "at": "500ms", "for": "2s", "{first}": {{ "nodes": "n2" }} }},
@@ -172,7 +194,7 @@ fn each_class_of_random_faults_changes_the_run() {
             .replacen(&format!(r#""{class}": "off""#), r#""present": 1"#, 1)
             .replace(r#""present": 1, "present": 1"#, r#""present": 1"#);
         let scenario =
-            LOAD.replace(r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#, "");
+            LOAD_SCENARIO.replace(r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#, "");
         let [without, with] = [simulate(&scenario, &[]), simulate(&scenario, &[("chaos", &profile)])]
             .map(|simulated| simulated.end.digest);
         assert_ne!(without, with, "chaos of class {class} changes the run");
@@ -192,7 +214,8 @@ fn random_partitions_and_link_faults_can_include_clients() {
     for class in ["cut", "link"] {
         let nodes = r#"["n1", "n2", "n3", "n4"]"#;
         let with_clients = r#"["n1", "n2", "n3", "n4", "clients"]"#;
-        let [nodes, clients] = [nodes, with_clients].map(|among| simulate(LOAD, &[("chaos", &profile(class, among))]));
+        let [nodes, clients] =
+            [nodes, with_clients].map(|among| simulate(LOAD_SCENARIO, &[("chaos", &profile(class, among))]));
         assert_ne!(nodes.end.digest, clients.end.digest, "{class}");
     }
 }
@@ -200,15 +223,17 @@ fn random_partitions_and_link_faults_can_include_clients() {
 /// With merged clocks, a write covers every counter that its coordinator has issued. Of two puts without a context, the
 /// second arrives while the first is still waiting for the disk, and must not replace it.
 #[test]
-fn a_write_that_waits_for_its_disk_is_a_sibling_of_the_next() {
+fn write_awaiting_disk_becomes_sibling_of_next_write() {
     let steps = r#"
         { "name": "p1", "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } },
         { "name": "p2", "at": "2ms", "client": "bob", "put": { "key": "K", "value": "v2", "via": "A", "context": "none" } },
         { "name": "g", "at": "1s", "client": "ann", "get": { "key": "K", "via": "B", "r": 3 } }"#;
     let merged = ("cluster.versioning", r#"{ "vector_clock": { "next": "merged" } }"#);
     for write in ["0s", "10ms"] {
-        let simulated =
-            simulate(&script(steps), &[merged, ("cluster.storage", &format!(r#"{{ "write": "{write}" }}"#))]);
+        let simulated = simulate(
+            &scripted_scenario(steps),
+            &[merged, ("cluster.storage", &format!(r#"{{ "write": "{write}" }}"#))],
+        );
         assert_eq!(simulated.values(2), ["v0", "v1", "v2"], "a write takes {write}");
     }
 }
@@ -216,7 +241,7 @@ fn a_write_that_waits_for_its_disk_is_a_sibling_of_the_next() {
 /// Whether B or C is chosen as the relay, it is down in one of the two runs. Its refusal takes one 20 ms round trip,
 /// and the write to the other node takes another. A live relay acknowledges after one round trip.
 #[test]
-fn a_region_gets_a_write_although_its_relay_refuses() {
+fn write_reaches_region_when_relay_refuses() {
     let scenario = r#"{ "version": 1,
       "cluster": { "regions": ["east", "west"], "ring": { "owners": ["A", "B", "C"] }, "hints": "off",
         "nodes": [{ "name": "A", "region": "east" }, { "name": "B", "region": "west" }, { "name": "C", "region": "west" }],

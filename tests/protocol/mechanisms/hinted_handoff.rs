@@ -1,35 +1,42 @@
 //! Tests hinted handoff: which writes create hints, and how hints reach their owners.
 
-use super::{LOAD, Set, each_has_more_in_its_second_run, script, script_with, simulate, simulate_seed};
+use super::{
+    LOAD_SCENARIO, OverrideList, assert_each_increases, scripted_scenario, scripted_scenario_with_cluster, simulate,
+    simulate_seed,
+};
 use crate::common::run_file;
 
 #[test]
-fn each_hinted_handoff_option_has_its_effect() {
+fn hinted_handoff_options_take_effect() {
     let scan = ("cluster.hints.scan_every", r#""500ms""#);
     let never = ("cluster.hints.scan_every", r#""1h""#);
     let recovery = ("cluster.hints.deliver", r#""recovery""#);
-    each_has_more_in_its_second_run(&[
-        ("hints", LOAD, &[("cluster.hints", r#""off""#)], &[], |run| run.sum(|stats| stats.hints_created)),
-        ("scan_every", LOAD, &[never], &[scan], |run| run.sum(|stats| stats.hints_delivered)),
-        ("deliver", LOAD, &[never], &[never, recovery], |run| run.sum(|stats| stats.hints_delivered)),
-        ("ttl", LOAD, &[scan], &[scan, ("cluster.hints.ttl", r#""100ms""#)], |run| {
-            run.sum(|stats| stats.hints_expired)
+    assert_each_increases(&[
+        ("hints", LOAD_SCENARIO, &[("cluster.hints", r#""off""#)], &[], |run| {
+            run.sum_over_nodes(|stats| stats.hints_created)
         }),
-        ("max_per_node", LOAD, &[scan], &[scan, ("cluster.hints.max_per_node", "1")], |run| {
-            run.sum(|stats| stats.hints_dropped)
+        ("scan_every", LOAD_SCENARIO, &[never], &[scan], |run| run.sum_over_nodes(|stats| stats.hints_delivered)),
+        ("deliver", LOAD_SCENARIO, &[never], &[never, recovery], |run| {
+            run.sum_over_nodes(|stats| stats.hints_delivered)
         }),
-        ("throttle", LOAD, &[scan], &[scan, ("cluster.hints.throttle", r#""100B/s""#)], |run| {
+        ("ttl", LOAD_SCENARIO, &[scan], &[scan, ("cluster.hints.ttl", r#""100ms""#)], |run| {
+            run.sum_over_nodes(|stats| stats.hints_expired)
+        }),
+        ("max_per_node", LOAD_SCENARIO, &[scan], &[scan, ("cluster.hints.max_per_node", "1")], |run| {
+            run.sum_over_nodes(|stats| stats.hints_dropped)
+        }),
+        ("throttle", LOAD_SCENARIO, &[scan], &[scan, ("cluster.hints.throttle", r#""100B/s""#)], |run| {
             run.end.hints_pending as f64
         }),
         (
             "replaced",
-            LOAD,
+            LOAD_SCENARIO,
             &[("clients.users.keys.*.count", "40"), scan],
             &[("clients.users.keys.*.count", "2"), scan],
-            |run| run.sum(|stats| stats.hints_replaced),
+            |run| run.sum_over_nodes(|stats| stats.hints_replaced),
         ),
     ]);
-    let steps = script(
+    let steps = scripted_scenario(
         r#"{ "at": "0s", "crash": { "nodes": "B" } },
            { "at": "10ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "w": 2 } },
            { "at": "300ms", "restart": { "nodes": "B" } },
@@ -40,7 +47,7 @@ fn each_hinted_handoff_option_has_its_effect() {
     let waits = ("cluster.hints.recovered_node", r#""waits""#);
     assert_eq!(simulate(&steps, &[off, waits]).values(1), ["v1"], "who waits for its hints leaves reads to others");
     // The only node with the hint crashed and was replaced, so B does not wait for it and serves its own value.
-    let replaced = script(
+    let replaced = scripted_scenario(
         r#"{ "at": "0s", "crash": { "nodes": "B" } },
            { "at": "10ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "w": 2 } },
            { "at": "1s", "crash": { "nodes": "D", "disk": "lost" } },
@@ -52,12 +59,12 @@ fn each_hinted_handoff_option_has_its_effect() {
     let gossip = ("cluster.membership.gossip_every", r#""1s""#);
     assert_eq!(simulate(&replaced, &[spare, gossip, waits]).values(1), ["v0"]);
     let wait_limit = ("cluster.hints.wait_at_most", r#""30s""#);
-    let late = |set: Set<'_>| simulate(include_str!("../../../scenarios/waits-for-hints.json"), set).values(2);
+    let late = |set: OverrideList<'_>| simulate(include_str!("../../../scenarios/waits-for-hints.json"), set).values(2);
     assert_eq!((late(&[]), late(&[wait_limit])), (vec!["v1".into()], vec!["v0".into()]), "it waits as long as it may");
 }
 
 #[test]
-fn a_replay_of_hints_takes_as_long_as_its_writes_and_sends_none_twice() {
+fn hint_replay_is_disk_bound_and_sends_no_duplicates() {
     let scenario = r#"{
       "version": 1, "duration": "120s",
       "cluster": { "nodes": 6, "detector": "perfect", "versioning": "last_write_wins", "hints": { "deliver": "recovery" }, "read_repair": "off", "anti_entropy": "off",
@@ -68,12 +75,12 @@ fn a_replay_of_hints_takes_as_long_as_its_writes_and_sends_none_twice() {
     }"#;
     for (seed, slower) in [(1, "1"), (2, "4"), (3, "10")] {
         let simulated = simulate_seed(scenario, seed, &[("script.disk.slow.storage", slower)]);
-        let created = simulated.sum(|stats| stats.hints_created);
+        let created = simulated.sum_over_nodes(|stats| stats.hints_created);
         let (writes, drained) = (created * 5.0 * slower.parse::<f64>().unwrap(), simulated.metric("hints.drain_time"));
         let context =
             format!("seed {seed}: {created} hints, {writes} ms of writing, all handed over after {drained} ms");
         assert!(created > 800.0 && simulated.end.hints_pending == 0, "{context}");
-        assert_eq!(simulated.sum(|stats| stats.hints_duplicated), 0.0, "{context}");
+        assert_eq!(simulated.sum_over_nodes(|stats| stats.hints_duplicated), 0.0, "{context}");
         // The mean of 1,000 samples is accurate to 10 %. A stand-in sends the next batch once the previous one is
         // stored.
         assert!(drained > 0.9 * writes && drained < 1.1 * writes + 1_000.0, "{context}");
@@ -81,7 +88,7 @@ fn a_replay_of_hints_takes_as_long_as_its_writes_and_sends_none_twice() {
 }
 
 #[test]
-fn hints_for_or_on_a_departed_node_reach_the_current_owners() {
+fn hints_for_or_on_departed_node_reach_current_owners() {
     let dead = include_str!("../../../scenarios/hints-for-the-dead.json");
     let leaver = include_str!("../../../scenarios/hints-of-a-leaver.json");
     let (spare, ring) = (("cluster.spares", "1"), "cluster.ring");
@@ -91,7 +98,10 @@ fn hints_for_or_on_a_departed_node_reach_the_current_owners() {
             let simulated = simulate(dead, &[versioning, deliver, ("expect", "[]")]);
             let broken: Vec<_> = simulated.end.steps.iter().filter_map(|step| step.broken.clone()).flatten().collect();
             assert!(broken.is_empty(), "{versioning:?} {deliver:?}: {broken:?}");
-            assert_eq!((simulated.end.hints_pending, simulated.sum(|stats| stats.hints_delivered)), (0, 2.0));
+            assert_eq!(
+                (simulated.end.hints_pending, simulated.sum_over_nodes(|stats| stats.hints_delivered)),
+                (0, 2.0)
+            );
 
             let random = (ring, r#"{ "random_tokens": { "per_node": 16 } }"#);
             let replaced = ("script.go", r#"{ "replace": { "node": "C", "with": "n6", "via": "A" }, "at": "8600ms" }"#);
@@ -100,9 +110,9 @@ fn hints_for_or_on_a_departed_node_reach_the_current_owners() {
                 let simulated = simulate(leaver, &[&[versioning, deliver], set].concat());
                 let context = format!("{versioning:?} {deliver:?} {set:?}");
                 assert_eq!(simulated.end.hints_pending, 0, "{context}");
-                let sent = simulated.sum(|stats| stats.hints_delivered);
+                let sent = simulated.sum_over_nodes(|stats| stats.hints_delivered);
                 assert!(
-                    sent > 100.0 && simulated.sum(|stats| stats.hints_duplicated) <= sent / 20.0,
+                    sent > 100.0 && simulated.sum_over_nodes(|stats| stats.hints_duplicated) <= sent / 20.0,
                     "{context}: who has it is asked"
                 );
             }
@@ -117,9 +127,9 @@ fn hints_for_or_on_a_departed_node_reach_the_current_owners() {
 /// E was down while both owners of K were replaced. Using its outdated ring, it sends them a write long after they last
 /// scanned for leftover keys. They must forward it to the current owners.
 #[test]
-fn a_write_routed_by_an_outdated_ring_reaches_the_current_owners() {
+fn write_routed_by_outdated_ring_reaches_current_owners() {
     let simulated = simulate(
-        &script_with(
+        &scripted_scenario_with_cluster(
             r#""nodes": ["A", "B", "C", "D", "E"], "spares": 2, "ring": { "owners": ["A", "B", "C", "D", "E"] },
                "versioning": "dotted", "replication": { "n": 2, "r": 1, "w": 2 }, "anti_entropy": { "every": "5s" },
                "coordination": { "write_coordinator": "contacted" }"#,
@@ -145,37 +155,37 @@ fn hints_arrive_over_a_low_bandwidth_link() {
         "keys": "new", "mix": { "put": 1 }, "value_size": "30kB" } ],
       "script": [ { "name": "c", "at": "0s", "for": "40s", "crash": { "nodes": "C" } } ] }"#;
     let simulated = simulate(scenario, &[]);
-    assert!(simulated.sum(|stats| stats.hints_created) > 100.0);
+    assert!(simulated.sum_over_nodes(|stats| stats.hints_created) > 100.0);
     assert_eq!(simulated.end.hints_pending, 0);
 }
 
 #[test]
-fn a_recovered_node_does_not_wait_for_hints_from_one_that_was_removed() {
-    run_file("hints/waits-for-a-removed-node", &[]).must_exit(0);
+fn recovered_node_does_not_await_hints_from_removed_node() {
+    run_file("hints/waits-for-a-removed-node", &[]).assert_status(0);
 }
 
 #[test]
-fn a_cluster_of_exactly_n_nodes_gets_a_notice_that_it_stores_no_hints() {
+fn cluster_of_n_nodes_produces_no_hints_notice() {
     let [three, four] =
         ["cluster.nodes=3", "cluster.nodes=4"].map(|nodes| run_file("hints/three-nodes-make-no-hints", &[nodes]));
     let field = "cluster.hints:";
-    assert_eq!(three.must_warn(&[field, "N", "3"]).metric("hints.created"), 0.0);
-    assert!(!four.says(field) && four.metric("hints.created") > 0.0);
+    assert_eq!(three.assert_warns(&[field, "N", "3"]).metric("hints.created"), 0.0);
+    assert!(!four.contains_text(field) && four.metric("hints.created") > 0.0);
 }
 
 #[test]
-fn hints_created_equal_those_delivered_replaced_expired_lost_and_pending() {
+fn hint_outcomes_sum_to_hints_created() {
     let by_newer_hints = "newer ones";
     let none_replaced = run_file("hints/hints-none-replaced", &[]);
     assert!(
-        !none_replaced.says(by_newer_hints) && none_replaced.metric("hints.replaced") == 0.0,
+        !none_replaced.contains_text(by_newer_hints) && none_replaced.metric("hints.replaced") == 0.0,
         "{}",
-        none_replaced.screen
+        none_replaced.output
     );
     let few_keys = [r#"clients.u.keys={"uniform": {"count": 10}}"#, "cluster.versioning=last_write_wins"];
     let replaced = run_file("hints/hints-none-replaced", &few_keys);
     let ends =
         ["delivered", "replaced", "expired", "lost", "pending"].map(|end| replaced.metric(&format!("hints.{end}")));
-    assert_eq!(replaced.must_say_in_detail(by_newer_hints).metric("hints.created"), ends.iter().sum::<f64>());
-    run_file("hints/hints-none-replaced", &["warmup=4s"]).must_say_in_detail("left from the warm-up");
+    assert_eq!(replaced.assert_details_contain(by_newer_hints).metric("hints.created"), ends.iter().sum::<f64>());
+    run_file("hints/hints-none-replaced", &["warmup=4s"]).assert_details_contain("left from the warm-up");
 }

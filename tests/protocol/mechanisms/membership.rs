@@ -1,11 +1,11 @@
 //! Tests joins, leaves, replacements, key placement and failure detection.
 
-use super::{LOAD, SimulatedRun, each_has_more_in_its_second_run, each_makes_another_run, script, simulate};
-use crate::common::{FileRun, Invocation, run_file, run_text, three_owners};
+use super::{LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, scripted_scenario, simulate};
+use crate::common::{FileRun, Invocation, run_file, run_text, three_owner_scenario};
 
 #[test]
-fn each_membership_and_transfer_option_has_its_effect() {
-    let join: &str = &LOAD.replace(
+fn membership_and_transfer_options_take_effect() {
+    let join: &str = &LOAD_SCENARIO.replace(
         r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#,
         r#"{ "name": "join", "at": "1s", "join": { "node": "n7" } }"#,
     );
@@ -14,7 +14,7 @@ fn each_membership_and_transfer_option_has_its_effect() {
         |run: &SimulatedRun| run.end.moves[0].to.map_or(1e12, |to| to.since(run.end.moves[0].from).0 as f64);
     let gossip = |run: &SimulatedRun| run.metric("gossip.messages");
     let transfers = |run: &SimulatedRun| run.metric("messages.transfer");
-    each_has_more_in_its_second_run(&[
+    assert_each_increases(&[
         (
             "gossip_every",
             join,
@@ -43,7 +43,7 @@ fn each_membership_and_transfer_option_has_its_effect() {
             move_duration,
         ),
     ]);
-    each_makes_another_run(&[
+    assert_distinct_runs(&[
         (
             "mode",
             join,
@@ -71,40 +71,42 @@ fn each_membership_and_transfer_option_has_its_effect() {
 }
 
 #[test]
-fn each_failure_detector_option_has_its_effect() {
+fn failure_detector_options_take_effect() {
     let detector = |detector| [("cluster.detector", detector)];
     let probes = |run: &SimulatedRun| run.metric("messages.gossip");
-    each_has_more_in_its_second_run(&[
-        ("failures", LOAD, &detector(r#"{"local": {"failures": 40}}"#), &[], |run| run.sum(|stats| stats.suspicions)),
+    assert_each_increases(&[
+        ("failures", LOAD_SCENARIO, &detector(r#"{"local": {"failures": 40}}"#), &[], |run| {
+            run.sum_over_nodes(|stats| stats.suspicions)
+        }),
         (
             "retry_every",
-            LOAD,
+            LOAD_SCENARIO,
             &detector(r#"{"local": {"retry_every": "5s"}}"#),
             &detector(r#"{"local": {"retry_every": "50ms"}}"#),
             |run| run.end.events as f64,
         ),
         (
             "heartbeat_every",
-            LOAD,
+            LOAD_SCENARIO,
             &detector(r#"{"phi": {}}"#),
             &detector(r#"{"phi": {"heartbeat_every": "100ms"}}"#),
             probes,
         ),
-        ("perfect", LOAD, &detector(r#""perfect""#), &[], |run| run.sum(|stats| stats.suspicions)),
+        ("perfect", LOAD_SCENARIO, &detector(r#""perfect""#), &[], |run| run.sum_over_nodes(|stats| stats.suspicions)),
     ]);
-    each_makes_another_run(&[
+    assert_distinct_runs(&[
         (
             "threshold",
-            LOAD,
+            LOAD_SCENARIO,
             &[
                 &detector(r#"{"phi": {"heartbeat_every": "100ms"}}"#),
                 &detector(r#"{"phi": {"heartbeat_every": "100ms", "threshold": 2}}"#),
             ],
         ),
-        ("gossiped", LOAD, &[&detector(r#""local""#), &detector(r#""gossiped""#)]),
+        ("gossiped", LOAD_SCENARIO, &[&detector(r#""local""#), &detector(r#""gossiped""#)]),
     ]);
     // Only one coordinator contacts the crashed node, so other nodes can learn of the crash only through gossip.
-    let scenario = script(
+    let scenario = scripted_scenario(
         r#"{ "at": "0s", "crash": { "nodes": "C" } },
            { "at": "10ms", "client": "y", "put": { "key": "K", "value": "v1", "via": "A" } },
            { "at": "2s", "inspect": { "node": "B" }, "expect": { "suspects": ["C"] } }"#,
@@ -116,21 +118,21 @@ fn each_failure_detector_option_has_its_effect() {
     };
     assert!(is_suspected(r#""gossiped""#), "suspicion is gossiped");
     assert!(!is_suspected(r#""local""#), "suspicion stays where it arose");
-    let hits = |detector| simulate(LOAD, &[("cluster.detector", detector)]).end.faults[0].hits;
+    let hits = |detector| simulate(LOAD_SCENARIO, &[("cluster.detector", detector)]).end.faults[0].hits;
     assert!(hits(r#""local""#) > 0 && hits(r#""perfect""#) > 0, "a crash that forces stand-ins has bitten");
 }
 
 #[test]
-fn each_placement_option_has_its_effect() {
-    each_makes_another_run(&[
+fn placement_options_take_effect() {
+    assert_distinct_runs(&[
         (
             "hash",
-            LOAD,
+            LOAD_SCENARIO,
             &[&[], &[("cluster.placement.hash", r#""murmur3""#)], &[("cluster.placement.hash", r#""siphash""#)]],
         ),
         (
             "ring",
-            LOAD,
+            LOAD_SCENARIO,
             &[
                 &[],
                 &[("cluster.ring", r#""random_tokens""#)],
@@ -142,7 +144,7 @@ fn each_placement_option_has_its_effect() {
         ),
         (
             "spread",
-            LOAD,
+            LOAD_SCENARIO,
             &[&[("cluster.racks", "2")], &[("cluster.racks", "2"), ("cluster.placement.spread", r#""nodes""#)]],
         ),
     ]);
@@ -151,7 +153,7 @@ fn each_placement_option_has_its_effect() {
         ("cluster.ring", r#""random_tokens""#),
     ];
     let even = [big[0], big[1], ("cluster.placement.by_capacity", "false")];
-    each_has_more_in_its_second_run(&[("by_capacity", LOAD, &even, &big, |run| run.end.stored_keys[0] as f64)]);
+    assert_each_increases(&[("by_capacity", LOAD_SCENARIO, &even, &big, |run| run.end.stored_keys[0] as f64)]);
     let boundary = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"], "replication": { "n": 1, "r": 1, "w": 1 },
         "ring": { "tokens": { "A": ["0deg"], "B": ["90deg"], "C": ["180deg"] } } },
       "keys": { "K": { "at": "90deg", "value": "v" } } , "script": [ { "at": "0s", "client": "z", "get": { "key": "K", "via": "B" } } ] }"#;
@@ -173,7 +175,7 @@ fn idle_cluster(steps: &str) -> dynamo_sim::Scenario {
 
 /// Each of the four owners stores a quarter. The replaced node is down, so it keeps its data.
 #[test]
-fn a_replacement_can_be_started_at_the_new_node_and_takes_the_old_nodes_share() {
+fn replacement_via_new_node_takes_over_old_share() {
     let expect = r#"[{ "metric": "stored.share", "node": "e", "equals": 0.25 }, { "metric": "stored.share", "node": "a", "equals": 0 }]"#;
     for via in ["b", "e"] {
         let steps = format!(
@@ -190,7 +192,7 @@ fn a_replacement_can_be_started_at_the_new_node_and_takes_the_old_nodes_share() 
 }
 
 #[test]
-fn a_crash_that_loses_keys_has_an_effect_though_no_request_meets_it() {
+fn crash_with_data_loss_counts_as_effective_without_requests() {
     let hits = |disk: &str| {
         let steps = format!(r#"[{{ "at": "1s", "for": "1ms", "crash": {{ "nodes": "a", "disk": "{disk}" }} }}]"#);
         idle_cluster(&steps).run().unwrap().metric("faults.hits")
@@ -200,16 +202,16 @@ fn a_crash_that_loses_keys_has_an_effect_though_no_request_meets_it() {
 
 #[test]
 #[ignore = "slow"]
-fn repetitions_do_not_prolong_a_run_without_duration_by_years() {
+fn repeats_extending_run_by_years_are_rejected() {
     let text = r#"{ "version": 1, "cluster": { "nodes": 3 },
       "script": [{ "at": "1s", "for": "1s", "crash": { "nodes": "n1" }, "repeat": { "every": "1000d", "times": 2 } }] }"#;
     let dir = crate::common::folder(&[("long.json", text)]);
-    dir.refused("run long.json", 2, "until the last repetition");
-    dir.ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
+    dir.assert_refused("run long.json", 2, "until the last repetition");
+    dir.run_ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
 }
 
 #[test]
-fn a_round_of_gossip_with_a_fan_out_of_all_peers_tells_each_of_them() {
+fn full_fan_out_gossip_converges_in_one_round() {
     // Sampling peers with replacement would miss a third of the nodes until the next round.
     let scenario = r#"{ "version": 1, "duration": "12s", "network": { "within_region": "1ms" },
       "cluster": { "nodes": 30, "membership": { "gossip_every": "1s", "mode": "push", "fan_out": 29, "rounds": "together" } },
@@ -219,7 +221,7 @@ fn a_round_of_gossip_with_a_fan_out_of_all_peers_tells_each_of_them() {
 }
 
 /// Reads with R = N = 3 while nodes join and leave.
-const WHOLE_READS: &str = r#"{ "version": 1, "duration": "15s", "settle": "20s",
+const READ_ALL_SCENARIO: &str = r#"{ "version": 1, "duration": "15s", "settle": "20s",
   "cluster": { "nodes": 4, "spares": 2, "versioning": "dotted", "detector": "perfect", "replication": { "r": 3, "w": 1, "quorum": "strict" } },
   "clients": [ { "name": "u", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } } } ],
   "script": [
@@ -233,12 +235,12 @@ const WHOLE_READS: &str = r#"{ "version": 1, "duration": "15s", "settle": "20s",
 /// The first leave gives ranges to the other two leaving nodes, so the three leaves form one step. Without the joins,
 /// that step would leave a single member.
 #[test]
-fn leaves_wait_for_the_earlier_joins_that_keep_n_replicas() {
-    run_text(WHOLE_READS, &[]).must_pass();
+fn leaves_wait_for_earlier_joins_to_keep_n_replicas() {
+    run_text(READ_ALL_SCENARIO, &[]).assert_success();
 }
 
 #[test]
-fn a_read_at_all_may_fail_while_nodes_disagree_about_the_ring() {
+fn read_at_level_all_may_fail_while_views_differ() {
     let set = [
         r#"cluster.hints={"scan_every":"5s","recovered_node":"waits"}"#,
         "cluster.replication.quorum=strict",
@@ -250,44 +252,44 @@ fn a_read_at_all_may_fail_while_nodes_disagree_about_the_ring() {
         "chaos.crash={}",
     ];
     for seed in [140, 181] {
-        Invocation::of(&format!("check -j 1 --seeds {seed}..{seed}"), "", &set).must_pass();
+        Invocation::new(&format!("check -j 1 --seeds {seed}..{seed}"), "", &set).assert_success();
     }
 }
 
 #[test]
-fn a_node_counts_once_in_nodes_affected_however_many_joins_move_its_ranges() {
+fn nodes_affected_counts_each_node_once() {
     let joins = r#"{ "at": "0s", "join": { "node": "n4" } }, { "at": "20s", "join": { "node": "n5" } }"#;
     // Under modulo placement every change affects every member.
-    let run = run_text(&three_owners(joins), &["cluster.nodes=3", "cluster.spares=2", "cluster.ring=modulo"]);
+    let run = run_text(&three_owner_scenario(joins), &["cluster.nodes=3", "cluster.spares=2", "cluster.ring=modulo"]);
     assert_eq!(run.metric("movement.nodes_affected"), 5.0);
 }
 
 #[test]
-fn no_read_misses_a_key_because_its_range_has_moved() {
+fn reads_find_keys_in_moved_ranges() {
     let by_client = r#"clients.app.routing={"client_driven": {"poll": "1h"}}"#;
     let sloppy = ["cluster.replication.quorum=sloppy", "cluster.replication.stand_in_acks=count"];
     let stored = ["cluster.storage.read=0.2ms", "cluster.storage.workers=unlimited"];
     for set in [&[][..], &["cluster.replication.r=3"], &sloppy, &stored, &[by_client]] {
         let joined = run_file("membership/not-found-during-a-join", set);
-        joined.must_exit(0);
+        joined.assert_status(0);
         assert!(joined.metric("routing.misrouted") > 0.0, "a former owner was asked: {set:?}");
         assert_eq!(joined.metric("routing.redirects") > 0.0, set == [by_client], "only a client renews its ring");
     }
 }
 
 #[test]
-fn a_write_that_reaches_a_former_owner_goes_on_to_the_new_one() {
+fn write_to_former_owner_reaches_new_owner() {
     // The writers use the initial ring until they are redirected.
     let clients = r#"clients=[
         {"name": "w", "arrival": {"open": {"rate": "20/s"}}, "mix": {"put": 1}, "routing": {"client_driven": {"poll": "1h"}}}]"#;
     let joined = run_file("membership/not-found-during-a-join", &[clients, "expect=null"]);
-    assert_eq!(joined.metric("put.success"), 1.0, "{}", joined.screen);
-    assert!(joined.metric("routing.redirects") > 0.0 && joined.metric("routing.misrouted") > 0.0, "{}", joined.screen);
+    assert_eq!(joined.metric("put.success"), 1.0, "{}", joined.output);
+    assert!(joined.metric("routing.redirects") > 0.0 && joined.metric("routing.misrouted") > 0.0, "{}", joined.output);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_removal_of_a_dead_node_does_not_wait_for_another_that_is_being_removed() {
+fn dead_node_removals_do_not_block_each_other() {
     let steps = |second: &str| {
         format!(
             r#"script=[{{"at": "1s", "crash": {{"nodes": ["n2", "n3"], "disk": "lost"}}}},
@@ -298,64 +300,69 @@ fn the_removal_of_a_dead_node_does_not_wait_for_another_that_is_being_removed() 
     let tokens = r#"cluster.ring={"random_tokens": {"per_node": 8}}"#;
     for set in [&[][..], &[tokens], &["cluster.transfer.confirm=false"], &["cluster.spares=1", &replaced]] {
         let removed = run_file("membership/two-dead-nodes-removed", set);
-        removed.must_exit(0);
+        removed.assert_status(0);
         assert_eq!((removed.metric("copies.end_min"), removed.metric("lost.writes")), (3.0, 0.0), "{set:?}");
     }
 }
 
 #[test]
-fn a_range_whose_only_owner_is_dead_and_removed_is_taken_over_empty() {
+fn range_of_removed_dead_sole_owner_restarts_empty() {
     let removed = run_file(
         "membership/two-dead-nodes-removed",
         &[r#"cluster.replication={"n": 1, "r": 1, "w": 1, "quorum": "strict"}"#],
     );
-    removed.must_exit(0).must_say("initial values got lost");
+    removed.assert_status(0).assert_prints("initial values got lost");
     assert!(removed.metric("movement.time_ms") >= 30_000.0, "a live owner has half a minute to send it");
 }
 
 #[test]
-fn a_blocked_membership_change_says_what_it_waits_for() {
+fn blocked_membership_change_reports_its_blocker() {
     let script = r#"script=[{"at": "1s", "crash": {"nodes": ["n2", "n3"]}},
         {"name": "first", "at": "10s", "leave": {"node": "n2"}}, {"name": "second", "at": "11s", "join": {"node": "n7"}}]"#;
     let stuck = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
-    stuck.must_exit(1).must_say("2 changes not complete").must_say("movement.time > 593 s expected ≤ 60 s");
-    stuck.must_warn(&["leave of n2", "step first", "n3", "down"]);
-    stuck.must_warn(&["join of n7", "step second", "leave of n2"]);
+    stuck
+        .assert_status(1)
+        .assert_prints("2 changes not complete")
+        .assert_prints("movement.time > 593 s expected ≤ 60 s");
+    stuck.assert_warns(&["leave of n2", "step first", "n3", "down"]);
+    stuck.assert_warns(&["join of n7", "step second", "leave of n2"]);
 }
 
 #[test]
-fn a_leave_cancels_a_pending_join_of_the_same_node() {
+fn leave_cancels_pending_join_of_same_node() {
     let script = r#"script=[{"at": "0s", "crash": {"nodes": "n7"}},
         {"name": "in", "at": "10s", "join": {"node": "n7"}}, {"name": "out", "at": "20s", "leave": {"node": "n7"}}]"#;
     let withdrawn = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
-    withdrawn.must_exit(0).must_warn(&["step in", "cancelled"]).must_warn(&["step out", "cancelled"]);
+    withdrawn.assert_status(0).assert_warns(&["step in", "cancelled"]).assert_warns(&["step out", "cancelled"]);
 }
 
 #[test]
-fn minimal_movement_is_asserted_only_where_it_is_guaranteed() {
+fn minimal_movement_is_asserted_only_where_guaranteed() {
     let is_asserted = |run: &FileRun| {
         let properties = run.summary["properties"].as_array().expect("a list");
         properties.iter().any(|property| property["name"] == "minimal_movement" && property["asserted"] == true)
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
     let field = "script.1.replace.with:";
-    elsewhere.must_exit(0).must_warn(&[field, "n7", "rack r1", "n2", "r2"]);
+    elsewhere.assert_status(0).assert_warns(&[field, "n7", "rack r1", "n2", "r2"]);
     let named = run_file("membership/replacement-in-another-rack", &[r#"expect=[{"property": "minimal_movement"}]"#]);
-    named.must_exit(1).must_say("after the replacement of n2 by n7 segment");
-    assert!(!is_asserted(&elsewhere) && !named.says("NodeId"));
+    named.assert_status(1).assert_prints("after the replacement of n2 by n7 segment");
+    assert!(!is_asserted(&elsewhere) && !named.contains_text("NodeId"));
 
     let in_place =
         r#"script=[{"at": "1s", "crash": {"nodes": "n4"}}, {"at": "2s", "replace": {"node": "n4", "with": "n7"}}]"#;
     let in_place = run_file("membership/replacement-in-another-rack", &[in_place]);
-    assert!(is_asserted(in_place.must_exit(0)) && !in_place.says(field));
+    assert!(is_asserted(in_place.assert_status(0)) && !in_place.contains_text(field));
 
     let join = r#"script=[{"at": "2s", "join": {"node": "n8"}}]"#;
-    assert!(!is_asserted(run_file("membership/replacement-in-another-rack", &["cluster.nodes=7", join]).must_exit(0)));
+    assert!(!is_asserted(
+        run_file("membership/replacement-in-another-rack", &["cluster.nodes=7", join]).assert_status(0)
+    ));
 }
 
 #[test]
-fn ring_and_key_shares_reflect_the_membership_at_the_end_of_the_run() {
-    run_file("membership/four-to-five", &[]).must_exit(0);
+fn ring_and_key_shares_reflect_final_membership() {
+    run_file("membership/four-to-five", &[]).assert_status(0);
     let left =
         run_file("membership/four-to-five", &[r#"script=[{"at": "1s", "leave": {"node": "n2"}}]"#, "expect=null"]);
     for load in ["ring", "primary", "stored"] {
@@ -365,12 +372,12 @@ fn ring_and_key_shares_reflect_the_membership_at_the_end_of_the_run() {
 }
 
 #[test]
-fn a_throttled_transfer_replaces_a_dead_source_after_the_usual_timeout() {
+fn throttled_transfer_replaces_dead_source_after_normal_timeout() {
     let script = r#"script=[{"at": "1s", "join": {"node": "n5"}}, {"at": "3s", "crash": {"nodes": "n2"}}]"#;
     // A batch takes 10 s at this rate, so the source crashes between two batches.
     let throttle = r#"cluster.transfer={"throttle": "5kB/s", "batch": "50kB"}"#;
     let joined =
         run_file("membership/four-to-five", &[script, "clients.app.keys.uniform.count=400", throttle, "expect=null"]);
     let time = joined.metric("movement.time_ms");
-    assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.screen);
+    assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.output);
 }

@@ -19,7 +19,7 @@ use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::metrics;
 
-use crate::common::{Set, assert_terms, load_text};
+use crate::common::{OverrideList, assert_terms, load_text};
 
 struct SimulatedRun {
     end: RunEnd,
@@ -27,7 +27,7 @@ struct SimulatedRun {
 }
 
 impl SimulatedRun {
-    fn sum(&self, counter: fn(&Stats) -> u64) -> f64 {
+    fn sum_over_nodes(&self, counter: fn(&Stats) -> u64) -> f64 {
         self.end.nodes.iter().map(counter).sum::<u64>() as f64
     }
     fn metric(&self, path: &str) -> f64 {
@@ -42,11 +42,11 @@ impl SimulatedRun {
     }
 }
 
-fn simulate(scenario: &str, set: Set<'_>) -> SimulatedRun {
+fn simulate(scenario: &str, set: OverrideList<'_>) -> SimulatedRun {
     simulate_seed(scenario, 5, set)
 }
 
-fn simulate_seed(scenario: &str, seed: u64, set: Set<'_>) -> SimulatedRun {
+fn simulate_seed(scenario: &str, seed: u64, set: OverrideList<'_>) -> SimulatedRun {
     let loaded = load_text(scenario, set);
     let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).unwrap_or_else(|e| panic!("{set:?}: {e:?}"));
     let mut recorder = Recorder::new(&built.config);
@@ -57,9 +57,9 @@ fn simulate_seed(scenario: &str, seed: u64, set: Set<'_>) -> SimulatedRun {
 }
 
 /// Option name, scenario, two sets of overrides, and a measure that must be greater with the second set.
-type Case<'a> = (&'a str, &'a str, Set<'a>, Set<'a>, fn(&SimulatedRun) -> f64);
+type Case<'a> = (&'a str, &'a str, OverrideList<'a>, OverrideList<'a>, fn(&SimulatedRun) -> f64);
 
-fn each_has_more_in_its_second_run(cases: &[Case<'_>]) {
+fn assert_each_increases(cases: &[Case<'_>]) {
     let mut failures = Vec::new();
     for (name, scenario, less, more, measure) in cases {
         let (less, more) = (measure(&simulate(scenario, less)), measure(&simulate(scenario, more)));
@@ -71,7 +71,7 @@ fn each_has_more_in_its_second_run(cases: &[Case<'_>]) {
 }
 
 /// Asserts that, within each case, all settings produce different digests.
-fn each_makes_another_run(cases: &[(&str, &str, &[Set<'_>])]) {
+fn assert_distinct_runs(cases: &[(&str, &str, &[OverrideList<'_>])]) {
     let mut failures = Vec::new();
     for (name, scenario, settings) in cases {
         let mut digests: Vec<u128> = settings.iter().map(|set| simulate(scenario, set).end.digest).collect();
@@ -85,7 +85,7 @@ fn each_makes_another_run(cases: &[(&str, &str, &[Set<'_>])]) {
 }
 
 /// A scenario with light load, one crash and 1 ms messages.
-const LOAD: &str = r#"{
+const LOAD_SCENARIO: &str = r#"{
   "version": 1, "duration": "5s", "settle": "4s",
   "cluster": { "nodes": 6, "spares": 1, "versioning": "dotted", "ring": { "equal_partitions": { "per_node": 4 } } },
   "network": { "within_region": "1ms" },
@@ -95,7 +95,7 @@ const LOAD: &str = r#"{
 }"#;
 
 /// Builds a scenario that runs `steps` on four nodes with one range each and 1 ms messages.
-fn script(steps: &str) -> String {
+fn scripted_scenario(steps: &str) -> String {
     r#"{ "version": 1, "settle": "3s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "versioning": "dotted", "ring": { "owners": ["A", "B", "C", "D"] },
         "anti_entropy": "off", "membership": { "gossip_every": "never" }, "hints": { "scan_every": "500ms" } },
@@ -105,20 +105,20 @@ fn script(steps: &str) -> String {
         .replace("STEPS", steps)
 }
 
-fn fails(simulated: &SimulatedRun) -> f64 {
+fn failed_operations(simulated: &SimulatedRun) -> f64 {
     simulated.metric("ops.count") - simulated.metric("ops.count") * simulated.metric("ops.success")
 }
 
 #[test]
-fn each_read_repair_option_has_its_effect() {
+fn read_repair_options_take_effect() {
     let lossy = ("network.loss", "0.1");
     let no_hints = ("cluster.hints", r#""off""#);
-    each_has_more_in_its_second_run(&[
-        ("read_repair", LOAD, &[lossy, ("cluster.read_repair", r#""off""#)], &[lossy], |run| {
-            run.sum(|stats| stats.repairs_sent)
+    assert_each_increases(&[
+        ("read_repair", LOAD_SCENARIO, &[lossy, ("cluster.read_repair", r#""off""#)], &[lossy], |run| {
+            run.sum_over_nodes(|stats| stats.repairs_sent)
         }),
-        ("chance", LOAD, &[lossy, ("cluster.read_repair.chance", "0.1")], &[lossy], |run| {
-            run.sum(|stats| stats.repairs_sent)
+        ("chance", LOAD_SCENARIO, &[lossy, ("cluster.read_repair.chance", "0.1")], &[lossy], |run| {
+            run.sum_over_nodes(|stats| stats.repairs_sent)
         }),
         (
             "stand_ins",
@@ -127,11 +127,11 @@ fn each_read_repair_option_has_its_effect() {
             &[("cluster.read_repair.stand_ins", r#""passed_over""#)],
             |run| run.metric("stale.reads"),
         ),
-        ("useful", LOAD, &[no_hints, lossy, ("cluster.read_repair", r#""off""#)], &[no_hints, lossy], |run| {
-            run.sum(|stats| stats.repairs_useful)
+        ("useful", LOAD_SCENARIO, &[no_hints, lossy, ("cluster.read_repair", r#""off""#)], &[no_hints, lossy], |run| {
+            run.sum_over_nodes(|stats| stats.repairs_useful)
         }),
     ]);
-    let steps = script(
+    let steps = scripted_scenario(
         r#"{ "at": "0s", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "w": 1, "reaches": ["A"], "timeout": "5s" } },
            { "at": "20ms", "client": "z", "get": { "key": "K", "via": "A", "r": 2 } }"#,
     );
@@ -140,34 +140,42 @@ fn each_read_repair_option_has_its_effect() {
         [r#""async""#, r#""blocking""#].map(|m| simulate(&steps, &mode(m)).latency_ms(1));
     assert_eq!((async_latency, blocking_latency), (4.0, 6.0), "a blocking repair is waited for");
     let single_reply = steps.replace("\"r\": 2", "\"r\": 1");
-    let wait = |wait| simulate(&single_reply, &[("cluster.read_repair.wait", wait)]).sum(|stats| stats.repairs_sent);
+    let wait = |wait| {
+        simulate(&single_reply, &[("cluster.read_repair.wait", wait)]).sum_over_nodes(|stats| stats.repairs_sent)
+    };
     assert_eq!(wait(r#""100us""#), 0.0, "answers that come later than that are not looked at");
     assert!(wait(r#""100ms""#) > 0.0);
 }
 
 #[test]
-fn each_anti_entropy_option_has_its_effect() {
+fn anti_entropy_options_take_effect() {
     let every = |period| ("cluster.anti_entropy.every", period);
-    let wiped: &str = &LOAD
+    let wiped: &str = &LOAD_SCENARIO
         .replace(r#"crash": { "nodes": "n2" }"#, r#"pause": { "nodes": "n2" }"#)
         .replace("\"script\": [", r#""script": [ { "at": "4s", "wipe": { "nodes": "n3" } }, "#);
     let fast = every(r#""500ms""#);
-    each_has_more_in_its_second_run(&[
-        ("anti_entropy", LOAD, &[("cluster.anti_entropy", r#""off""#)], &[every(r#""1s""#)], |run| {
-            run.sum(|stats| stats.exchanges)
+    assert_each_increases(&[
+        ("anti_entropy", LOAD_SCENARIO, &[("cluster.anti_entropy", r#""off""#)], &[every(r#""1s""#)], |run| {
+            run.sum_over_nodes(|stats| stats.exchanges)
         }),
-        ("every", LOAD, &[every(r#""3s""#)], &[fast], |run| run.sum(|stats| stats.exchanges)),
-        ("depth", wiped, &[fast, ("cluster.anti_entropy.depth", "1")], &[fast], |run| run.sum(|stats| stats.hashes)),
+        ("every", LOAD_SCENARIO, &[every(r#""3s""#)], &[fast], |run| run.sum_over_nodes(|stats| stats.exchanges)),
+        ("depth", wiped, &[fast, ("cluster.anti_entropy.depth", "1")], &[fast], |run| {
+            run.sum_over_nodes(|stats| stats.hashes)
+        }),
         ("throttle", wiped, &[fast, ("cluster.anti_entropy.throttle", r#""100B/s""#)], &[fast], |run| {
-            run.sum(|stats| stats.exchange_keys)
+            run.sum_over_nodes(|stats| stats.exchange_keys)
         }),
     ]);
-    each_makes_another_run(&[("pairs", LOAD, &[&[fast], &[fast, ("cluster.anti_entropy.pairs", r#""in_turn""#)]])]);
+    assert_distinct_runs(&[(
+        "pairs",
+        LOAD_SCENARIO,
+        &[&[fast], &[fast, ("cluster.anti_entropy.pairs", r#""in_turn""#)]],
+    )]);
 }
 
 #[test]
-fn each_versioning_option_has_its_effect() {
-    let blind = script(
+fn versioning_options_take_effect() {
+    let blind = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } },
            { "at": "20ms", "client": "z", "put": { "key": "K", "value": "v2", "via": "A", "context": "none" } },
            { "at": "40ms", "client": "z", "get": { "key": "K", "via": "B", "r": 3 } }"#,
@@ -179,7 +187,7 @@ fn each_versioning_option_has_its_effect() {
     assert_eq!(next("local_max"), ["v2"], "the coordinator counts on from what it has");
     assert_ne!(next("context"), ["v2"], "one clock for two values");
     let skewed = format!(r#"{{ "at": "0s", "skew": {{ "nodes": "A", "by": "10s" }} }}, {}"#, "STEPS");
-    let skewed = script(&skewed.replace(
+    let skewed = scripted_scenario(&skewed.replace(
         "STEPS",
         r#"{ "at": "1ms", "client": "y", "put": { "key": "K", "value": "v1", "via": "A" } },
            { "at": "20ms", "client": "z", "put": { "key": "K", "value": "v2", "via": "B" } },
@@ -193,7 +201,7 @@ fn each_versioning_option_has_its_effect() {
         (clock("node"), clock("wall"), clock("client"), clock("lamport")),
         (vec!["v1".into()], vec!["v1".into()], vec!["v2".into()], vec!["v2".into()])
     );
-    let wiped = script(
+    let wiped = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } },
            { "at": "20ms", "wipe": { "nodes": "A" } },
            { "at": "30ms", "client": "z", "put": { "key": "K", "value": "v2", "via": "A", "context": "none" } },
@@ -206,24 +214,24 @@ fn each_versioning_option_has_its_effect() {
     assert!(new_id(true).contains(&"v2".to_string()), "a wiped node is a new actor: {:?}", new_id(true));
     assert!(new_id(true).len() > new_id(false).len(), "an old one gives old dots again");
     let schemes = (r#"{"vector_clock": {"max_entries": 2}}"#, r#""vector_clock""#);
-    each_has_more_in_its_second_run(&[(
+    assert_each_increases(&[(
         "max_entries",
-        LOAD,
+        LOAD_SCENARIO,
         &[("cluster.versioning", schemes.1)],
         &[("cluster.versioning", schemes.0)],
-        |run| run.sum(|stats| stats.clock_truncated),
+        |run| run.sum_over_nodes(|stats| stats.clock_truncated),
     )]);
     let tick = |tick| ("cluster.versioning", tick);
-    each_makes_another_run(&[(
+    assert_distinct_runs(&[(
         "tick",
-        LOAD,
+        LOAD_SCENARIO,
         &[&[tick(r#""last_write_wins""#)], &[tick(r#"{"last_write_wins": {"tick": "1s"}}"#)]],
     )]);
 }
 
 #[test]
 fn no_dot_is_reused_while_a_write_waits_for_storage() {
-    let steps = script(
+    let steps = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } },
            { "at": "1ms", "client": "z", "put": { "key": "K", "value": "v2", "via": "A", "context": "none" } },
            { "at": "90ms", "client": "z", "get": { "key": "K", "via": "B", "r": 3 } }"#,
@@ -241,14 +249,16 @@ fn no_dot_is_reused_while_a_write_waits_for_storage() {
 }
 
 #[test]
-fn each_coordination_option_has_its_effect() {
+fn coordination_options_take_effect() {
     let writer = |writer| ("cluster.coordination.write_coordinator", writer);
-    each_has_more_in_its_second_run(&[
-        ("contacted", LOAD, &[writer(r#""contacted""#)], &[], |run| run.sum(|stats| stats.forwarded)),
-        ("first", LOAD, &[], &[writer(r#""first""#)], |run| run.sum(|stats| stats.forwarded)),
+    assert_each_increases(&[
+        ("contacted", LOAD_SCENARIO, &[writer(r#""contacted""#)], &[], |run| {
+            run.sum_over_nodes(|stats| stats.forwarded)
+        }),
+        ("first", LOAD_SCENARIO, &[], &[writer(r#""first""#)], |run| run.sum_over_nodes(|stats| stats.forwarded)),
     ]);
-    each_makes_another_run(&[("fastest_reader", LOAD, &[&[], &[writer(r#""fastest_reader""#)]])]);
-    let lost = script(
+    assert_distinct_runs(&[("fastest_reader", LOAD_SCENARIO, &[&[], &[writer(r#""fastest_reader""#)]])]);
+    let lost = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 3, "timeout": "5s",
              "legs": { "write_request": { "C": "lost" } } } }"#,
     );
@@ -258,7 +268,8 @@ fn each_coordination_option_has_its_effect() {
     let timeout = |timeout| simulate(&lost, &[strict, ("cluster.coordination.timeout", timeout)]).latency_ms(0);
     assert_eq!((timeout(r#""200ms""#), timeout(r#""1s""#)), (202.0, 1_002.0), "then the client is told");
     // C coordinates the write, but D, which owns no replica, never learns of that and forwards it to another owner.
-    let forwarded = script(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "D" } }"#);
+    let forwarded =
+        scripted_scenario(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "D" } }"#);
     let lossy_links =
         ("network.links", r#"[ { "from": "C", "to": "D", "loss": 1 }, { "from": "B", "to": "D", "loss": 1 } ]"#);
     for writer in ["any_of_list", "first", "contacted"] {
@@ -273,8 +284,9 @@ fn each_coordination_option_has_its_effect() {
         assert_eq!(stats[3].puts_coordinated, u64::from(writer == r#""contacted""#), "{writer}");
         assert!(stats.iter().map(|stats| stats.puts_coordinated).sum::<u64>() > 0);
     }
-    let blind =
-        script(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } }"#);
+    let blind = scripted_scenario(
+        r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "context": "none" } }"#,
+    );
     let outcome = |conflicts| {
         format!("{:?}", simulate(&blind, &[("cluster.coordination.conflicts", conflicts)]).end.steps[0].outcome)
     };
@@ -283,15 +295,15 @@ fn each_coordination_option_has_its_effect() {
 }
 
 #[test]
-fn each_quorum_option_has_its_effect() {
+fn quorum_options_take_effect() {
     let override_one = |field, value| [(field, value)];
-    let down = script(
+    let down = scripted_scenario(
         r#"{ "at": "0s", "crash": { "nodes": "C" } },
            { "at": "10ms", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 } },
            { "at": "3s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 3, "quorum": "strict" } },
            { "at": "6s", "client": "y", "get": { "key": "K", "via": "A", "r": 1, "n": 1 } }"#,
     );
-    let outcomes = |set: Set<'_>| -> Vec<String> {
+    let outcomes = |set: OverrideList<'_>| -> Vec<String> {
         simulate(&down, set)
             .end
             .steps
@@ -308,12 +320,12 @@ fn each_quorum_option_has_its_effect() {
         "Ok",
         "a stand-in does not count"
     );
-    let quick = script(
+    let quick = scripted_scenario(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 1 } },
            { "at": "50ms", "client": "y", "get": { "key": "K", "via": "A" } },
            { "at": "90ms", "client": "y", "get": { "key": "K", "via": "D", "n": 1, "r": 1 } }"#,
     );
-    let latency = |set: Set<'_>, step| simulate(&quick, set).latency_ms(step);
+    let latency = |set: OverrideList<'_>, step| simulate(&quick, set).latency_ms(step);
     assert_eq!(latency(&[], 0), 2.0);
     assert_eq!(
         latency(&override_one("cluster.replication.own_ack", r#""ignore""#), 0),
@@ -322,38 +334,46 @@ fn each_quorum_option_has_its_effect() {
     );
     assert_eq!(latency(&override_one("cluster.replication.r", "1"), 1), 2.0);
     assert_eq!(latency(&[], 1), 4.0);
-    each_has_more_in_its_second_run(&[
-        ("n", LOAD, &override_one("cluster.replication.n", "2"), &[], |run| {
+    assert_each_increases(&[
+        ("n", LOAD_SCENARIO, &override_one("cluster.replication.n", "2"), &[], |run| {
             run.end.stored_keys.iter().sum::<u64>() as f64
         }),
-        ("quorum", LOAD, &override_one("cluster.replication.quorum", r#""strict""#), &[], |run| {
-            run.sum(|stats| stats.hints_created)
+        ("quorum", LOAD_SCENARIO, &override_one("cluster.replication.quorum", r#""strict""#), &[], |run| {
+            run.sum_over_nodes(|stats| stats.hints_created)
         }),
-        ("group r", LOAD, &override_one("clients.users.r", "1"), &override_one("clients.users.r", "3"), |run| {
-            run.metric("get.latency.mean")
+        (
+            "group r",
+            LOAD_SCENARIO,
+            &override_one("clients.users.r", "1"),
+            &override_one("clients.users.r", "3"),
+            |run| run.metric("get.latency.mean"),
+        ),
+        (
+            "group w",
+            LOAD_SCENARIO,
+            &override_one("clients.users.w", "1"),
+            &override_one("clients.users.w", "3"),
+            |run| run.metric("put.latency.mean"),
+        ),
+        ("group n", LOAD_SCENARIO, &[("clients.users.n", "2")], &[("clients.users.n", "3")], |run| {
+            run.sum_over_nodes(|stats| stats.writes)
         }),
-        ("group w", LOAD, &override_one("clients.users.w", "1"), &override_one("clients.users.w", "3"), |run| {
-            run.metric("put.latency.mean")
-        }),
-        ("group n", LOAD, &[("clients.users.n", "2")], &[("clients.users.n", "3")], |run| {
-            run.sum(|stats| stats.writes)
-        }),
-        ("group quorum", LOAD, &override_one("clients.users.quorum", r#""strict""#), &[], |run| {
-            run.sum(|stats| stats.hints_created)
+        ("group quorum", LOAD_SCENARIO, &override_one("clients.users.quorum", r#""strict""#), &[], |run| {
+            run.sum_over_nodes(|stats| stats.hints_created)
         }),
         (
             "hints of a strict quorum",
-            LOAD,
+            LOAD_SCENARIO,
             &override_one("cluster.replication.quorum", r#""strict""#),
             &[("cluster.replication.quorum", r#""strict""#), ("cluster.replication.stand_in_acks", r#""ignore""#)],
-            |run| run.sum(|stats| stats.hints_delivered),
+            |run| run.sum_over_nodes(|stats| stats.hints_delivered),
         ),
     ]);
 }
 
 #[test]
-fn each_option_of_a_script_step_has_its_effect() {
-    let steps = script(
+fn script_step_options_take_effect() {
+    let steps = scripted_scenario(
         r#"{ "name": "p", "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 1, "reaches": ["A"] } },
            { "name": "g", "after": "p", "plus": "10ms", "client": "z", "get": { "key": "K", "via": "B", "r": 1 } }"#,
     );
@@ -367,7 +387,7 @@ fn each_option_of_a_script_step_has_its_effect() {
     assert_terms(&violations[0], &["latency:", "at least 1s", "2ms"]);
     let plus = |plus| simulate(&steps, &[("script.g.plus", plus)]).end.ended_at.0;
     assert!(plus(r#"{"uniform": {"min": "1s", "max": "2s"}}"#) >= plus(r#""10ms""#) + 990_000_000);
-    let inspections = script(
+    let inspections = scripted_scenario(
         r#"{ "name": "p", "at": "0s", "client": "y",
              "put": { "key": "K", "value": "v1", "via": "A", "legs": { "write_request": { "B": "lost" }, "forward": { "D": "lost" } } } },
            { "at": "400ms", "inspect": { "key": "K" } }, { "at": "400ms", "inspect": { "node": "B" } }"#,
@@ -379,7 +399,7 @@ fn each_option_of_a_script_step_has_its_effect() {
     assert_terms(&inspections.end.notices[0], &["step p", "forward", "D"]);
     // Runs one round of a background task, and returns whether B has the write afterwards.
     let task = |task: &str, switch: (&str, &str)| {
-        let steps = script(&format!(
+        let steps = scripted_scenario(&format!(
             r#"{{ "at": "0s", "for": "100ms", "crash": {{ "nodes": "B" }} }},
                {{ "at": "10ms", "client": "y", "put": {{ "key": "K", "value": "v1", "via": "A" }} }},
                {{ "at": "400ms", "run": {{ "task": "{task}", "node": "{}", "with": "B" }} }},
@@ -398,7 +418,7 @@ fn each_option_of_a_script_step_has_its_effect() {
     assert!(task("anti_entropy", anti_entropy), "a comparison finds the key");
     assert!(!task("gossip", off), "gossip does not");
     // A step that reuses an operation's `draws` has the same delays.
-    let replay = script(
+    let replay = scripted_scenario(
         r#"{ "at": "0s", "client": "a", "get": { "key": "K", "via": "A" } },
            { "name": "b", "at": "1s", "client": "b", "get": { "key": "K", "via": "A" } }"#,
     );
@@ -410,7 +430,7 @@ fn each_option_of_a_script_step_has_its_effect() {
 }
 
 /// Builds a scenario that runs `steps` with the given `cluster` fields and 1 ms messages.
-fn script_with(cluster: &str, steps: &str) -> String {
+fn scripted_scenario_with_cluster(cluster: &str, steps: &str) -> String {
     format!(
         r#"{{ "version": 1, "settle": "5s", "cluster": {{ {cluster} }},
           "network": {{ "within_region": "1ms", "client": "1ms" }}, "keys": {{ "K": {{ "first": "A", "value": "v0" }} }},

@@ -9,22 +9,22 @@ use dynamo_sim::measure::Scope;
 use dynamo_sim::network::Leg;
 use serde_json::{Value as Json, json};
 
-use super::generator::{Draws, cases, push};
-use super::{metric, run, run_watched};
+use super::generator::{CaseRng, cases, push};
+use super::{metric, run, run_with_observers};
 
 #[test]
-fn an_overloaded_node_serves_what_its_workers_can() {
+fn overloaded_node_serves_at_worker_capacity() {
     for mut rng in cases(16) {
-        let (count, workers, service_ms) = (rng.number(4..=6), rng.number(1..=2), rng.number(80..=120));
-        let (workers_per, queues) = rng.one_of(&[("node", 1), ("partition", 2)]);
+        let (count, workers, service_ms) = (rng.in_range(4..=6), rng.in_range(1..=2), rng.in_range(80..=120));
+        let (workers_per, queues) = rng.choose(&[("node", 1), ("partition", 2)]);
         let scenario = json!({
             "version": 1, "seed": rng.seed, "duration": "4s", "script": rng.faults(3),
             "cluster": {
                 "nodes": rng.nodes(count), "ring": { "equal_partitions": { "per_node": 2, "assignment": "striped" } },
-                "placement": { "by_capacity": false, "spread": rng.one_of(&["nodes", "partitions"]) },
+                "placement": { "by_capacity": false, "spread": rng.choose(&["nodes", "partitions"]) },
                 "replication": { "r": 3, "quorum": "strict" }, "read_repair": "off", "anti_entropy": "off",
                 "storage": { "read": format!("{service_ms}ms"), "workers": workers, "workers_per": workers_per,
-                    "queue": rng.choice(json!([{}, { "limit": 20 }, { "expire_after": "500ms" }])) }
+                    "queue": rng.choose_json(json!([{}, { "limit": 20 }, { "expire_after": "500ms" }])) }
             },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } }]
         });
@@ -44,8 +44,8 @@ fn an_overloaded_node_serves_what_its_workers_can() {
 }
 
 /// Builds a cluster of five to seven nodes and a spare, with 1,000 keys of 1 kB and almost no load.
-fn idle_cluster(rng: &mut Draws) -> Json {
-    let mut nodes = json!([{ "name": "n", "count": rng.number(5..=7) }]);
+fn idle_cluster(rng: &mut CaseRng) -> Json {
+    let mut nodes = json!([{ "name": "n", "count": rng.in_range(5..=7) }]);
     push(&mut nodes, json!({ "name": "new", "member": false }));
     json!({
         "version": 1, "seed": rng.seed, "duration": "100s",
@@ -61,20 +61,20 @@ fn joins_and_leaves_without_faults_cause_no_false_suspicion() {
         let mut scenario = idle_cluster(&mut rng);
         let detectors = json!(["phi", { "phi": { "heartbeats": "gossiped" } }, "ping", "gossiped"]);
         scenario["cluster"]["detector"] = detectors[rng.seed as usize % 4].clone();
-        scenario["script"][0]["at"] = rng.ms(30_000..=60_000).into();
-        push(&mut scenario["script"], json!({ "at": rng.ms(0..=60_000), "leave": { "node": "n4" } }));
+        scenario["script"][0]["at"] = rng.duration_ms(30_000..=60_000).into();
+        push(&mut scenario["script"], json!({ "at": rng.duration_ms(0..=60_000), "leave": { "node": "n4" } }));
         assert_eq!(metric(&run(&scenario, &[]), "detection.false_positive"), 0.0, "{scenario}");
     }
 }
 
 /// Records the time in seconds and the size of each message of `leg` that carries values, by sender or by receiver.
-struct Traffic {
+struct TrafficRecorder {
     leg: Leg,
     by_receiver: bool,
     batches: BTreeMap<Option<NodeId>, Vec<(f64, f64)>>,
 }
 
-impl Observer for Traffic {
+impl Observer for TrafficRecorder {
     fn interest(&self) -> Interest {
         Interest { messages: true, ..Interest::default() }
     }
@@ -90,11 +90,11 @@ impl Observer for Traffic {
     }
 }
 
-impl Traffic {
+impl TrafficRecorder {
     /// Runs the scenario and asserts that no node exceeds `rate` by more than `burst` batches in any interval, and that
     /// some node sustains half the rate.
     fn assert_throttled(mut self, scenario: &Json, rate: f64, burst: f64) {
-        run_watched(scenario, &[], vec![&mut self]);
+        run_with_observers(scenario, &[], vec![&mut self]);
         let mut is_reached = false;
         for (node, batches) in &self.batches {
             let allowance = burst * batches.iter().map(|&(_, bytes)| bytes).fold(0.0, f64::max);
@@ -117,7 +117,7 @@ impl Traffic {
 #[test]
 fn all_streams_of_a_node_share_its_throttle() {
     for mut rng in cases(12) {
-        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.number(10_000..=40_000));
+        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.in_range(10_000..=40_000));
 
         scenario["cluster"]["transfer"] = json!({  "throttle": format!("{rate}B/s"), "batch": "5kB" });
         if rng.seed % 2 == 0 {
@@ -125,7 +125,7 @@ fn all_streams_of_a_node_share_its_throttle() {
         }
         rng.faults(3).into_iter().for_each(|fault| push(&mut scenario["script"], fault));
         // A retransmitted batch is sent immediately and charged afterwards, and faults affect three receivers.
-        Traffic { leg: Leg::Transfer, by_receiver: false, batches: BTreeMap::new() }.assert_throttled(
+        TrafficRecorder { leg: Leg::Transfer, by_receiver: false, batches: BTreeMap::new() }.assert_throttled(
             &scenario,
             rate.into(),
             4.0,
@@ -134,9 +134,9 @@ fn all_streams_of_a_node_share_its_throttle() {
 }
 
 #[test]
-fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
+fn hints_respect_sender_or_receiver_throttle() {
     for mut rng in cases(6) {
-        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.number(30_000..=60_000));
+        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.in_range(30_000..=60_000));
         let (by_receiver, throttle) = (rng.seed % 2 == 0, json!(format!("{rate}B/s")));
         scenario["cluster"]["hints"] =
             json!({ "throttle": if by_receiver { json!({ "shared": throttle }) } else { throttle } });
@@ -144,7 +144,7 @@ fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
         scenario["script"] = json!([{ "at": "0s", "for": "5s", "crash": { "nodes": ["n1", "n2"] } }]);
         // Up to five hint holders may start at the same time.
         let burst = if by_receiver { 5.0 } else { 2.0 };
-        Traffic { leg: Leg::Hint, by_receiver, batches: BTreeMap::new() }.assert_throttled(
+        TrafficRecorder { leg: Leg::Hint, by_receiver, batches: BTreeMap::new() }.assert_throttled(
             &scenario,
             rate.into(),
             burst,
@@ -156,9 +156,9 @@ fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
 /// disk.
 #[test]
 #[ignore = "slow"]
-fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
+fn streaming_is_bounded_by_sender_and_receiver_disks() {
     for mut rng in cases(4) {
-        let (mut scenario, disk) = (idle_cluster(&mut rng), rng.number(20..=40));
+        let (mut scenario, disk) = (idle_cluster(&mut rng), rng.in_range(20..=40));
         (scenario["sample"], scenario["duration"]) = (json!(1_000), json!("1000s"));
         let cluster = &mut scenario["cluster"];
         (cluster["data"], cluster["ring"]) = (json!("10GB"), json!({ "random_tokens": { "per_node": 32 } }));
@@ -174,7 +174,7 @@ fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
 
 /// `movement.ratio` cannot show this, because it takes the new ring as given.
 #[test]
-fn a_join_moves_what_the_new_node_holds_and_little_else() {
+fn join_moves_little_more_than_new_node_share() {
     for mut rng in cases(12) {
         let mut scenario = idle_cluster(&mut rng);
         // Taking over a partition can add a third node to the preceding preference lists; adding a token cannot.

@@ -7,8 +7,8 @@ use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::node_event::NodeEvent;
 use serde_json::{Value as Json, json};
 
-use super::generator::{Draws, STORES, cases};
-use super::{metric, run_watched};
+use super::generator::{CaseRng, STORES, cases};
+use super::{metric, run_with_observers};
 
 /// Records each suspicion as `[suspecting node, suspect]`.
 #[derive(Default)]
@@ -28,22 +28,22 @@ impl Observer for Suspicions {
 
 /// Samples the options that a store would otherwise set. The `gossiped` detector is excluded, because it spreads a
 /// faulty node's suspicions.
-fn mechanisms(rng: &mut Draws) -> Json {
+fn random_mechanisms(rng: &mut CaseRng) -> Json {
     json!({
-        "detector": rng.choice(json!(["local", "phi", "ping", "perfect"])),
-        "replication": { "quorum": rng.one_of(&["sloppy", "strict"]) },
-        "reads": rng.choice(json!([{}, { "ask": "needed" }, { "ask": "needed", "hedge": "5ms", "digests": true }])),
-        "coordination": { "suspects": rng.one_of(&["asked", "skipped"]), "unavailable": rng.one_of(&["tried", "at_once"]),
-            "write_coordinator": rng.one_of(&["any_of_list", "first", "polled"]) }
+        "detector": rng.choose_json(json!(["local", "phi", "ping", "perfect"])),
+        "replication": { "quorum": rng.choose(&["sloppy", "strict"]) },
+        "reads": rng.choose_json(json!([{}, { "ask": "needed" }, { "ask": "needed", "hedge": "5ms", "digests": true }])),
+        "coordination": { "suspects": rng.choose(&["asked", "skipped"]), "unavailable": rng.choose(&["tried", "at_once"]),
+            "write_coordinator": rng.choose(&["any_of_list", "first", "polled"]) }
     })
 }
 
 /// With three replicas, quorums tolerate any fault of a single node.
 #[test]
-fn one_faulty_node_fails_no_request_through_the_others_and_gets_none_of_them_suspected() {
+fn single_faulty_node_causes_no_failures_or_false_suspicions() {
     let mut detected = 0;
     for mut rng in cases(35) {
-        let (count, store) = (rng.one_of(&[4, 8]), STORES[rng.seed as usize % STORES.len()]);
+        let (count, store) = (rng.choose(&[4, 8]), STORES[rng.seed as usize % STORES.len()]);
         let healthy: Vec<String> = (2..=count).map(|node| format!("n{node}")).collect();
         let faults = json!([
             { "crash": { "nodes": "n1" } }, { "crash": { "nodes": "n1", "silent": true, "disk": "lost" } },
@@ -52,8 +52,8 @@ fn one_faulty_node_fails_no_request_through_the_others_and_gets_none_of_them_sus
         ]);
         let mut fault = faults[rng.seed as usize % 7].clone();
         // The clients start after the fault, so that the node is not handling a write when it fails.
-        (fault["at"], fault["for"]) = (json!("1s"), rng.ms(2_000..=25_000).into());
-        let mut cluster = if store.is_some() { json!({}) } else { mechanisms(&mut rng) };
+        (fault["at"], fault["for"]) = (json!("1s"), rng.duration_ms(2_000..=25_000).into());
+        let mut cluster = if store.is_some() { json!({}) } else { random_mechanisms(&mut rng) };
         cluster["nodes"] = json!(count);
         let scenario = json!({
             "version": 1, "seed": rng.seed, "store": store, "duration": "30s", "settle": "5s", "cluster": cluster,
@@ -62,7 +62,7 @@ fn one_faulty_node_fails_no_request_through_the_others_and_gets_none_of_them_sus
                 "routing": { "load_balancer": { "among": healthy } }, "mix": { "get": 1, "put": 1 } }]
         });
         let mut suspicions = Suspicions::default();
-        let run = run_watched(&scenario, &[], vec![&mut suspicions]);
+        let run = run_with_observers(&scenario, &[], vec![&mut suspicions]);
         assert_eq!(metric(&run, "ops.success"), 1.0, "{scenario}");
         assert!(suspicions.0.iter().all(|pair| pair.contains(&NodeId(0))), "{:?}\n{scenario}", suspicions.0);
         detected += u32::from(!suspicions.0.is_empty());

@@ -7,11 +7,11 @@ use dynamo_sim::campaign::{Checks, expect::expectations, simulate::simulate};
 use dynamo_sim::check::Finding;
 use serde_json::{Value as Json, json};
 
-use super::generator::{Draws, cases, push};
-use crate::common::{config_of, folder, load_text, read, root};
+use super::generator::{CaseRng, cases, push};
+use crate::common::{build_run_config, folder, load_text, read, root};
 
 /// Returns the candidate values of each field. A run uses one value per field.
-fn choices() -> Json {
+fn field_choices() -> Json {
     json!({
         "cluster.versioning": ["vector_clock", "dotted", "last_write_wins", "newest_sibling"],
         "cluster.placement.spread": ["nodes", "partitions"],
@@ -33,7 +33,7 @@ fn choices() -> Json {
 }
 
 /// Returns the candidate script steps. A run includes each with probability 1/3.
-fn steps() -> Json {
+fn candidate_steps() -> Json {
     json!([
         { "for": "1s", "crash": { "nodes": "n1", "disk": "tail_lost" } },
         { "for": "1s", "crash": { "nodes": "n2", "announced": true } },
@@ -62,15 +62,15 @@ type Feature = (String, String);
 
 fn all_features() -> Vec<Feature> {
     let mut features: Vec<Feature> =
-        steps().as_array().unwrap().iter().map(|step| (step.to_string(), String::new())).collect();
-    for (path, values) in choices().as_object().unwrap() {
+        candidate_steps().as_array().unwrap().iter().map(|step| (step.to_string(), String::new())).collect();
+    for (path, values) in field_choices().as_object().unwrap() {
         features.extend(values.as_array().unwrap().iter().map(|value| (path.clone(), value.to_string())));
     }
     features
 }
 
 /// Runs a random scenario, and returns its features and any violations of the properties it guarantees.
-fn audit(mut rng: Draws) -> (BTreeSet<Feature>, Vec<String>) {
+fn audit_random_scenario(mut rng: CaseRng) -> (BTreeSet<Feature>, Vec<String>) {
     let mut scenario = json!({
         "version": 1, "seed": rng.seed, "duration": "4s", "settle": "20s", "script": [], "expect": [{ "property": "all" }],
         "cluster": { "nodes": 5, "spares": 2, "ring": { "equal_partitions": { "partitions": 16 } },
@@ -79,20 +79,20 @@ fn audit(mut rng: Draws) -> (BTreeSet<Feature>, Vec<String>) {
         "clients": [{ "name": "app", "count": 3, "arrival": { "open": { "rate": "60/s" } }, "keys": { "zipf": { "count": 60 } },
             "mix": { "get": 4, "update": 2, "put": 2, "delete": 1 } }]
     });
-    let sample_field = |(path, values): (&String, &Json)| (path.clone(), rng.choice(values.clone()).to_string());
-    let fields: Vec<Feature> = choices().as_object().unwrap().iter().map(sample_field).collect();
+    let sample_field = |(path, values): (&String, &Json)| (path.clone(), rng.choose_json(values.clone()).to_string());
+    let fields: Vec<Feature> = field_choices().as_object().unwrap().iter().map(sample_field).collect();
     let mut features: BTreeSet<Feature> = fields.iter().cloned().collect();
-    for mut step in steps().as_array().unwrap().iter().cloned() {
-        if rng.number(1..=3) == 1 {
+    for mut step in candidate_steps().as_array().unwrap().iter().cloned() {
+        if rng.in_range(1..=3) == 1 {
             features.insert((step.to_string(), String::new()));
-            step["at"] = rng.ms(500..=2_400).into();
+            step["at"] = rng.duration_ms(500..=2_400).into();
             push(&mut scenario["script"], step);
         }
     }
     let set: Vec<(&str, &str)> = fields.iter().map(|(path, value)| (&path[..], &value[..])).collect();
     let loaded = load_text(&scenario.to_string(), &set);
     let checks = Checks::of(&expectations(&loaded).expect("they are valid"));
-    let run = simulate(&config_of(&loaded, 0, rng.seed), 0, &checks, false);
+    let run = simulate(&build_run_config(&loaded, 0, rng.seed), 0, &checks, false);
     assert!(run.findings.len() > 30, "the contracts of the mechanisms are guaranteed");
     let overrides: Vec<String> = set.iter().map(|(path, value)| format!("--set '{path}={value}'")).collect();
     let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, Finding::Violated { .. }));
@@ -102,8 +102,8 @@ fn audit(mut rng: Draws) -> (BTreeSet<Feature>, Vec<String>) {
 
 #[test]
 #[ignore = "slow"]
-fn every_pair_of_features_occurs_in_a_random_run_that_violates_no_invariant() {
-    let (runs, violations): (Vec<_>, Vec<_>) = cases(150).map(audit).unzip();
+fn random_runs_cover_all_feature_pairs_without_violations() {
+    let (runs, violations): (Vec<_>, Vec<_>) = cases(150).map(audit_random_scenario).unzip();
     assert!(violations.concat().is_empty(), "{}", violations.concat().join("\n"));
     let features = all_features();
     let pairs = features
@@ -117,9 +117,9 @@ fn every_pair_of_features_occurs_in_a_random_run_that_violates_no_invariant() {
 /// N changes between two attempts of a forwarded write (seed 206), or while a sole owner waits to remove a tombstone
 /// (1098). A coordinator loses its range while it stores its own copy first (223).
 #[test]
-fn replica_sets_that_change_during_a_request_cause_no_false_invariant_violation() {
+fn replica_set_change_during_request_causes_no_false_violation() {
     for seed in [206, 223, 1_098] {
-        assert_eq!(audit(Draws::new(seed)).1, [""; 0]);
+        assert_eq!(audit_random_scenario(CaseRng::new(seed)).1, [""; 0]);
     }
 }
 
@@ -127,5 +127,5 @@ fn replica_sets_that_change_during_a_request_cause_no_false_invariant_violation(
 #[test]
 fn each_vnode_has_its_own_peer_timeout() {
     let scenario = read(root().join("tests/data/drills/vnode-hedge.json"));
-    folder(&[("x.json", &scenario)]).ok("check x.json --seeds 3");
+    folder(&[("x.json", &scenario)]).run_ok("check x.json --seeds 3");
 }

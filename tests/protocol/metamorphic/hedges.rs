@@ -6,12 +6,12 @@ use dynamo_sim::node::outputs::{BackgroundTimer, Output};
 use serde_json::{Value as Json, json};
 
 use super::generator::{cases, push};
-use super::run_watched;
+use super::run_with_observers;
 
 #[derive(Default)]
-struct Delays(Vec<(SimTime, Span)>);
+struct HedgeDelays(Vec<(SimTime, Span)>);
 
-impl Observer for Delays {
+impl Observer for HedgeDelays {
     fn interest(&self) -> Interest {
         Interest { steps: true, ..Interest::default() }
     }
@@ -26,13 +26,13 @@ impl Observer for Delays {
 }
 
 fn delays_before(scenario: &Json, end: Span) -> Vec<(SimTime, Span)> {
-    let mut delays = Delays::default();
-    run_watched(scenario, &[], vec![&mut delays]);
+    let mut delays = HedgeDelays::default();
+    run_with_observers(scenario, &[], vec![&mut delays]);
     delays.0.retain(|(time, _)| time.0 < end.0);
     delays.0
 }
 
-fn two_regions(seed: u64) -> Json {
+fn two_region_scenario(seed: u64) -> Json {
     json!({
         "version": 1, "seed": seed, "store": "cassandra-4.1", "duration": "3s", "settle": "0s",
         "cluster": { "nodes": 6, "regions": ["east", "west"], "storage": { "read": "2ms" } },
@@ -45,10 +45,10 @@ fn two_regions(seed: u64) -> Json {
 }
 
 #[test]
-fn the_initial_hedge_delay_reflects_the_replicas_that_reads_ask() {
+fn initial_hedge_delay_reflects_queried_replicas() {
     // A round trip plus the disk read, rounded up to the edge of a bucket that is 20 % wide.
     for (level, least_ms) in [("local_quorum", 4.0), ("quorum", 82.0)] {
-        let mut scenario = two_regions(1);
+        let mut scenario = two_region_scenario(1);
         scenario["clients"][0]["r"] = level.into();
         let delays = delays_before(&scenario, Span::from_secs(3));
         let is_near = |(_, delay): &(SimTime, Span)| (least_ms..1.2 * least_ms).contains(&delay.as_ms());
@@ -57,21 +57,21 @@ fn the_initial_hedge_delay_reflects_the_replicas_that_reads_ask() {
 }
 
 #[test]
-fn a_client_group_does_not_affect_hedge_delays_before_it_starts() {
+fn client_group_does_not_affect_hedge_delays_before_start() {
     for mut rng in cases(8) {
-        let mut scenario = two_regions(rng.seed);
-        scenario["sample"] = rng.choice(json!([null, null, 2]));
-        scenario["cluster"]["storage"]["read"] = json!({ "exponential": { "mean": rng.ms(1..=9) } });
-        scenario["cluster"]["storage"]["throughput"] = rng.choice(json!(["unlimited", "10MB/s"]));
-        scenario["clients"][0]["r"] = rng.choice(json!(["local_quorum", "quorum", 2]));
+        let mut scenario = two_region_scenario(rng.seed);
+        scenario["sample"] = rng.choose_json(json!([null, null, 2]));
+        scenario["cluster"]["storage"]["read"] = json!({ "exponential": { "mean": rng.duration_ms(1..=9) } });
+        scenario["cluster"]["storage"]["throughput"] = rng.choose_json(json!(["unlimited", "10MB/s"]));
+        scenario["clients"][0]["r"] = rng.choose_json(json!(["local_quorum", "quorum", 2]));
         scenario["script"] = rng.faults(2).into();
         let [first, second] = [(); 2].map(|()| {
             let mut scenario = scenario.clone();
             let late = json!({
                 "name": "late", "start": "2s", "key_prefix": "late", "keys": { "uniform": { "count": 20 } },
-                "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1, "put": 1 }, "timeout": rng.ms(1..=40),
-                "r": rng.one_of(&["local_one", "quorum", "all"]), "w": rng.one_of(&["one", "each_quorum"]),
-                "value_size": format!("{}kB", rng.number(1..=500))
+                "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1, "put": 1 }, "timeout": rng.duration_ms(1..=40),
+                "r": rng.choose(&["local_one", "quorum", "all"]), "w": rng.choose(&["one", "each_quorum"]),
+                "value_size": format!("{}kB", rng.in_range(1..=500))
             });
             push(&mut scenario["clients"], late);
             delays_before(&scenario, Span::from_secs(2))

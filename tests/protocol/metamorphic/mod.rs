@@ -25,13 +25,13 @@ use dynamo_sim::measure::{Measured, Scope};
 use dynamo_sim::scenario::metrics;
 use serde_json::Value as Json;
 
-use crate::common::{Set, config};
+use crate::common::{OverrideList, config};
 
-fn run(scenario: &Json, set: Set<'_>) -> Measured {
-    run_watched(scenario, set, Vec::new())
+fn run(scenario: &Json, set: OverrideList<'_>) -> Measured {
+    run_with_observers(scenario, set, Vec::new())
 }
 
-fn run_watched(scenario: &Json, set: Set<'_>, observers: Vec<&mut dyn Observer>) -> Measured {
+fn run_with_observers(scenario: &Json, set: OverrideList<'_>, observers: Vec<&mut dyn Observer>) -> Measured {
     let config = config(&scenario.to_string(), set, scenario["seed"].as_u64().expect("it has a seed"));
     simulate_observed(&config, 0, &Checks::default(), true, observers).measured.expect("all is kept")
 }

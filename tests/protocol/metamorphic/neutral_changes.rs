@@ -6,9 +6,9 @@ use super::generator::{cases, push};
 use super::{assert_same_metrics, run};
 
 #[test]
-fn commands_without_effect_get_a_notice_and_hold_up_no_later_step() {
+fn no_op_commands_produce_notices_without_delaying_steps() {
     for mut rng in cases(5) {
-        let mut scenario = rng.scenario_of(None);
+        let mut scenario = rng.scenario_for_store(None);
         push(&mut scenario["cluster"]["nodes"], json!({ "name": "new", "member": false }));
         push(&mut scenario["script"], json!({ "at": "100ms", "join": { "node": "new", "via": "n3" } }));
         push(&mut scenario["script"], json!({ "name": "first", "at": "500ms", "inspect": { "node": "n3" } }));
@@ -25,9 +25,9 @@ fn commands_without_effect_get_a_notice_and_hold_up_no_later_step() {
 }
 
 #[test]
-fn a_load_that_ends_after_recovery_gives_the_metrics_of_the_same_fixed_duration() {
+fn after_recovery_duration_matches_equal_fixed_duration() {
     for mut rng in cases(5) {
-        let mut scenario = rng.scenario_of(None);
+        let mut scenario = rng.scenario_for_store(None);
         scenario["duration"] = json!({ "after_recovery": "6s", "at_most": "100s" });
         scenario["settle"] = json!("5s");
         let open_ended = run(&scenario, &[]);

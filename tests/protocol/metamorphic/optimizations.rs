@@ -5,14 +5,14 @@ use dynamo_sim::kernel::time::SimTime;
 use serde_json::json;
 
 use super::generator::{cases, push};
-use super::{assert_same_metrics, metric, run, run_watched};
+use super::{assert_same_metrics, metric, run, run_with_observers};
 
 #[test]
 #[ignore = "slow"]
-fn counting_pings_instead_of_simulating_them_changes_no_metric() {
+fn counted_pings_match_simulated_pings() {
     for mut rng in cases(30) {
         let mut scenario = rng.scenario();
-        scenario["cluster"]["detector"] = json!({ "ping": { "every": rng.ms(100..=300), "timeout": rng.ms(80..=300), "failures": rng.number(1..=3) } });
+        scenario["cluster"]["detector"] = json!({ "ping": { "every": rng.duration_ms(100..=300), "timeout": rng.duration_ms(80..=300), "failures": rng.in_range(1..=3) } });
         // As documented, a fault that begins while a counted ping would be in flight is detected one ping later.
         scenario["network"]["within_region"] = json!("10ns");
         // A stalled connection outlasts this cut by more than a second.
@@ -30,10 +30,10 @@ fn counting_pings_instead_of_simulating_them_changes_no_metric() {
 /// Tombstones that wait for all owners disable `has_plain_reads` and `has_plain_writes`. The clients never delete.
 #[test]
 #[ignore = "slow"]
-fn fast_paths_of_requests_give_the_metrics_of_the_general_paths() {
+fn request_fast_paths_match_general_paths() {
     for mut rng in cases(30) {
-        let mut scenario = rng.scenario_of(None);
-        rng.change_members(&mut scenario);
+        let mut scenario = rng.scenario_for_store(None);
+        rng.add_membership_change(&mut scenario);
         scenario["cluster"]["placement"]["spread"] = json!("racks");
         let [fast, general] = ["delete", "all_have_it"].map(|from| {
             run(&scenario, &[("cluster.deletes", &json!({ "tombstone": { "keep": "1h", "from": from } }).to_string())])
@@ -44,12 +44,12 @@ fn fast_paths_of_requests_give_the_metrics_of_the_general_paths() {
 
 /// Forces all initial values to be created at the start, and every message to take the general path.
 #[derive(Default)]
-struct Wiretap {
+struct SlowPathObserver {
     initial_values: u32,
     messages: u32,
 }
 
-impl Observer for Wiretap {
+impl Observer for SlowPathObserver {
     fn interest(&self) -> Interest {
         Interest { operations: true, messages: true, ..Interest::default() }
     }
@@ -61,10 +61,10 @@ impl Observer for Wiretap {
 }
 
 #[test]
-fn lazy_preloading_and_the_fast_path_of_messages_change_no_result() {
+fn lazy_preloading_and_message_fast_path_preserve_results() {
     for mut rng in cases(20) {
         let mut scenario = rng.scenario();
-        rng.change_members(&mut scenario);
+        rng.add_membership_change(&mut scenario);
         scenario["settle"] = json!("40s");
         if rng.seed % 2 == 0 {
             // With several regions, clients have their own delays.
@@ -72,8 +72,8 @@ fn lazy_preloading_and_the_fast_path_of_messages_change_no_result() {
             scenario["cluster"]["replication"]["n"] = json!(3);
             scenario["network"]["between_regions"] = json!({ "exponential": { "mean": "20ms" } });
         }
-        let mut observer = Wiretap::default();
-        let (fast, general) = (run(&scenario, &[]), run_watched(&scenario, &[], vec![&mut observer]));
+        let mut observer = SlowPathObserver::default();
+        let (fast, general) = (run(&scenario, &[]), run_with_observers(&scenario, &[], vec![&mut observer]));
         assert!(observer.initial_values == 200 && observer.messages > 500, "{scenario}");
         assert_same_metrics(&scenario, [&fast, &general], |_| true);
         assert_eq!(fast.end(), general.end(), "{scenario}");
@@ -82,14 +82,14 @@ fn lazy_preloading_and_the_fast_path_of_messages_change_no_result() {
 
 #[test]
 #[ignore = "slow"]
-fn ending_a_run_once_it_has_settled_gives_the_metrics_of_the_full_run() {
+fn until_settled_matches_metrics_of_full_run() {
     let mut ended_early = 0;
     for mut rng in cases(40) {
         let mut scenario = rng.scenario();
-        rng.change_members(&mut scenario);
+        rng.add_membership_change(&mut scenario);
         scenario["settle"] = json!("200s");
-        scenario["cluster"]["anti_entropy"]["every"] = rng.ms(2_000..=30_000).into();
-        scenario["clients"][0]["mix"]["delete"] = rng.choice(json!([0, 0.3]));
+        scenario["cluster"]["anti_entropy"]["every"] = rng.duration_ms(2_000..=30_000).into();
+        scenario["clients"][0]["mix"]["delete"] = rng.choose_json(json!([0, 0.3]));
         if rng.seed % 2 == 0 {
             // Once everything else has settled, a single replica of one key is the least that can remain to be
             // repaired.
@@ -100,7 +100,8 @@ fn ending_a_run_once_it_has_settled_gives_the_metrics_of_the_full_run() {
         ended_early += u32::from(early.end().ended_at < full.end().ended_at);
         // A lost write is vulnerable until the end of the run.
         let has_lost = metric(&full, "lost.writes") > 0.0;
-        let grows = |path: &str| GROW_WITH_TIME.contains(&path) || has_lost && path.starts_with("vulnerability.");
+        let grows =
+            |path: &str| DURATION_DEPENDENT_METRICS.contains(&path) || has_lost && path.starts_with("vulnerability.");
         assert_same_metrics(&scenario, [&early, &full], |path| !grows(path));
         assert_eq!(early.end().stored_keys, full.end().stored_keys, "{scenario}");
     }
@@ -108,7 +109,7 @@ fn ending_a_run_once_it_has_settled_gives_the_metrics_of_the_full_run() {
 }
 
 /// Metrics that are sums or means over the whole run.
-const GROW_WITH_TIME: &[&str] = &[
+const DURATION_DEPENDENT_METRICS: &[&str] = &[
     "run.events",
     "divergent_keys.mean",
     "detection.false_positive",

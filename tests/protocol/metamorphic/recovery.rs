@@ -9,11 +9,11 @@ use super::{assert_same_metrics, metric, run};
 /// results.
 #[test]
 #[ignore = "slow"]
-fn long_after_its_faults_a_cluster_performs_like_one_without_faults() {
+fn recovered_cluster_performs_like_fault_free_cluster() {
     let (mut shed, mut hints) = (0, 0);
     for mut rng in cases(80) {
         let mut scenario = rng.scenario();
-        rng.change_members(&mut scenario);
+        rng.add_membership_change(&mut scenario);
         (scenario["warmup"], scenario["duration"]) = (json!("300s"), json!("303s"));
         // These keep state by design: the snitch and hedging remember latencies, and Riak's fallbacks keep their hints.
         scenario["cluster"]["reads"] = json!({ "order": "nearest", "hedge": "never" });

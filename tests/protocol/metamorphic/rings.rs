@@ -7,20 +7,20 @@ use dynamo_sim::ring::{
     Assignment, Boundary, Config, HashKind, Layout, NodeSpec, PartitionCount, Ring, RingKind, Spread,
 };
 
-use super::generator::{Draws, cases};
+use super::generator::{CaseRng, cases};
 
 /// Builds a ring configuration with members in uneven racks and regions, and two spares.
-fn config(rng: &mut Draws, members: u32, kind: RingKind) -> Config {
-    let (racks, regions) = (rng.number(1..=6), rng.number(1..=3));
-    let racks = (0..members + 2).map(|_| rng.number(0..=racks - 1));
+fn config(rng: &mut CaseRng, members: u32, kind: RingKind) -> Config {
+    let (racks, regions) = (rng.in_range(1..=6), rng.in_range(1..=3));
+    let racks = (0..members + 2).map(|_| rng.in_range(0..=racks - 1));
     Config {
         nodes: racks.map(|rack| NodeSpec { capacity: 1.0, rack, region: rack % regions }).collect(),
         kind,
         hash: HashKind::Md5,
-        boundary: rng.one_of(&[Boundary::AtOrAfter, Boundary::After]),
-        spread: rng.one_of(&[Spread::Regions, Spread::Racks, Spread::Nodes, Spread::Partitions]),
+        boundary: rng.choose(&[Boundary::AtOrAfter, Boundary::After]),
+        spread: rng.choose(&[Spread::Regions, Spread::Racks, Spread::Nodes, Spread::Partitions]),
         by_capacity: true,
-        replicas: rng.number(1..=members.min(6)),
+        replicas: rng.in_range(1..=members.min(6)),
         seed: rng.seed,
         initial_members: (0..members).map(NodeId).collect(),
     }
@@ -33,7 +33,7 @@ fn distinct(nodes: &[NodeId]) -> Vec<NodeId> {
 
 /// Computes the expected preference list. Each owner is the first node in an unused region, else in the least used
 /// rack, else in the least used region. The other nodes follow clockwise.
-fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
+fn expected_preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
     let mut owners: Vec<NodeId> = Vec::new();
     for _ in 0..config.replicas {
         let next = clockwise.iter().filter(|node| !owners.contains(node)).min_by_key(|node| {
@@ -54,12 +54,12 @@ fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
 
 #[test]
 #[ignore = "slow"]
-fn preference_lists_follow_the_tokens_through_membership_changes() {
+fn preference_lists_follow_tokens_through_membership_changes() {
     for mut rng in cases(150) {
-        let members = rng.number(2..=9);
+        let members = rng.in_range(2..=9);
         // The low digits make the tokens of different nodes distinct.
         let mut sample_tokens =
-            |node| (0..3).map(|third| u128::from((third * 50 + rng.number(0..=49)) * 16 + node) << 116).collect();
+            |node| (0..3).map(|third| u128::from((third * 50 + rng.in_range(0..=49)) * 16 + node) << 116).collect();
         let tokens: BTreeMap<NodeId, Vec<u128>> =
             (0..members + 2).map(|node| (NodeId(node), sample_tokens(node))).collect();
         let config = config(&mut rng, members, RingKind::Tokens(tokens.clone()));
@@ -71,7 +71,7 @@ fn preference_lists_follow_the_tokens_through_membership_changes() {
                     circle.range(from..).chain(circle.range(..from)).map(|entry| *entry.1).collect();
                 assert_eq!(
                     ring.list(layout.segment_of(key)),
-                    preference_list(&config, &distinct(&clockwise)),
+                    expected_preference_list(&config, &distinct(&clockwise)),
                     "{key} {config:?}"
                 );
             }
@@ -85,12 +85,12 @@ fn preference_lists_follow_the_tokens_through_membership_changes() {
         circle.extend(points(NodeId(members)));
         compare(&ring, &circle);
 
-        let (old, new) = (rng.one_of(ring.members()), NodeId(members + 1));
+        let (old, new) = (rng.choose(ring.members()), NodeId(members + 1));
         let ring = layout.after_replace(&ring, old, new);
         circle.extend(points(old).map(|(token, _)| (token, new)));
         compare(&ring, &circle);
 
-        let leaver = rng.one_of(ring.members());
+        let leaver = rng.choose(ring.members());
         circle.retain(|_, node| *node != leaver);
         compare(&layout.after_leave(&ring, leaver), &circle);
     }
@@ -101,26 +101,26 @@ fn owners(ring: &Ring) -> Vec<NodeId> {
 }
 
 /// Returns whether every partition that changed owner moved to or from `node`.
-fn concerns_only(node: NodeId, before: &Ring, after: &Ring) -> bool {
+fn only_moves_involving(node: NodeId, before: &Ring, after: &Ring) -> bool {
     owners(before).into_iter().zip(owners(after)).all(|(old, new)| old == new || old == node || new == node)
 }
 
 #[test]
-fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes() {
+fn preference_lists_follow_partitions_and_shares_stay_even() {
     for mut rng in cases(100) {
-        let (members, partitions) = (rng.number(2..=9), rng.one_of(&[16, 32, 64]));
-        let assignment = rng.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let (members, partitions) = (rng.in_range(2..=9), rng.choose(&[16, 32, 64]));
+        let assignment = rng.choose(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
         let config = config(
             &mut rng,
             members,
             RingKind::EqualPartitions { by: PartitionCount::Partitions(partitions), assignment },
         );
         let (layout, n) = (Layout::new(config.clone()), config.replicas);
-        let (joiner, leaver) = (NodeId(members), NodeId(rng.number(0..=members)));
+        let (joiner, leaver) = (NodeId(members), NodeId(rng.in_range(0..=members)));
         let first = layout.initial_ring(&config.initial_members);
         let joined = layout.after_join(&first, joiner);
         let left = layout.after_leave(&joined, leaver);
-        let is_minimal = concerns_only(joiner, &first, &joined) && concerns_only(leaver, &joined, &left);
+        let is_minimal = only_moves_involving(joiner, &first, &joined) && only_moves_involving(leaver, &joined, &left);
         assert!(is_minimal || assignment == Assignment::Claimed, "{config:?}");
         for ring in [first, joined, left] {
             let mut clockwise = owners(&ring);
@@ -134,7 +134,7 @@ fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes()
                 );
             }
             for partition in (0..partitions).map(SegmentId) {
-                let list = preference_list(&config, &distinct(&clockwise));
+                let list = expected_preference_list(&config, &distinct(&clockwise));
                 let votes = &(if config.spread == Spread::Partitions { &clockwise } else { &list })[..n as usize];
                 assert_eq!(ring.list(partition), list, "{config:?}");
                 assert_eq!(ring.votes_of(partition, n), votes, "{config:?}");
@@ -146,14 +146,14 @@ fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes()
 }
 
 #[test]
-fn riaks_claim_keeps_partitions_four_apart_and_a_leave_from_a_large_ring_moves_few() {
+fn riak_claim_keeps_spacing_and_leave_moves_few_partitions() {
     let (mut few, mut many) = (0, 0);
     for mut rng in cases(60) {
-        let (members, by) = (rng.number(5..=24), PartitionCount::Partitions(rng.one_of(&[64, 128])));
+        let (members, by) = (rng.in_range(5..=24), PartitionCount::Partitions(rng.choose(&[64, 128])));
         let config = config(&mut rng, members, RingKind::EqualPartitions { by, assignment: Assignment::Claimed });
         let layout = Layout::new(config.clone());
         let first = layout.initial_ring(&config.initial_members);
-        let left = layout.after_leave(&first, rng.one_of(first.members()));
+        let left = layout.after_leave(&first, rng.choose(first.members()));
         for ring in [&first, &left, &layout.after_join(&first, NodeId(members))] {
             assert!(owners(ring).windows(4).all(|four| distinct(four).len() == 4), "{config:?}");
         }
@@ -169,10 +169,10 @@ fn riaks_claim_keeps_partitions_four_apart_and_a_leave_from_a_large_ring_moves_f
 }
 
 #[test]
-fn a_member_without_capacity_changes_no_owner() {
+fn zero_capacity_member_changes_no_owner() {
     for mut rng in cases(20) {
-        let (members, by) = (rng.number(2..=9), PartitionCount::Partitions(32));
-        let assignment = rng.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let (members, by) = (rng.in_range(2..=9), PartitionCount::Partitions(32));
+        let assignment = rng.choose(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
         let mut config = config(&mut rng, members, RingKind::EqualPartitions { by, assignment });
         config.nodes[members as usize].capacity = 0.0;
         let layout = Layout::new(config.clone());

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use dynamo_sim::campaign::runs::rough::{SamplingErrorGroup, rough_quantities};
+use dynamo_sim::campaign::runs::rough::{SamplingErrorGroup, imprecise_quantities};
 use dynamo_sim::kernel::ids::GroupId;
 use dynamo_sim::measure::{Measured, Scope};
 use dynamo_sim::scenario::metrics;
 use serde_json::{Value as Json, json};
 
-use super::generator::{Draws, STORES, push};
+use super::generator::{CaseRng, STORES, push};
 use super::run;
 use crate::common::{config, search_size};
 
@@ -21,28 +21,28 @@ const COLD_KEYS: u32 = 5_000;
 
 /// The bottleneck that determines how long recovery or data movement takes.
 #[derive(Clone, Copy, PartialEq, Debug)]
-enum Limit {
+enum Bottleneck {
     HintThrottle,
     RepairThrottle,
     TransferThrottle,
     Disk,
 }
 
-impl Limit {
-    fn compared(self) -> &'static [(&'static str, SamplingErrorGroup)] {
+impl Bottleneck {
+    fn compared_metrics(self) -> &'static [(&'static str, SamplingErrorGroup)] {
         match self {
-            Limit::HintThrottle => &[
+            Bottleneck::HintThrottle => &[
                 ("recovered.after", SamplingErrorGroup::Recovery),
                 ("hints.created", SamplingErrorGroup::Hints),
                 ("hints.delivered", SamplingErrorGroup::Hints),
                 ("divergent_keys.max", SamplingErrorGroup::DifferingKeys),
             ],
-            Limit::RepairThrottle => &[
+            Bottleneck::RepairThrottle => &[
                 ("recovery.time", SamplingErrorGroup::Repair),
                 ("anti_entropy.keys", SamplingErrorGroup::Repair),
                 ("divergent_keys.max", SamplingErrorGroup::DifferingKeys),
             ],
-            Limit::TransferThrottle | Limit::Disk => {
+            Bottleneck::TransferThrottle | Bottleneck::Disk => {
                 &[("movement.time", SamplingErrorGroup::Movement), ("movement.bytes", SamplingErrorGroup::Movement)]
             }
         }
@@ -50,21 +50,21 @@ impl Limit {
 }
 
 /// Returns one to three client groups with unequal rates, and the largest key count among them.
-fn groups(rng: &mut Draws, counts: &[u32]) -> (Vec<Json>, f64) {
-    let (shares, mut max_keys) = (rng.one_of(&[&[1.0][..], &[0.85, 0.15], &[0.6, 0.25, 0.15]]), 0);
+fn random_client_groups(rng: &mut CaseRng, counts: &[u32]) -> (Vec<Json>, f64) {
+    let (shares, mut max_keys) = (rng.choose(&[&[1.0][..], &[0.85, 0.15], &[0.6, 0.25, 0.15]]), 0);
     let group = |(number, share): (usize, &f64)| {
-        let count = rng.one_of(counts);
+        let count = rng.choose(counts);
         max_keys = max_keys.max(count);
-        let keys = rng.choice(json!([
+        let keys = rng.choose_json(json!([
             { "uniform": { "count": count } }, { "sequential": { "count": count } }, { "zipf": { "count": count } },
             { "hot": { "count": count, "hot": count / 20, "share": 0.8 } }
         ]));
         let mut group = json!({
-            "name": format!("g{number}"), "key_prefix": rng.one_of(&["k", "k", "other"]), "keys": keys,
+            "name": format!("g{number}"), "key_prefix": rng.choose(&["k", "k", "other"]), "keys": keys,
             "arrival": { "open": { "rate": format!("{}/s", RATE * share) } },
-            "mix": { "get": 1, "put": rng.number(1..=4) }, "value_size": rng.one_of(&["500B", "1kB"])
+            "mix": { "get": 1, "put": rng.in_range(1..=4) }, "value_size": rng.choose(&["500B", "1kB"])
         });
-        if number == 1 && rng.number(0..=1) == 1 {
+        if number == 1 && rng.in_range(0..=1) == 1 {
             (group["mix"], group["r"]) = (json!({ "get": 1 }), json!("all"));
         }
         group
@@ -73,11 +73,12 @@ fn groups(rng: &mut Draws, counts: &[u32]) -> (Vec<Json>, f64) {
 }
 
 /// Generates a scenario in which `limit` makes recovery take at least a minute.
-fn scenario(rng: &mut Draws, limit: Limit) -> Json {
+fn scenario(rng: &mut CaseRng, limit: Bottleneck) -> Json {
     let counts = [100, 300, 1_000, 3_000, 10_000, 50_000, 300_000];
     // Repair and streaming process every key, so only small key counts are fast enough.
-    let (clients, keys) = groups(rng, if limit == Limit::HintThrottle { &counts } else { &counts[..5] });
-    let (nodes, store) = (rng.number(4..=7), STORES[rng.seed as usize % STORES.len()]);
+    let (clients, keys) =
+        random_client_groups(rng, if limit == Bottleneck::HintThrottle { &counts } else { &counts[..5] });
+    let (nodes, store) = (rng.in_range(4..=7), STORES[rng.seed as usize % STORES.len()]);
     let mut scenario = json!({
         "version": 1, "seed": rng.seed, "store": store, "clients": clients, "settle": "5s",
         "duration": { "after_recovery": "10s", "at_most": "30min" },
@@ -85,32 +86,32 @@ fn scenario(rng: &mut Draws, limit: Limit) -> Json {
     });
     let (cluster, per_second) = (&mut scenario["cluster"], |bytes: f64| json!(format!("{}B/s", bytes.ceil())));
     scenario["script"] = match limit {
-        Limit::HintThrottle => {
+        Bottleneck::HintThrottle => {
             let (keeps_all, writes) = (store.is_some_and(|store| store != "riak-3"), RATE * OUTAGE_S / 2.0);
             cluster["hints"] = json!({ "throttle": per_second(if keeps_all { writes } else { writes.min(keys) }) });
-            let down = rng.choice(json!(["n1", "n3", ["n1", "n2"]]));
+            let down = rng.choose_json(json!(["n1", "n3", ["n1", "n2"]]));
             json!([{ "at": "5s", "for": format!("{OUTAGE_S}s"), "crash": { "nodes": down } }])
         }
-        Limit::RepairThrottle => {
+        Bottleneck::RepairThrottle => {
             cluster["anti_entropy"] = json!({ "every": "never", "depth": 4, "throttle": per_second(5.0 * keys) });
             scenario["duration"] = json!("900s");
             scenario["clients"].as_array_mut().unwrap().iter_mut().for_each(|group| group["stop"] = json!("400s"));
-            let at = rng.one_of(&["200s", "399s"]);
+            let at = rng.choose(&["200s", "399s"]);
             json!([{ "at": at, "wipe": { "nodes": "n1" } }, { "at": at, "repair": { "nodes": "n1" } }])
         }
-        Limit::TransferThrottle | Limit::Disk => {
-            let has_data = rng.number(0..=2) > 0;
+        Bottleneck::TransferThrottle | Bottleneck::Disk => {
+            let has_data = rng.in_range(0..=2) > 0;
             let rate = if has_data { keys + f64::from(COLD_KEYS) } else { keys };
             (cluster["spares"], cluster["transfer"]) = (json!(1), json!({ "batch": "4kB" }));
             match limit {
-                Limit::Disk => cluster["storage"] = json!({ "throughput": per_second(2.0 * rate) }),
+                Bottleneck::Disk => cluster["storage"] = json!({ "throughput": per_second(2.0 * rate) }),
                 _ => cluster["transfer"]["throttle"] = per_second(rate),
             }
             if has_data {
                 add_cold_data(&mut scenario);
             }
             let spare = format!("n{}", nodes + 1);
-            rng.choice(
+            rng.choose_json(
                 json!([[{ "at": "200s", "join": { "node": spare } }], [{ "at": "200s", "leave": { "node": "n2" } }]]),
             )
         }
@@ -149,13 +150,13 @@ fn run_in_full(scenario: &Json, seed: u64) -> Measured {
 }
 
 /// Returns the metrics to compare. Failure rates below 1 % count as 1 %, because a sample misses brief failures.
-fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
+fn metric_values(run: &Measured, scenario: &Json, limit: Bottleneck) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
     let number = |path: &str, client| {
         let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope { client, ..Scope::default() });
         value.number().unwrap_or_else(|| panic!("{path} is {value:?}\n{scenario}"))
     };
     let mut values: Vec<_> =
-        limit.compared().iter().map(|&(path, quantity)| (path, quantity, number(path, None))).collect();
+        limit.compared_metrics().iter().map(|&(path, quantity)| (path, quantity, number(path, None))).collect();
     for group in (0..scenario["clients"].as_array().expect("it is a list").len() as u16).map(GroupId).map(Some) {
         values.push(("ops.rate", SamplingErrorGroup::Operations, number("ops.rate", group)));
         values.push(("failed", SamplingErrorGroup::Failures, (1.0 - number("ops.success", group)).max(0.01)));
@@ -166,16 +167,16 @@ fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, 
 /// Returns whether the sampled run has a wrong metric that is not marked as imprecise, and whether any compared metric
 /// is marked.
 #[allow(clippy::disallowed_macros, reason = "`--nocapture` shows the numbers")]
-fn compare(seed: u64) -> [bool; 2] {
-    use Limit::*;
-    let mut rng = Draws::new(seed);
+fn compare_sampled_with_full(seed: u64) -> [bool; 2] {
+    use Bottleneck::*;
+    let mut rng = CaseRng::new(seed);
     let limit = [HintThrottle, RepairThrottle, HintThrottle, TransferThrottle, HintThrottle, Disk][seed as usize % 6];
-    let (scenario, sample) = (scenario(&mut rng, limit), rng.number(3..=8).to_string());
+    let (scenario, sample) = (scenario(&mut rng, limit), rng.in_range(3..=8).to_string());
     let sampled = run(&scenario, &[("sample", &sample)]);
-    let imprecise = rough_quantities(&config(&scenario.to_string(), &[("sample", &sample)], seed), &sampled);
-    let full = |seed_offset: u64| numbers(&run_in_full(&scenario, seed + seed_offset), &scenario, limit);
+    let imprecise = imprecise_quantities(&config(&scenario.to_string(), &[("sample", &sample)], seed), &sampled);
+    let full = |seed_offset: u64| metric_values(&run_in_full(&scenario, seed + seed_offset), &scenario, limit);
     let (mut full_runs, mut is_wrong, mut is_marked) = (vec![full(0)], false, false);
-    for (index, (path, quantity, actual)) in numbers(&sampled, &scenario, limit).into_iter().enumerate() {
+    for (index, (path, quantity, actual)) in metric_values(&sampled, &scenario, limit).into_iter().enumerate() {
         let expected = full_runs[0][index].2;
         if imprecise.contains(&quantity) {
             is_marked = true;
@@ -194,7 +195,7 @@ fn compare(seed: u64) -> [bool; 2] {
 
 #[allow(clippy::disallowed_macros, reason = "`--nocapture` shows the numbers")]
 fn assert_agreement(seeds: RangeInclusive<u64>, wrong_max: usize, marked_max: usize) {
-    let outcomes: Vec<[bool; 2]> = seeds.map(compare).collect();
+    let outcomes: Vec<[bool; 2]> = seeds.map(compare_sampled_with_full).collect();
     let [wrong, marked] = [0, 1].map(|which| outcomes.iter().filter(|outcome| outcome[which]).count());
     println!("of {} scenarios, {wrong} are wrong and {marked} are marked as rough", outcomes.len());
     assert!(wrong <= wrong_max && marked <= marked_max);
@@ -202,12 +203,12 @@ fn assert_agreement(seeds: RangeInclusive<u64>, wrong_max: usize, marked_max: us
 
 #[test]
 #[ignore = "slow: a search"]
-fn some_sampled_runs_match_their_full_runs_or_are_marked_as_imprecise() {
+fn sampled_runs_match_full_runs_or_are_marked_imprecise() {
     assert_agreement(1..=search_size(4, 12), 1, search_size(2, 4));
 }
 
 #[test]
 #[ignore = "too slow for CI: takes a minute"]
-fn a_hundred_sampled_runs_match_their_full_runs_or_are_marked_as_imprecise() {
+fn a_hundred_samples_match_full_runs_or_are_marked_imprecise() {
     assert_agreement(1_001..=1_100, 5, 25);
 }

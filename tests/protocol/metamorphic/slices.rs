@@ -6,13 +6,13 @@ use dynamo_sim::measure::Metric;
 use dynamo_sim::{Query, Results, Scenario};
 use serde_json::{Value as Json, json};
 
-use super::generator::{Draws, cases, push};
+use super::generator::{CaseRng, cases, push};
 use crate::common::load_text;
 
 /// Generates a scenario with two regions and a second client group whose operations fall exactly on bucket boundaries.
-fn drawn(rng: &mut Draws) -> Json {
-    let mut scenario = rng.scenario_of(None);
-    let mut other = rng.choice(json!([
+fn random_scenario(rng: &mut CaseRng) -> Json {
+    let mut scenario = rng.scenario_for_store(None);
+    let mut other = rng.choose_json(json!([
         { "mix": { "get": 1, "update": 1, "delete": 1 }, "retries": 2, "timeout": "300ms" },
         { "mix": { "write_then_read": 1 }, "keys": "new" },
         { "mix": { "get": 1 }, "fan_out": 3 },
@@ -26,14 +26,14 @@ fn drawn(rng: &mut Draws) -> Json {
     scenario["cluster"]["regions"] = json!(["a", "b"]);
     scenario["cluster"]["racks"] = json!(2);
     scenario["network"]["between_regions"] = json!("5ms");
-    scenario["settle"] = json!(rng.one_of(&["0s", "2s"]));
-    if rng.number(0..=2) == 0 {
-        rng.change_members(&mut scenario);
+    scenario["settle"] = json!(rng.choose(&["0s", "2s"]));
+    if rng.in_range(0..=2) == 0 {
+        rng.add_membership_change(&mut scenario);
     }
     scenario
 }
 
-fn buckets_equal_windows(count: u64) {
+fn assert_buckets_equal_windows(count: u64) {
     let parts = ["", " of other", " of region:b", " at n2"];
     let names = Metric::all()
         .into_iter()
@@ -41,10 +41,10 @@ fn buckets_equal_windows(count: u64) {
         .flat_map(|metric| parts.map(|part| format!("{metric}{part}")));
     let series: Vec<Query> = names.filter_map(|name| name.parse().ok()).collect();
     for mut rng in cases(count) {
-        let mut scenario = drawn(&mut rng);
+        let mut scenario = random_scenario(&mut rng);
         let digest = super::run(&scenario, &[]).end().digest;
         let (length, end): (u32, u32) =
-            (rng.one_of(&[250, 1_000, 1_750]), if scenario["settle"] == "0s" { 6_000 } else { 8_000 });
+            (rng.choose(&[250, 1_000, 1_750]), if scenario["settle"] == "0s" { 6_000 } else { 8_000 });
         scenario["measure"] = json!({ "bucket": format!("{length}ms"), "load_window": "500ms" });
         for bucket in 0..end.div_ceil(length) {
             let [from, to] = [bucket, bucket + 1].map(|index| format!("{}ms", end.min(index * length)));
@@ -73,8 +73,8 @@ fn buckets_equal_windows(count: u64) {
 
 #[test]
 #[ignore = "slow"]
-fn a_bucket_equals_the_window_with_the_same_ends() {
-    buckets_equal_windows(12);
+fn bucket_equals_window_with_same_bounds() {
+    assert_buckets_equal_windows(12);
 }
 
 fn value(results: &Results, name: &str) -> Option<f64> {
@@ -83,9 +83,9 @@ fn value(results: &Results, name: &str) -> Option<f64> {
 
 #[test]
 #[ignore = "slow"]
-fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
+fn sliced_metric_equals_expectation_with_same_filter() {
     for mut rng in cases(4) {
-        let mut scenario = drawn(&mut rng);
+        let mut scenario = random_scenario(&mut rng);
         scenario["windows"] = json!({ "early": { "from": "1s", "to": "3s" } });
         let plain = Scenario::from_text(&scenario.to_string()).expect("it is text");
         let (mut with_expectations, mut names) = (plain.clone(), Vec::new());
@@ -93,7 +93,7 @@ fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
             [("ops.success", "0"), ("get.count", "0"), ("get.latency_ok.mean", "0ms"), ("stale.reads", "0")]
         {
             for clients in ["", "of app", "of region:a", "of region:b"] {
-                let name = format!("{metric} in {} {clients}", rng.one_of(&["all", "during", "early"]));
+                let name = format!("{metric} in {} {clients}", rng.choose(&["all", "during", "early"]));
                 with_expectations = with_expectations.require(&format!("{name} >= {bound}")).expect("it is a bound");
                 names.push(name);
             }
@@ -112,9 +112,9 @@ fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
 
 #[test]
 #[ignore = "slow"]
-fn the_counts_of_regions_and_of_groups_add_up_to_those_of_a_run_without_them() {
+fn region_and_group_counts_sum_to_totals() {
     for mut rng in cases(4) {
-        let scenario = drawn(&mut rng);
+        let scenario = random_scenario(&mut rng);
         let sweep = Scenario::from_text(&scenario.to_string()).and_then(|parsed| parsed.sweep()).expect("it runs");
         let unsliced = super::run(&scenario, &[]);
         for metric in ["ops.count", "put.count", "ops.failures.timeout", "stale.reads"] {

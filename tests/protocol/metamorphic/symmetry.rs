@@ -9,7 +9,7 @@ use super::generator::push;
 use super::run;
 
 /// Builds a scenario in which nodes `n0` … own one range each, in order, holding keys `of0` …. Each message takes 1 ms.
-fn ring(size: usize, n: usize) -> Json {
+fn ring_scenario(size: usize, n: usize) -> Json {
     let nodes: Vec<String> = (0..size).map(|node| format!("n{node}")).collect();
     let keys: Json =
         (0..size).map(|index| (format!("of{index}"), json!({ "first": nodes[index], "value": "v" }))).collect();
@@ -22,7 +22,7 @@ fn ring(size: usize, n: usize) -> Json {
 }
 
 /// Adds a read and a write of the key in node `key`'s range, sent via node `via`.
-fn read_and_write(scenario: &mut Json, at: &str, key: usize, via: usize) {
+fn add_read_and_write(scenario: &mut Json, at: &str, key: usize, via: usize) {
     let (key, via) = (format!("of{key}"), format!("n{via}"));
     push(&mut scenario["script"], json!({ "at": at, "client": "ann", "get": { "key": key, "via": via } }));
     push(
@@ -32,12 +32,12 @@ fn read_and_write(scenario: &mut Json, at: &str, key: usize, via: usize) {
 }
 
 #[test]
-fn a_node_out_of_reach_fails_exactly_the_keys_of_its_own_range_and_the_ranges_before() {
+fn unreachable_node_fails_exactly_the_keys_it_replicates() {
     for (size, n) in [(2, 1), (2, 2), (70, 3), (18, 17)] {
         for (unreachable, via) in [(0, size - 1), (size - 1, 0)] {
             for [from, to] in [[unreachable, via], [via, unreachable]].map(|ends| ends.map(|node| format!("n{node}"))) {
-                let mut scenario = ring(size, n);
-                (0..size).for_each(|key| read_and_write(&mut scenario, "1ms", key, via));
+                let mut scenario = ring_scenario(size, n);
+                (0..size).for_each(|key| add_read_and_write(&mut scenario, "1ms", key, via));
                 push(&mut scenario["script"], json!({ "at": "0s", "cut": { "from": from, "to": to } }));
                 let run = run(&scenario, &[]);
                 let mut operations: Vec<_> = run.end().steps.iter().filter(|step| step.outcome.is_some()).collect();
@@ -53,10 +53,10 @@ fn a_node_out_of_reach_fails_exactly_the_keys_of_its_own_range_and_the_ranges_be
 
 /// A stream that uses a fraction s of a disk stretches a 9 ms access to 9 ms / (1 − s). Streams get at most 90 %.
 #[test]
-fn a_stream_slows_the_disks_at_both_of_its_ends() {
+fn stream_slows_source_and_receiver_disks() {
     for (throttle, access_ms) in [("10MB/s", 10), ("50MB/s", 18), ("1GB/s", 90)] {
         for (source, receiver) in [(0, 1), (1, 0)] {
-            let mut scenario = ring(2, 1);
+            let mut scenario = ring_scenario(2, 1);
             (scenario["sample"], scenario["duration"]) = (json!(1), json!("20s"));
             scenario["clients"] =
                 json!([{ "name": "idle", "arrival": { "open": { "rate": "1/h" } }, "mix": { "get": 1 } }]);
@@ -64,7 +64,7 @@ fn a_stream_slows_the_disks_at_both_of_its_ends() {
             (cluster["data"], cluster["transfer"]) = (json!("10GB"), json!({ "throttle": throttle }));
             cluster["storage"] =
                 json!({ "read": "9ms", "write": "9ms", "workers": "unlimited", "throughput": "100MB/s" });
-            [source, receiver].into_iter().for_each(|node| read_and_write(&mut scenario, "15s", node, node));
+            [source, receiver].into_iter().for_each(|node| add_read_and_write(&mut scenario, "15s", node, node));
             push(&mut scenario["script"], json!({ "at": "1s", "leave": { "node": format!("n{source}") } }));
             let latencies: Vec<Span> = run(&scenario, &[]).end().steps.iter().filter_map(|step| step.latency).collect();
             let is_right = |latency: &Span| latency.0.abs_diff(Span::from_ms(access_ms + 2).0) < 1_000;

@@ -8,7 +8,7 @@ use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::measure::{Measured, Metric, Scope};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Set, config};
+use crate::common::{OverrideList, config};
 
 const SEEDS: u64 = 16;
 
@@ -34,7 +34,7 @@ fn scenario(nodes: u32, workers: Json, rate: u32) -> Json {
 struct Runs(Vec<Measured>);
 
 impl Runs {
-    fn of(scenario: &Json, set: Set<'_>) -> Runs {
+    fn simulate(scenario: &Json, set: OverrideList<'_>) -> Runs {
         let run =
             |seed| simulate(&config(&scenario.to_string(), set, seed), 0, &Checks::default(), true).measured.unwrap();
         Runs((1..=SEEDS).map(run).collect())
@@ -46,12 +46,12 @@ impl Runs {
     }
 
     fn estimate(&self, path: &str) -> Estimate {
-        Estimate::of(path, self.values(path))
+        Estimate::from_samples(path, self.values(path))
     }
 
     /// Estimates the count at `path` divided by the number of gets.
-    fn share(&self, path: &str) -> Estimate {
-        Estimate::of(
+    fn estimate_per_get(&self, path: &str) -> Estimate {
+        Estimate::from_samples(
             path,
             self.values(path).iter().zip(self.values("get.count")).map(|(count, gets)| count / gets).collect(),
         )
@@ -67,7 +67,7 @@ struct Estimate {
 }
 
 impl Estimate {
-    fn of(name: &str, values: Vec<f64>) -> Estimate {
+    fn from_samples(name: &str, values: Vec<f64>) -> Estimate {
         let count = values.len() as f64;
         let mean = values.iter().sum::<f64>() / count;
         let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
@@ -77,7 +77,7 @@ impl Estimate {
     /// Asserts that the mean is within 4 standard errors of `expected`, and that the error is small enough for the
     /// comparison to be meaningful.
     #[track_caller]
-    fn is(&self, expected: f64) {
+    fn assert_close_to(&self, expected: f64) {
         let Estimate { name, mean, error } = self;
         assert!((mean - expected).abs() <= 4.0 * error + 1e-9, "{name} is {mean} ± {error}, expected {expected}");
         assert!(*error <= 0.04 * expected, "{name} is {mean} ± {error}, which is too vague");

@@ -14,7 +14,7 @@ const LOAD: f64 = 0.8;
 
 /// Returns the mean response time in ms when each request goes to whichever of `choices` random servers has the fewest
 /// outstanding requests from the same sender.
-fn model(senders: usize, choices: usize, seed: u64) -> f64 {
+fn model_mean_latency(senders: usize, choices: usize, seed: u64) -> f64 {
     let mut rng = Stream::new(seed, Purpose::Prediction, 0);
     // For each server, the completion time and sender of each request.
     let mut queues = vec![VecDeque::<(f64, u64)>::new(); SERVERS];
@@ -37,7 +37,7 @@ fn model(senders: usize, choices: usize, seed: u64) -> f64 {
 
 /// Simulates the same system: every server stores every key, and each sender is a client group that coordinates its own
 /// requests.
-fn simulated(senders: usize, order: &str) -> Estimate {
+fn simulate_mean_latency(senders: usize, order: &str) -> Estimate {
     let rate = LOAD * SERVERS as f64 * 1_000.0 / senders as f64;
     let mut scenario = scenario(SERVERS as u32, json!(1), rate as u32);
     let group = |number| {
@@ -48,19 +48,20 @@ fn simulated(senders: usize, order: &str) -> Estimate {
     scenario["clients"] = (0..senders).map(group).collect();
     scenario["cluster"]["replication"]["n"] = json!(SERVERS);
     scenario["cluster"]["reads"] = json!({ "ask": "needed", "order": order });
-    Runs::of(&scenario, &[("warmup", "500ms"), ("duration", "3s")]).estimate("get.latency.mean")
+    Runs::simulate(&scenario, &[("warmup", "500ms"), ("duration", "3s")]).estimate("get.latency.mean")
 }
 
 #[test]
 #[ignore = "slow"]
-fn least_outstanding_and_two_choices_match_an_independent_queue_model() {
+fn least_outstanding_and_two_choices_match_queue_model() {
     let mut means = Vec::new();
     for (senders, order, choices) in [(1, "least_outstanding", SERVERS), (1, "two_choices", 2), (8, "two_choices", 2)] {
-        let model = Estimate::of(order, (1..=SEEDS).map(|seed| model(senders, choices, seed)).collect());
-        let simulated = simulated(senders, order);
+        let model =
+            Estimate::from_samples(order, (1..=SEEDS).map(|seed| model_mean_latency(senders, choices, seed)).collect());
+        let simulated = simulate_mean_latency(senders, order);
         let error = (simulated.error * simulated.error + model.error * model.error).sqrt();
         means.push((simulated.mean, error));
-        Estimate { error, ..simulated }.is(model.mean);
+        Estimate { error, ..simulated }.assert_close_to(model.mean);
     }
     let are_distinct = means.windows(2).all(|pair| pair[1].0 - pair[0].0 > 4.0 * (pair[0].1 + pair[1].1));
     assert!(are_distinct, "fewer choices and less knowledge take longer: {means:?}");

@@ -2,12 +2,12 @@
 
 use dynamo_sim::{Scenario, Status};
 
-use super::{DETECTOR, ORDER, carts, policies};
+use super::{DETECTOR, ORDER, cart_scenario, policies};
 
 #[test]
-fn a_custom_failure_detector_suspects_after_its_swept_deadline_and_clears_after_recovery() {
+fn custom_detector_suspects_after_deadline_and_clears_after_recovery() {
     let crash = r#"[{ "at": "1s", "for": "2s", "crash": { "nodes": "n3" } }]"#;
-    let scenario = carts(&[(DETECTOR, "policy:deadline"), ("script", crash), ("duration", "5s")]);
+    let scenario = cart_scenario(&[(DETECTOR, "policy:deadline"), ("script", crash), ("duration", "5s")]);
     let sweep =
         scenario.axis("after", "cluster.detector.policy:deadline.after", ["400ms", "900ms"]).unwrap().sweep().unwrap();
     for (setting, after) in sweep.settings().iter().zip([400.0, 900.0]) {
@@ -19,7 +19,7 @@ fn a_custom_failure_detector_suspects_after_its_swept_deadline_and_clears_after_
 }
 
 #[test]
-fn arbitrary_replica_selection_and_failure_detection_violate_no_property() {
+fn arbitrary_selection_and_detection_violate_no_property() {
     for (detector, seeds) in [("policy:coin", 1..=4), ("policy:deadline", 5..=6)] {
         let scenario = Scenario::profile().policies(&policies("")).set("duration", "10s").unwrap();
         let scenario = scenario.set(ORDER, "policy:last").unwrap().set(DETECTOR, detector).unwrap();

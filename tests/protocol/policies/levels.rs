@@ -3,24 +3,24 @@
 use dynamo_sim::ConsistencyLevel::{self, Count};
 use dynamo_sim::{Levels, Policies, PolicyContext, Request, RequestKind, RequestResult, Run, Scenario, Status};
 
-use super::carts;
+use super::cart_scenario;
 use crate::common::{assert_terms, root};
 
 /// A stateless level policy.
-struct Choose(fn(&mut PolicyContext, &Request<'_>) -> ConsistencyLevel);
+struct LevelFn(fn(&mut PolicyContext, &Request<'_>) -> ConsistencyLevel);
 
-impl Levels for Choose {
+impl Levels for LevelFn {
     fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
         self.0(cx, request)
     }
 }
 
 /// Reads from all replicas on the first attempt, and from one on a retry.
-struct Downgrade {
+struct DowngradeOnRetry {
     failures: u32,
 }
 
-impl Levels for Downgrade {
+impl Levels for DowngradeOnRetry {
     fn level(&mut self, _cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
         self.failures = self.failures.checked_sub(request.attempt).expect("a retry follows a failure");
         Count(if (request.op, request.attempt) == (RequestKind::Get, 0) { 3 } else { 1 })
@@ -39,11 +39,11 @@ impl Levels for Downgrade {
 fn policies() -> Policies {
     Policies::new("mine", "")
         .levels("Coin", |_| {
-            Choose(|cx, request| request.among[if cx.unit() < 0.25 { request.among.len() - 1 } else { 0 }])
+            LevelFn(|cx, request| request.among[if cx.unit() < 0.25 { request.among.len() - 1 } else { 0 }])
         })
-        .levels("last", |_| Choose(|_, request| request.among[request.among.len() - 1]))
-        .levels("two", |_| Choose(|cx, request| if cx.now().as_secs() < 1 { request.among[0] } else { Count(2) }))
-        .levels("downgrade", |_| Downgrade { failures: 0 })
+        .levels("last", |_| LevelFn(|_, request| request.among[request.among.len() - 1]))
+        .levels("two", |_| LevelFn(|cx, request| if cx.now().as_secs() < 1 { request.among[0] } else { Count(2) }))
+        .levels("downgrade", |_| DowngradeOnRetry { failures: 0 })
 }
 
 /// Loads the test scenario and overrides the given fields of its client group.
@@ -52,14 +52,14 @@ fn scenario(set: &[(&str, &str)]) -> Scenario {
     Scenario::load(root().join("tests/data/policies/levels.json")).unwrap().policies(&policies()).overrides(set)
 }
 
-fn is_regular(run: &Run) -> bool {
+fn guarantees_regular(run: &Run) -> bool {
     run.settings()[0].guarantees().iter().any(|guarantee| guarantee.property == "regular" && guarantee.guaranteed)
 }
 
-const SHORT: (&str, &str) = ("stop", "1s");
+const STOP_EARLY: (&str, &str) = ("stop", "1s");
 
 #[test]
-fn a_quarter_of_reads_at_all_gives_the_weighted_staleness_and_latency() {
+fn mixed_read_levels_give_weighted_staleness_and_latency() {
     let run = scenario(&[]).run().unwrap();
     for (metric, expected, tolerance) in
         [("stale.fraction", 0.5, 0.025), ("get.latency.mean", 50.0, 4.5), ("levels.r.3", 0.25, 0.022)]
@@ -67,32 +67,34 @@ fn a_quarter_of_reads_at_all_gives_the_weighted_staleness_and_latency() {
         assert!((run.metric(metric).unwrap() - expected).abs() < tolerance, "{metric}: {:?}", run.metric(metric));
     }
     assert_eq!((run.status(), run.metric("levels.w.1"), run.metric("levels.r.2")), (Status::Passed, Some(1.0), None));
-    assert!(!is_regular(&run));
+    assert!(!guarantees_regular(&run));
 }
 
 #[test]
-fn a_policy_is_guaranteed_only_what_its_weakest_listed_level_guarantees() {
-    let fixed = scenario(&[SHORT, ("levels", "null")]).run().unwrap();
+fn guarantees_follow_weakest_listed_level() {
+    let fixed = scenario(&[STOP_EARLY, ("levels", "null")]).run().unwrap();
     for (listed, is_guaranteed) in [("[1, 3]", false), (r#"[3, "one", "all"]"#, false), (r#"[3, "all"]"#, true)] {
-        let run = scenario(&[SHORT, ("levels.by", "policy:last"), ("levels.r", listed)]).run().unwrap();
+        let run = scenario(&[STOP_EARLY, ("levels.by", "policy:last"), ("levels.r", listed)]).run().unwrap();
         assert_eq!((run.digests(), run.metric("stale.reads")), (fixed.digests(), Some(0.0)));
-        assert_eq!(is_regular(&run), is_guaranteed, "{listed}");
+        assert_eq!(guarantees_regular(&run), is_guaranteed, "{listed}");
     }
-    let writes = scenario(&[SHORT, ("levels", r#"{ "w": [1, 2], "by": "policy:last" }"#)]).run().unwrap();
+    let writes = scenario(&[STOP_EARLY, ("levels", r#"{ "w": [1, 2], "by": "policy:last" }"#)]).run().unwrap();
     assert_eq!((writes.metric("put.latency.p50"), writes.metric("levels.w.1")), (Some(200.0), Some(0.0)));
 }
 
 #[test]
-fn a_retry_gets_a_level_of_its_own_and_a_hedge_does_not() {
-    let set = [SHORT, ("levels.by", "policy:downgrade"), ("timeout", "150ms"), ("retries", "1"), ("hedge", "10ms")];
+fn level_is_chosen_per_retry_but_not_per_hedge() {
+    let set =
+        [STOP_EARLY, ("levels.by", "policy:downgrade"), ("timeout", "150ms"), ("retries", "1"), ("hedge", "10ms")];
     let run = scenario(&set).run().unwrap();
     assert_eq!(["get.tries", "levels.r.3", "get.success"].map(|name| run.metric(name)), [3.0, 0.5, 1.0].map(Some));
 }
 
 #[test]
-fn requests_with_policy_chosen_consistency_levels_violate_no_invariant_under_faults() {
+fn policy_chosen_levels_violate_no_invariant_under_faults() {
     let levels = ("clients.users.levels", r#"{ "r": ["all", 1], "w": [1, "quorum"], "by": "policy:Coin" }"#);
-    let check = carts(&[levels, ("clients.users.retries", "1")]).policies(&policies()).seeds(6).check().unwrap();
+    let check =
+        cart_scenario(&[levels, ("clients.users.retries", "1")]).policies(&policies()).seeds(6).check().unwrap();
     assert_eq!(check.status(), Status::Passed, "{}", check.text());
 }
 

@@ -2,12 +2,13 @@
 
 use dynamo_sim::{EventKind, Scenario, Status};
 
-use super::{MERGE, carts, policies};
+use super::{MERGE, cart_scenario, policies};
 
 #[test]
-fn a_policy_that_reimplements_union_gives_the_same_values_and_passes_check() {
+fn custom_union_matches_built_in_and_passes_check() {
     let events = |merge| {
-        let mut lines = carts(&[(MERGE, merge)]).trace().unwrap().kinds([EventKind::Operations]).lines().unwrap();
+        let mut lines =
+            cart_scenario(&[(MERGE, merge)]).trace().unwrap().kinds([EventKind::Operations]).lines().unwrap();
         lines.retain(|line| !line.contains("digest"));
         lines
     };
@@ -15,14 +16,14 @@ fn a_policy_that_reimplements_union_gives_the_same_values_and_passes_check() {
     assert!(events("policy:largest") != events("union"));
     let removals =
         [(MERGE, "policy:union"), ("clients.users.mix", r#"{ "update": 5, "remove": 2, "put": 1, "delete": 1 }"#)];
-    let check = carts(&removals).seeds(1..=10).check().unwrap();
+    let check = cart_scenario(&removals).seeds(1..=10).check().unwrap();
     assert_eq!(check.status(), Status::Passed, "{:?}", check.failing());
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_merge_that_drops_items_is_caught_and_shrunk() {
-    let scenario = carts(&[(MERGE, "policy:largest"), ("duration", "500ms"), ("settle", "5s")]);
+fn lossy_merge_is_caught_and_shrunk() {
+    let scenario = cart_scenario(&[(MERGE, "policy:largest"), ("duration", "500ms"), ("settle", "5s")]);
     let failing = scenario.clone().seeds(1..=2).check().unwrap().failing().remove(0);
     assert_eq!(failing.violated, "merges_keep_items");
 

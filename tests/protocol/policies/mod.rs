@@ -14,49 +14,49 @@ use dynamo_sim::{
 };
 
 /// A stateless replica selection policy.
-struct Rank<F>(F);
+struct SelectionFn<F>(F);
 
-impl<F: FnMut(&mut PolicyContext, &mut [Replica])> ReplicaSelection for Rank<F> {
+impl<F: FnMut(&mut PolicyContext, &mut [Replica])> ReplicaSelection for SelectionFn<F> {
     fn rank(&mut self, cx: &mut PolicyContext, replicas: &mut [Replica]) {
         self.0(cx, replicas);
     }
 }
 
 /// A stateless merge policy.
-struct Keep(fn(&[Sibling]) -> BTreeSet<u32>);
+struct MergeFn(fn(&[Sibling]) -> BTreeSet<u32>);
 
-impl Merge for Keep {
+impl Merge for MergeFn {
     fn merge(&mut self, _cx: &mut PolicyContext, siblings: &[Sibling]) -> BTreeSet<u32> {
         self.0(siblings)
     }
 }
 
 /// Suspects a peer that has sent no heartbeat for longer than `after`.
-struct Deadline {
+struct DeadlineDetector {
     after: Duration,
-    heard: BTreeMap<NodeId, Duration>,
+    last_heartbeat: BTreeMap<NodeId, Duration>,
 }
 
-impl FailureDetector for Deadline {
+impl FailureDetector for DeadlineDetector {
     fn period(&self) -> Duration {
         Duration::from_millis(100)
     }
 
     fn observe(&mut self, cx: &mut PolicyContext, peer: NodeId, evidence: Evidence) {
         if evidence == Evidence::Heartbeat {
-            self.heard.insert(peer, cx.now());
+            self.last_heartbeat.insert(peer, cx.now());
         }
     }
 
     fn suspects(&mut self, cx: &mut PolicyContext, peer: NodeId) -> bool {
-        cx.now() - *self.heard.entry(peer).or_insert(cx.now()) > self.after
+        cx.now() - *self.last_heartbeat.entry(peer).or_insert(cx.now()) > self.after
     }
 }
 
 /// Ignores all evidence and suspects peers at random.
-struct Coin;
+struct RandomDetector;
 
-impl FailureDetector for Coin {
+impl FailureDetector for RandomDetector {
     fn observe(&mut self, _cx: &mut PolicyContext, _peer: NodeId, _evidence: Evidence) {}
 
     fn suspects(&mut self, cx: &mut PolicyContext, _peer: NodeId) -> bool {
@@ -64,28 +64,30 @@ impl FailureDetector for Coin {
     }
 }
 
-fn fewest(cx: &mut PolicyContext, replicas: &mut [Replica]) {
+fn rank_by_outstanding(cx: &mut PolicyContext, replicas: &mut [Replica]) {
     cx.shuffle(replicas);
     replicas.sort_by_key(|replica| replica.outstanding);
 }
 
 fn policies(code: &str) -> Policies {
     Policies::new("mine", code)
-        .replica_selection("fewest", |_| Rank(fewest))
-        .replica_selection("last", |_| Rank(|_: &mut PolicyContext, replicas: &mut [Replica]| replicas.reverse()))
-        .failure_detector("deadline", |parameters| Deadline {
-            after: parameters.duration("after", Duration::from_secs(1)),
-            heard: BTreeMap::new(),
+        .replica_selection("fewest", |_| SelectionFn(rank_by_outstanding))
+        .replica_selection("last", |_| {
+            SelectionFn(|_: &mut PolicyContext, replicas: &mut [Replica]| replicas.reverse())
         })
-        .failure_detector("coin", |_| Coin)
-        .merge("union", |_| Keep(|siblings| siblings.iter().flat_map(|sibling| sibling.items.clone()).collect()))
+        .failure_detector("deadline", |parameters| DeadlineDetector {
+            after: parameters.duration("after", Duration::from_secs(1)),
+            last_heartbeat: BTreeMap::new(),
+        })
+        .failure_detector("coin", |_| RandomDetector)
+        .merge("union", |_| MergeFn(|siblings| siblings.iter().flat_map(|sibling| sibling.items.clone()).collect()))
         .merge("largest", |_| {
-            Keep(|siblings| siblings.iter().max_by_key(|sibling| sibling.items.len()).unwrap().items.clone())
+            MergeFn(|siblings| siblings.iter().max_by_key(|sibling| sibling.items.len()).unwrap().items.clone())
         })
 }
 
 /// Builds a scenario in which five clients add items to two sets.
-fn carts(set: &[(&str, &str)]) -> Scenario {
+fn cart_scenario(set: &[(&str, &str)]) -> Scenario {
     let text = r#"{ "version": 1, "duration": "2s",
       "cluster": { "nodes": 5, "versioning": "dotted", "reads": { "ask": "needed" },
                    "storage": { "read": { "exponential": { "mean": "2ms" } } } },

@@ -18,14 +18,14 @@ use std::os::windows::fs::symlink_dir as symlink;
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::{folder, other_build, root, tested_program};
+use crate::common::{folder, program_from_env, root, tested_program};
 
 /// A fenced code block: its language, the preceding comment, its text and its byte offset in the page.
 pub struct Block<'a> {
     pub language: &'a str,
     pub comment: &'a str,
     pub text: &'a str,
-    begin: usize,
+    start: usize,
 }
 
 pub fn blocks(page: &str) -> Vec<Block<'_>> {
@@ -35,7 +35,7 @@ pub fn blocks(page: &str) -> Vec<Block<'_>> {
         match (line.strip_prefix("```"), open) {
             (Some(language), None) => open = Some((language.trim(), end)),
             (Some(_), Some((language, begin))) => {
-                found.push(Block { language, comment, text: &page[begin..offset], begin });
+                found.push(Block { language, comment, text: &page[begin..offset], start: begin });
                 (open, comment) = (None, "");
             }
             (None, None) if !line.trim().is_empty() => comment = line.trim(),
@@ -49,7 +49,7 @@ pub fn blocks(page: &str) -> Vec<Block<'_>> {
 /// Returns each command in a block, with the byte range of its output in the page.
 fn commands<'a>(block: &Block<'a>) -> Vec<(&'a str, Range<usize>)> {
     let mut found: Vec<(&str, Range<usize>)> = Vec::new();
-    let mut offset = block.begin;
+    let mut offset = block.start;
     for line in block.text.split_inclusive('\n') {
         let end = offset + line.len();
         match (line.strip_prefix("$ "), found.last_mut()) {
@@ -62,7 +62,7 @@ fn commands<'a>(block: &Block<'a>) -> Vec<(&'a str, Range<usize>)> {
     found
 }
 
-fn printed(command: &str, folder: &Path) -> String {
+fn run_command(command: &str, folder: &Path) -> String {
     let program = tested_program();
     let mut path = program.parent().expect("a program lies in a folder").as_os_str().to_owned();
     path.push(":");
@@ -78,7 +78,7 @@ fn printed(command: &str, folder: &Path) -> String {
 
 /// Runs the commands of a page, and returns the byte range and replacement text of each outdated output.
 pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
-    let is_release = other_build().is_some();
+    let is_release = program_from_env().is_some();
     let folder = folder(&[]);
     if page.contains("$ cargo run ") {
         let scenarios = root().join("scenarios");
@@ -96,14 +96,14 @@ pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
             continue;
         }
         for (command, range) in commands(&block) {
-            let printed = printed(command, folder.path());
+            let printed = run_command(command, folder.path());
             let printed: Vec<&str> = printed.trim_end().lines().map(str::trim_end).collect();
             let shown: Vec<&str> = page[range.clone()].trim_end().lines().collect();
             // A command without output in the page is shown only for the files it writes.
-            if !shown.is_empty() && !shows(&shown, &printed) {
-                let updated = renewed(&shown, &printed);
+            if !shown.is_empty() && !output_matches(&shown, &printed) {
+                let updated = regenerate(&shown, &printed);
                 assert!(
-                    shows(&updated.lines().collect::<Vec<_>>(), &printed),
+                    output_matches(&updated.lines().collect::<Vec<_>>(), &printed),
                     "{command}: cannot be renewed as\n{updated}"
                 );
                 differences.push((range, updated));
@@ -113,12 +113,12 @@ pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
     differences
 }
 
-const LEFT_OUT: &str = "…";
+const ELLIPSIS: &str = "…";
 
 /// Returns whether `line` matches the pattern `shown`, which may contain ellipses.
-fn fits(shown: &str, line: &str) -> bool {
-    let Some((shown, end)) = shown.rsplit_once(LEFT_OUT) else { return shown == line };
-    let mut parts = shown.split(LEFT_OUT);
+fn line_matches(shown: &str, line: &str) -> bool {
+    let Some((shown, end)) = shown.rsplit_once(ELLIPSIS) else { return shown == line };
+    let mut parts = shown.split(ELLIPSIS);
     let Some(mut rest) = line.strip_prefix(parts.next().unwrap_or_default()) else { return false };
     for part in parts {
         let Some(at) = rest.find(part) else { return false };
@@ -128,52 +128,52 @@ fn fits(shown: &str, line: &str) -> bool {
 }
 
 /// Returns whether the printed lines match the lines shown in the page.
-fn shows(shown: &[&str], printed: &[&str]) -> bool {
+fn output_matches(shown: &[&str], printed: &[&str]) -> bool {
     match shown.split_first() {
         None => printed.is_empty(),
-        Some((&LEFT_OUT, rest)) => (0..=printed.len()).any(|left_out| shows(rest, &printed[left_out..])),
-        Some((first, rest)) => {
-            printed.split_first().is_some_and(|(line, others)| fits(first, line) && shows(rest, others))
-        }
+        Some((&ELLIPSIS, rest)) => (0..=printed.len()).any(|left_out| output_matches(rest, &printed[left_out..])),
+        Some((first, rest)) => printed
+            .split_first()
+            .is_some_and(|(line, others)| line_matches(first, line) && output_matches(rest, others)),
     }
 }
 
 /// Scores the similarity of a printed line to a line in the page. 0 means that they are unrelated.
-fn likeness(shown: &str, line: &str) -> u32 {
+fn similarity(shown: &str, line: &str) -> u32 {
     let words = |line: &str| line.replace(|c: char| !c.is_alphabetic() && c != ' ', "");
     let (old, new) = (words(shown), words(line));
     let same_start = old.split_whitespace().next() == new.split_whitespace().next();
     match shown {
-        LEFT_OUT => 0,
+        ELLIPSIS => 0,
         "" => u32::from(line.is_empty()),
-        _ if fits(shown, line) => 8,
+        _ if line_matches(shown, line) => 8,
         _ if old.split_whitespace().eq(new.split_whitespace()) => 4,
         _ => 2 * u32::from(same_start),
     }
 }
 
 /// Returns the current output, with the same lines elided and truncated as in the page.
-fn renewed(shown: &[&str], printed: &[&str]) -> String {
+fn regenerate(shown: &[&str], printed: &[&str]) -> String {
     // `best[i][j]` is the score of the best alignment of `shown[i..]` and `printed[j..]`.
     let mut best = vec![vec![0; printed.len() + 1]; shown.len() + 1];
     for i in (0..shown.len()).rev() {
         for j in (0..printed.len()).rev() {
-            let alike = likeness(shown[i], printed[j]);
+            let alike = similarity(shown[i], printed[j]);
             let pair = if alike > 0 { alike + best[i + 1][j + 1] } else { 0 };
             best[i][j] = pair.max(best[i + 1][j]).max(best[i][j + 1]);
         }
     }
     let (mut text, mut i, mut j, mut is_left_out) = (String::new(), 0, 0, false);
     while i < shown.len() || j < printed.len() {
-        let line = if shown.get(i) == Some(&LEFT_OUT) {
+        let line = if shown.get(i) == Some(&ELLIPSIS) {
             (i, is_left_out) = (i + 1, true);
-            LEFT_OUT.to_string()
+            ELLIPSIS.to_string()
         } else if i < shown.len() && best[i][j] == best[i + 1][j] {
             i += 1;
             continue;
         } else if i < shown.len() && best[i][j] > best[i][j + 1] {
             (i, j, is_left_out) = (i + 1, j + 1, false);
-            cut_alike(shown[i - 1], printed[j - 1])
+            elide_like(shown[i - 1], printed[j - 1])
         } else {
             j += 1;
             if is_left_out {
@@ -187,9 +187,9 @@ fn renewed(shown: &[&str], printed: &[&str]) -> String {
     text
 }
 
-fn cut_alike(shown: &str, line: &str) -> String {
-    match shown.split_once(LEFT_OUT) {
-        _ if fits(shown, line) => shown.to_string(),
+fn elide_like(shown: &str, line: &str) -> String {
+    match shown.split_once(ELLIPSIS) {
+        _ if line_matches(shown, line) => shown.to_string(),
         None => line.to_string(),
         Some((begin, _)) if line.chars().count() <= begin.chars().count() => line.to_string(),
         Some((begin, _)) => {
@@ -199,23 +199,23 @@ fn cut_alike(shown: &str, line: &str) -> String {
             if begin.ends_with(' ') && !text.ends_with(' ') {
                 text.extend(line.chars().skip(length).take_while(|&c| c != ' ').chain([' ']));
             }
-            text + LEFT_OUT
+            text + ELLIPSIS
         }
     }
 }
 
 #[test]
-fn regenerating_a_page_keeps_its_elisions() {
+fn regeneration_keeps_elisions() {
     let shown = ["reads   10", "…", "time    about …", "digest 12…", "gone", "lost 9 …", "", "end"];
     let printed =
         ["reads   11", "writes  5", "", "time    about 3 s", "new", "digest 345", "lost 1,234 of all", "", "end"];
-    assert!(!shows(&shown, &printed));
-    let text = renewed(&shown, &printed);
+    assert!(!output_matches(&shown, &printed));
+    let text = regenerate(&shown, &printed);
     assert_eq!(text, "reads   11\n…\ntime    about …\nnew\ndigest 34…\nlost 1,234 …\n\nend\n");
-    assert!(shows(&text.lines().collect::<Vec<_>>(), &printed));
+    assert!(output_matches(&text.lines().collect::<Vec<_>>(), &printed));
 }
 
 #[test]
-fn regenerating_a_page_drops_an_ellipsis_with_nothing_after_it() {
-    assert_eq!(renewed(&["keys 419 …"], &["keys 419"]), "keys 419\n");
+fn regeneration_drops_ellipsis_that_hides_nothing() {
+    assert_eq!(regenerate(&["keys 419 …"], &["keys 419"]), "keys 419\n");
 }

@@ -1,6 +1,6 @@
 //! Checks that the evidence table matches the reference pages, and that the README matches the table.
 
-use super::page;
+use super::read_page;
 
 /// Returns the cells of each table row in `text`, without emphasis and markers.
 fn rows(text: &str) -> Vec<Vec<String>> {
@@ -14,35 +14,35 @@ fn section<'a>(text: &'a str, heading: &str) -> &'a str {
 }
 
 /// Formats the sums of two columns as "34 of 42", over the rows that have counts in both.
-fn agreeing<'a>(rows: impl IntoIterator<Item = &'a Vec<String>>, today: usize, measures: usize) -> String {
+fn format_agreement<'a>(rows: impl IntoIterator<Item = &'a Vec<String>>, today: usize, measures: usize) -> String {
     let counts = |row: &Vec<String>| Some((row.get(today)?.parse::<u32>().ok()?, row[measures].parse::<u32>().ok()?));
     let (agreeing, all) = rows.into_iter().filter_map(counts).fold((0, 0), |sum, row| (sum.0 + row.0, sum.1 + row.1));
     format!("{agreeing} of {all}")
 }
 
 #[test]
-fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
-    let (cassandra, riak) = (page("results/reference/cassandra.md"), page("results/reference/riak.md"));
-    let table = rows(&page("docs/evidence.md"));
+fn evidence_table_matches_reference_pages() {
+    let (cassandra, riak) = (read_page("results/reference/cassandra.md"), read_page("results/reference/riak.md"));
+    let table = rows(&read_page("docs/evidence.md"));
     let [_, _, healthy, stress, faults, independent, riak_row, ..] = &table[..] else { panic!("five rows: {table:?}") };
 
     let latency = rows(section(&cassandra, "## Latency and staleness"));
     let healthy_summary = |percentile: &str| {
         let named = latency.iter().filter(|row| row[0].ends_with(&format!("short runs: {percentile}")));
-        format!("{percentile}: {}", agreeing(named, 4, 1))
+        format!("{percentile}: {}", format_agreement(named, 4, 1))
     };
     let experiments = latency.iter().filter(|row| row[0].starts_with('['));
     let (long, stressed): (Vec<_>, Vec<_>) = experiments.partition(|row| row[0].starts_with("[`tail`]"));
     let short = ["P50", "P99", "P99.9"].map(healthy_summary).join("; ");
-    assert_eq!(healthy[1], format!("{short}; in long runs: {}", agreeing(long, 4, 1)));
-    assert_eq!(stress[1], agreeing(stressed, 4, 1));
+    assert_eq!(healthy[1], format!("{short}; in long runs: {}", format_agreement(long, 4, 1)));
+    assert_eq!(stress[1], format_agreement(stressed, 4, 1));
     let with_faults = rows(section(&cassandra, "## Faults"));
     let (predicted, corrected): (Vec<_>, Vec<_>) = with_faults.iter().partition(|row| row[0].contains("no correction"));
-    assert_eq!(faults[1], agreeing(corrected, 4, 2));
-    assert_eq!(independent[1], agreeing(predicted, 4, 2));
-    assert_eq!(riak_row[1], agreeing(&rows(&riak), 2, 0));
+    assert_eq!(faults[1], format_agreement(corrected, 4, 2));
+    assert_eq!(independent[1], format_agreement(predicted, 4, 2));
+    assert_eq!(riak_row[1], format_agreement(&rows(&riak), 2, 0));
 
-    let readme = page("README.md");
+    let readme = read_page("README.md");
     let [p99, p999] = ["P99", "P99.9"].map(|name| healthy_summary(name).replace(&format!("{name}: "), ""));
     let worst = stress[3].split_once(": ").expect("a miss has numbers").1.replace(", ", " for a real ");
     for headline in [&p99, &p999, &stress[1], &faults[1], &independent[1], &riak_row[1], &worst] {

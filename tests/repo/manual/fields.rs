@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::reference;
+use super::reference_text;
 
 struct Row<'a> {
     definitions: &'a str,
@@ -36,7 +36,7 @@ fn field<'a>(definitions: &'a Value, schema: &'a Value, name: &str) -> Option<&'
 }
 
 /// Returns the schema fields that a row describes.
-fn described<'a>(definitions: &'a Value, row: &Row<'_>) -> Vec<&'a Value> {
+fn described_fields<'a>(definitions: &'a Value, row: &Row<'_>) -> Vec<&'a Value> {
     let below = |title: &str| {
         row.path.split('.').try_fold(&definitions[title], |schema, name| field(definitions, schema, name))
     };
@@ -44,25 +44,25 @@ fn described<'a>(definitions: &'a Value, row: &Row<'_>) -> Vec<&'a Value> {
 }
 
 /// Collects every field declared in `schema`, with its path.
-fn declared<'a>(schema: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
+fn collect_fields<'a>(schema: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}.{name}");
-        declared(field, &path, found);
+        collect_fields(field, &path, found);
         found.push((path, field));
     }
     for inner in schema["oneOf"].as_array().into_iter().flatten().chain(schema.get("items")) {
-        declared(inner, path, found);
+        collect_fields(inner, path, found);
     }
 }
 
 #[test]
-fn every_field_of_the_schema_has_a_row() {
-    let (schema, text) = (dynamo_sim::scenario::schema(), reference());
+fn every_schema_field_is_documented() {
+    let (schema, text) = (dynamo_sim::scenario::schema(), reference_text());
     let definitions = &schema["$defs"];
-    let documented: Vec<&Value> = rows(&text).iter().flat_map(|row| described(definitions, row)).collect();
+    let documented: Vec<&Value> = rows(&text).iter().flat_map(|row| described_fields(definitions, row)).collect();
     let mut fields = Vec::new();
     for (title, definition) in definitions.as_object().expect("the schema has definitions") {
-        declared(definition, title, &mut fields);
+        collect_fields(definition, title, &mut fields);
     }
     assert!(fields.len() > 400, "the schema has {} fields", fields.len());
     // Compare by address, because different fields can have equal schemas.
@@ -72,11 +72,11 @@ fn every_field_of_the_schema_has_a_row() {
 }
 
 #[test]
-fn every_row_names_a_field_and_gives_its_default() {
-    let (schema, text) = (dynamo_sim::scenario::schema(), reference());
+fn documented_fields_exist_with_correct_defaults() {
+    let (schema, text) = (dynamo_sim::scenario::schema(), reference_text());
     let mut wrong = Vec::new();
     for row in rows(&text) {
-        let fields = described(&schema["$defs"], &row);
+        let fields = described_fields(&schema["$defs"], &row);
         if fields.is_empty() {
             wrong.push(format!("{} is no field of {}", row.path, row.definitions));
         }

@@ -2,15 +2,15 @@
 
 use dynamo_sim::scenario::examples;
 
-use super::page;
+use super::read_page;
 use crate::common::{assert_golden, entries, read_json, root};
 
 pub const FOLDERS: [&str; 4] = ["scenarios", "scripts", "tests/data", "tests/released"];
 
 #[test]
-fn the_index_of_a_folder_names_each_entry() {
+fn folder_index_lists_every_entry() {
     for folder in FOLDERS {
-        let index = page(&format!("{folder}/README.md"));
+        let index = read_page(&format!("{folder}/README.md"));
         let names =
             entries(root().join(folder)).into_iter().map(|path| path.file_name().unwrap().display().to_string());
         let is_named = |name: &String| {
@@ -25,11 +25,11 @@ fn the_index_of_a_folder_names_each_entry() {
 }
 
 #[test]
-fn the_index_of_the_examples_has_their_purposes_and_descriptions() {
-    let old = page("scenarios/README.md");
+fn example_index_lists_purposes_and_descriptions() {
+    let old = read_page("scenarios/README.md");
     let mut index = old[..old.find("\n## ").unwrap_or(old.len())].to_string();
     let mut stems = examples::stems();
-    for (purpose, names) in examples::purposes() {
+    for (purpose, names) in examples::categories() {
         index += &format!("\n## {purpose}\n\n| file | what it shows |\n|---|---|\n");
         for stem in stems.by_ref().take(names.len()) {
             let scenario = read_json(format!("scenarios/{stem}.json"));

@@ -20,9 +20,9 @@ mod indexes;
 mod options;
 use console_blocks::{blocks, differences};
 
-use crate::common::{is_renewing, root};
+use crate::common::{is_updating_golden, root};
 
-fn page(name: &str) -> String {
+fn read_page(name: &str) -> String {
     std::fs::read_to_string(root().join(name)).expect("the page is there")
 }
 
@@ -40,13 +40,13 @@ fn pages() -> Vec<String> {
 }
 
 /// Returns the concatenated text of all pages in `docs/reference/`.
-fn reference() -> String {
-    pages().iter().filter(|name| name.starts_with("docs/reference/")).map(|name| page(name)).collect()
+fn reference_text() -> String {
+    pages().iter().filter(|name| name.starts_with("docs/reference/")).map(|name| read_page(name)).collect()
 }
 
 #[test]
-fn the_index_lists_every_page_once() {
-    let index = page("docs/README.md");
+fn index_lists_every_page_once() {
+    let index = read_page("docs/README.md");
     let mut names = [pages(), pages_in("results/reference/")].concat();
     names.retain(|name| !name.ends_with("README.md"));
     for name in names {
@@ -56,10 +56,10 @@ fn the_index_lists_every_page_once() {
 }
 
 #[test]
-fn every_scenario_of_a_page_makes_a_run() {
+fn every_scenario_in_manual_builds() {
     let mut count = 0;
     for name in pages() {
-        let text = page(&name);
+        let text = read_page(&name);
         let blocks = blocks(&text).into_iter().filter(|block| block.language.starts_with("json"));
         // A file that extends another is run by the commands of its page.
         let blocks = blocks.filter(|block| !block.text.contains("\"extends\":"));
@@ -79,9 +79,9 @@ fn every_scenario_of_a_page_makes_a_run() {
 #[test]
 #[ignore = "slow, and CI runs it with a release build"]
 fn pages_show_what_the_program_prints() {
-    let should_update = is_renewing();
+    let should_update = is_updating_golden();
     let check_page = |name: &String| {
-        let mut text = page(name);
+        let mut text = read_page(name);
         let differences = differences(&text);
         let messages = differences
             .iter()
@@ -114,13 +114,13 @@ fn anchor(heading: &str) -> String {
 }
 
 #[test]
-fn the_policy_of_the_manual_is_that_of_the_example() {
-    assert!(page("docs/rust.md").contains(&page("examples/policy/main.rs")));
+fn policy_in_manual_matches_example() {
+    assert!(read_page("docs/rust.md").contains(&read_page("examples/policy/main.rs")));
 }
 
 #[test]
-fn the_readme_has_a_picture_early_and_a_first_screen_without_gaps_or_warnings() {
-    let readme = page("README.md");
+fn readme_opens_with_image_and_clean_output() {
+    let readme = read_page("README.md");
     assert!(readme.lines().take(10).any(|line| line.starts_with("![")));
     let screen = blocks(&readme).into_iter().find(|block| block.language == "console").expect("it has one").text;
     assert!(!screen.contains(['–', '!', '…']), "{screen}");
@@ -130,26 +130,26 @@ fn the_readme_has_a_picture_early_and_a_first_screen_without_gaps_or_warnings() 
 }
 
 #[test]
-fn the_manual_has_no_long_line() {
+fn manual_has_no_long_lines() {
     for name in [pages(), pages_in("results/reference/")].concat() {
-        let text = page(&name);
+        let text = read_page(&name);
         let long = text.lines().find(|line| line.chars().count() > 300);
         assert_eq!(long, None, "{name}: break the line, or move the cell's details below its table");
     }
 }
 
 #[test]
-fn the_pages_that_releases_name_in_their_output_exist() {
+fn pages_cited_in_released_output_exist() {
     for name in ["check", "methods/compare", "reference/gaps", "reference/metrics", "reference/properties", "stores"] {
         assert!(root().join(format!("docs/{name}.md")).exists(), "{name}");
     }
 }
 
 #[test]
-fn no_link_in_the_manual_is_broken() {
+fn manual_has_no_broken_links() {
     for name in pages().into_iter().chain(indexes::FOLDERS.map(|folder| format!("{folder}/README.md"))) {
         let name = name.as_str();
-        let text = page(name);
+        let text = read_page(name);
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
             if link.starts_with("http") {
                 continue;
@@ -177,7 +177,7 @@ fn scenarios() -> Vec<PathBuf> {
 }
 
 #[test]
-fn every_example_says_what_it_shows() {
+fn every_example_has_short_description() {
     for file in scenarios() {
         let stem = file.file_stem().expect("a file has a name").to_str().expect("a name is text");
         let value: serde_json::Value =
@@ -189,7 +189,7 @@ fn every_example_says_what_it_shows() {
 }
 
 /// Collects every field name and enum value in the schema.
-fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet<String>) {
+fn collect_vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet<String>) {
     match schema {
         serde_json::Value::Object(object) => {
             let fields = object.get("properties").and_then(|properties| properties.as_object());
@@ -198,19 +198,19 @@ fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet
             let allowed = allowed.into_iter().flatten().filter_map(|word| word.as_str());
             // Metric paths are checked against the rows of their tables instead.
             words.extend(allowed.filter(|word| !word.contains('.')).map(String::from));
-            object.values().for_each(|value| vocabulary(value, words));
+            object.values().for_each(|value| collect_vocabulary(value, words));
         }
-        serde_json::Value::Array(list) => list.iter().for_each(|value| vocabulary(value, words)),
+        serde_json::Value::Array(list) => list.iter().for_each(|value| collect_vocabulary(value, words)),
         _ => {}
     }
 }
 
 #[test]
-fn the_reference_has_every_field_and_every_word_of_the_format() {
+fn reference_covers_every_schema_field_and_enum_value() {
     // An expectation may also name one of the simulator's self-checks.
-    let reference = reference() + &page("docs/methods/self-checks.md");
+    let reference = reference_text() + &read_page("docs/methods/self-checks.md");
     let mut words = std::collections::BTreeSet::new();
-    vocabulary(&dynamo_sim::scenario::schema(), &mut words);
+    collect_vocabulary(&dynamo_sim::scenario::schema(), &mut words);
     assert!(words.len() > 200, "the schema has a vocabulary: {}", words.len());
     let known: std::collections::BTreeSet<&str> =
         reference.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '$').collect();

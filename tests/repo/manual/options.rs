@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{page, pages};
+use super::{pages, read_page};
 use crate::common::run_in_root;
 
 /// Pages, and the commands that a bare option on them may belong to. Any other page is about the command it is named
 /// after, or else about all commands.
-const SUBJECTS: [(&str, &str); 7] = [
+const PAGE_COMMANDS: [(&str, &str); 7] = [
     ("drills", "drill"),
     ("figures", "plot"),
     ("histories", "history"),
@@ -18,7 +18,7 @@ const SUBJECTS: [(&str, &str); 7] = [
 ];
 
 /// Bare options that do not belong to their page's command: page, option and command (empty for other programs).
-const GUESTS: [(&str, &str, &str); 9] = [
+const FOREIGN_OPTIONS: [(&str, &str, &str); 9] = [
     ("check", "--chaos", "run"),
     ("check", "--seed", "trace"),
     ("choose", "--precision", "sweep"),
@@ -36,7 +36,7 @@ fn options(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns the options that each command lists, ignoring those in descriptions and examples.
-fn declared() -> BTreeMap<String, Vec<String>> {
+fn declared_options() -> BTreeMap<String, Vec<String>> {
     let (_, overview, _) = run_in_root(&["-h"]);
     let names = overview.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let names = names.filter(|name| !["", "help"].contains(name) && !name.contains('-'));
@@ -65,17 +65,20 @@ fn snippets(text: &str) -> Vec<&str> {
 }
 
 #[test]
-fn every_option_of_the_manual_is_in_the_help_of_its_command() {
-    let (declared, mut wrong, mut count) = (declared(), Vec::new(), 0);
+fn documented_options_appear_in_command_help() {
+    let (declared, mut wrong, mut count) = (declared_options(), Vec::new(), 0);
     for name in pages().into_iter().filter(|name| name.starts_with("docs/") || name == "README.md") {
-        let (text, stem) = (page(&name).replace("\\\n", " "), name.rsplit('/').next().unwrap().trim_end_matches(".md"));
-        let subject = SUBJECTS.iter().find(|(page, _)| *page == stem).map(|(_, commands)| *commands);
+        let (text, stem) =
+            (read_page(&name).replace("\\\n", " "), name.rsplit('/').next().unwrap().trim_end_matches(".md"));
+        let subject = PAGE_COMMANDS.iter().find(|(page, _)| *page == stem).map(|(_, commands)| *commands);
         let subject = subject.or(declared.contains_key(stem).then_some(stem));
         for code in snippets(&text).into_iter().filter(|code| *code != "--version") {
             let named = code.split(' ').next().filter(|word| declared.contains_key(*word));
             for option in options(code).filter(|_| named.is_some() || code.starts_with('-')) {
-                let foreign =
-                    GUESTS.iter().find(|foreign| (foreign.0, foreign.1) == (stem, option)).map(|foreign| foreign.2);
+                let foreign = FOREIGN_OPTIONS
+                    .iter()
+                    .find(|foreign| (foreign.0, foreign.1) == (stem, option))
+                    .map(|foreign| foreign.2);
                 let has = |command: &str| command.is_empty() || declared[command].iter().any(|known| known == option);
                 let is_there = match named.or(foreign).or(subject) {
                     Some(commands) => commands.split(' ').any(has),

@@ -2,7 +2,7 @@
 
 use crate::common::{Folder, assert_same_files, folder, read};
 
-fn convert(folder: &Folder, subdir: &str, line_ending: &str) {
+fn convert_line_endings(folder: &Folder, subdir: &str, line_ending: &str) {
     for (name, bytes) in folder.files(subdir) {
         folder.write(
             &format!("{subdir}/{name}"),
@@ -13,29 +13,29 @@ fn convert(folder: &Folder, subdir: &str, line_ending: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn results_open_with_either_line_end_but_not_after_an_edit() {
+fn results_tolerate_line_ending_changes_but_not_edits() {
     let scenario = read("tests/data/suites/tiny.json").replace(',', ",\r\n").replace("}\n", "}\r\n");
     for line_ending in ["\n", "\r\n"] {
         let folder = folder(&[("s.json", &scenario)]);
-        folder.ok("run s.json -o run");
-        folder.ok("sweep s.json --seeds 3 -o sweep");
-        folder.ok("sweep s.json --seeds 3 --shard 1/1 -o shard");
-        let (sweep_files, report) = (folder.files("sweep"), folder.ok("report sweep --text"));
-        ["run", "sweep", "shard"].iter().for_each(|subdir| convert(&folder, subdir, line_ending));
-        folder.ok("replay run");
-        assert_eq!(folder.ok("report sweep --text"), report);
-        folder.ok("merge s.json shard -o merged");
+        folder.run_ok("run s.json -o run");
+        folder.run_ok("sweep s.json --seeds 3 -o sweep");
+        folder.run_ok("sweep s.json --seeds 3 --shard 1/1 -o shard");
+        let (sweep_files, report) = (folder.files("sweep"), folder.run_ok("report sweep --text"));
+        ["run", "sweep", "shard"].iter().for_each(|subdir| convert_line_endings(&folder, subdir, line_ending));
+        folder.run_ok("replay run");
+        assert_eq!(folder.run_ok("report sweep --text"), report);
+        folder.run_ok("merge s.json shard -o merged");
         assert_same_files(&folder.files("merged"), &sweep_files);
-        folder.exits("sweep s.json --seeds 4 -o sweep", 0, &["3 runs were taken"]);
+        folder.assert_exit("sweep s.json --seeds 4 -o sweep", 0, &["3 runs were taken"]);
         folder.write("run/summary.json", folder.read("run/summary.json") + line_ending);
-        folder.refused("compare run run", 2, "damaged");
+        folder.assert_refused("compare run run", 2, "damaged");
     }
 }
 
 #[test]
-fn an_output_folder_with_only_a_ds_store_file_counts_as_empty() {
+fn output_folder_with_only_ds_store_counts_as_empty() {
     let folder = folder(&[("s.json", &read("tests/data/suites/tiny.json")), ("out/.DS_Store", "")]);
-    folder.ok("run s.json -o out");
-    folder.refused("plot out --width 19000px", 2, "at most 823mm");
-    folder.ok("plot out --figure latency --format svg --width 823mm");
+    folder.run_ok("run s.json -o out");
+    folder.assert_refused("plot out --width 19000px", 2, "at most 823mm");
+    folder.run_ok("plot out --figure latency --format svg --width 823mm");
 }

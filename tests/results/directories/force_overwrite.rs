@@ -1,23 +1,23 @@
 //! Tests what `--force` and `--resume` replace, and that following the advice to use `--force` loses no other results.
 
-use super::{advised_force, interrupt, project};
+use super::{interrupt, project, suggested_force_options};
 use crate::common::{assert_same_files, status};
 
 #[test]
-fn the_advice_to_discard_an_interrupted_sweep_spares_the_finished_one() {
+fn discarding_interrupted_sweep_preserves_finished_one() {
     for (command, first) in [
         ("sweep a.json", "results/a/sweep"),
         ("run a.json", "results/a/sweep"),
         ("drill a.json node-pause=1s", "results/a-drills/sweep"),
     ] {
         let folder = project();
-        folder.ok(&format!("{command} --seeds 2"));
+        folder.run_ok(&format!("{command} --seeds 2"));
         let finished = folder.files(first);
         assert_eq!(status(&interrupt(&folder, &format!("{command} --set r=1 --seeds 5000"))), 130);
 
         let shorter = format!("{command} --set r=1 --seeds 2");
-        let refusal = folder.exits(&shorter, 4, &[&format!("{first}-2: holds an interrupted sweep")]);
-        let output = folder.exits(&format!("{shorter} {}", advised_force(&refusal).unwrap()), 0, &[]);
+        let refusal = folder.assert_exit(&shorter, 4, &[&format!("{first}-2: holds an interrupted sweep")]);
+        let output = folder.assert_exit(&format!("{shorter} {}", suggested_force_options(&refusal).unwrap()), 0, &[]);
 
         assert_same_files(&folder.files(first), &finished);
         assert!(folder.join(&format!("{first}-2/manifest.json")).exists());
@@ -26,49 +26,53 @@ fn the_advice_to_discard_an_interrupted_sweep_spares_the_finished_one() {
 }
 
 #[test]
-fn the_advice_about_other_files_in_a_numbered_folder_spares_the_first_folder() {
+fn forcing_numbered_folder_preserves_first_folder() {
     let folder = project();
-    folder.ok("run a.json");
+    folder.run_ok("run a.json");
     let finished = folder.files("results/a/run-1");
     folder.write("results/a/run-1-2/notes.txt", "mine");
 
-    let refusal = folder.exits("run a.json --set r=1", 4, &["run-1-2: holds other files"]);
-    folder.ok(&format!("run a.json --set r=1 {}", advised_force(&refusal).unwrap()));
+    let refusal = folder.assert_exit("run a.json --set r=1", 4, &["run-1-2: holds other files"]);
+    folder.run_ok(&format!("run a.json --set r=1 {}", suggested_force_options(&refusal).unwrap()));
 
     assert_same_files(&folder.files("results/a/run-1"), &finished);
     assert_eq!(folder.read("results/a/run-1-2/notes.txt"), "mine");
 }
 
 #[test]
-fn the_advice_of_a_suite_spares_its_other_scenarios() {
+fn force_advice_for_suite_targets_one_scenario() {
     let folder = project();
     interrupt(&folder, "sweep b.json --seeds 5000");
-    folder.exits("run a.json b.json --seeds 2", 4, &["`--out results/b/sweep --force`, with this scenario alone,"]);
-    folder.ok("run b.json --seeds 2 --out results/b/sweep --force");
+    folder.assert_exit(
+        "run a.json b.json --seeds 2",
+        4,
+        &["`--out results/b/sweep --force`, with this scenario alone,"],
+    );
+    folder.run_ok("run b.json --seeds 2 --out results/b/sweep --force");
 }
 
 #[test]
-fn a_plain_force_replaces_the_first_folder_and_says_what_was_there() {
+fn plain_force_replaces_first_folder_and_reports_its_contents() {
     let folder = project();
-    folder.ok("sweep a.json --seeds 3 --set w=3");
-    folder.ok("sweep a.json --seeds 2 --set r=1");
+    folder.run_ok("sweep a.json --seeds 3 --set w=3");
+    folder.run_ok("sweep a.json --seeds 2 --set r=1");
     let second = folder.files("results/a/sweep-2");
 
     let note = "replaces the results of 3 runs with --set cluster.replication.w=3 in results/a/sweep";
-    folder.exits("sweep a.json --seeds 2 --force", 0, &[note]);
+    folder.assert_exit("sweep a.json --seeds 2 --force", 0, &[note]);
     assert_eq!(folder.table("results/a/sweep/runs.csv").len(), 2);
     assert_same_files(&folder.files("results/a/sweep-2"), &second);
 
     // Repeating runs, or adding to them, loses nothing.
     for command in ["sweep a.json --seeds 2 --force", "sweep a.json --seeds 3"] {
-        assert!(!folder.exits(command, 0, &[]).contains("replaces"), "{command}");
+        assert!(!folder.assert_exit(command, 0, &[]).contains("replaces"), "{command}");
     }
 }
 
 #[test]
-fn every_command_says_what_force_replaces() {
+fn every_command_reports_what_force_replaces() {
     let folder = project();
-    folder.ok("sweep a.json --seeds 2 --shard 1/1 -o shard");
+    folder.run_ok("sweep a.json --seeds 2 --shard 1/1 -o shard");
     let nines = r#"nines a.json --set failures={"disk":{"afr":0.02,"replaced_after":"12h"},"data":"1GB"}"#;
     for (number, (first, second)) in [
         ("run a.json", "run a.json --seed 2"),
@@ -80,15 +84,15 @@ fn every_command_says_what_force_replaces() {
     .into_iter()
     .enumerate()
     {
-        folder.ok(&format!("{first} -o out-{number}"));
-        folder.exits(&format!("{second} -o out-{number} --force"), 0, &["note: this replaces the "]);
+        folder.run_ok(&format!("{first} -o out-{number}"));
+        folder.assert_exit(&format!("{second} -o out-{number} --force"), 0, &["note: this replaces the "]);
     }
 }
 
 #[test]
-fn each_of_two_interrupted_sweeps_can_be_resumed() {
+fn two_interrupted_sweeps_can_both_be_resumed() {
     let folder = project();
-    folder.ok("sweep a.json --seeds 2");
+    folder.run_ok("sweep a.json --seeds 2");
     let commands = ["sweep a.json --seeds 5000 --set r=1", "sweep a.json --seeds 5000"];
     for option in ["", "--resume"] {
         for command in commands {
@@ -98,7 +102,7 @@ fn each_of_two_interrupted_sweeps_can_be_resumed() {
 }
 
 #[test]
-fn resume_finds_a_sweep_after_a_gap_in_the_folder_numbers() {
+fn resume_finds_sweep_after_gap_in_folder_numbers() {
     let folder = project();
     interrupt(&folder, "sweep a.json --seeds 5000 -o results/a/sweep-3");
     let before = folder.read("results/a/sweep-3/journal.partial");
@@ -108,12 +112,12 @@ fn resume_finds_a_sweep_after_a_gap_in_the_folder_numbers() {
 }
 
 #[test]
-fn a_journal_without_its_first_line_permits_no_replacement() {
+fn resume_with_empty_journal_does_not_replace_results() {
     let folder = project();
-    folder.ok("sweep a.json --seeds 2 -o out");
+    folder.run_ok("sweep a.json --seeds 2 -o out");
     let runs = folder.read("out/runs.csv");
     folder.write("out/journal.partial", "");
-    folder.exits("sweep a.json --seeds 2 --set r=1 -o out --resume", 4, &["holds results of another scenario"]);
+    folder.assert_exit("sweep a.json --seeds 2 --set r=1 -o out --resume", 4, &["holds results of another scenario"]);
     assert_eq!(folder.read("out/runs.csv"), runs);
-    folder.ok("sweep a.json --seeds 3 -o out --resume");
+    folder.run_ok("sweep a.json --seeds 3 -o out --resume");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{edit, project, snapshot};
-use crate::common::{Folder, copy, entries, released, root};
+use crate::common::{Folder, copy, entries, released_path, root};
 
 const REFUSAL: &str = "an input";
 
@@ -22,12 +22,12 @@ fn project_with_data() -> Folder {
 #[track_caller]
 fn assert_refused(folder: &Folder, command: &str, message: &str) {
     let before = snapshot(folder.path());
-    folder.exits(command, 2, &[message]);
+    folder.assert_exit(command, 2, &[message]);
     assert!(snapshot(folder.path()) == before, "{command} has changed a file");
 }
 
 #[test]
-fn a_trace_replaces_neither_its_scenario_nor_a_base_nor_a_data_file() {
+fn trace_does_not_overwrite_scenario_base_or_data_file() {
     let folder = project_with_data();
     for format in ["csv", "html", "svg", "png", "mermaid", "perfetto", "edn"] {
         for input in ["own.json", "./a.json", "latency.csv"] {
@@ -35,12 +35,12 @@ fn a_trace_replaces_neither_its_scenario_nor_a_base_nor_a_data_file() {
         }
     }
     for _ in 0..2 {
-        folder.ok("trace own.json --format csv -o trace.csv");
+        folder.run_ok("trace own.json --format csv -o trace.csv");
     }
 }
 
 #[test]
-fn force_does_not_replace_an_input() {
+fn force_does_not_overwrite_inputs() {
     let folder = project_with_data();
     copy(&root().join("tests/data/fit/ycsb-at-one.txt"), &folder.join("ycsb.txt"));
     copy(&root().join("tests/data/import/status-two-centres.txt"), &folder.join("status.txt"));
@@ -62,9 +62,10 @@ fn force_does_not_replace_an_input() {
 }
 
 #[test]
-fn an_input_may_have_the_name_of_any_file_of_results() {
-    let paths =
-        ["run", "sweep", "drill", "shard-1-of-2"].map(|results| entries(released("a74fb5d").join(results))).concat();
+fn input_named_like_result_file_is_protected() {
+    let paths = ["run", "sweep", "drill", "shard-1-of-2"]
+        .map(|results| entries(released_path("a74fb5d").join(results)))
+        .concat();
     for name in BTreeSet::from_iter(paths.iter().map(|path| path.file_name().unwrap().to_str().unwrap())) {
         let folder = project_with_data();
         folder.write(name, "1ms\n2ms\n");
@@ -74,9 +75,9 @@ fn an_input_may_have_the_name_of_any_file_of_results() {
 }
 
 #[test]
-fn no_view_replaces_a_file_of_results() {
+fn derived_outputs_do_not_overwrite_result_files() {
     let folder = project_with_data();
-    folder.exits("sweep own.json --seeds 2 --axis r=1,2 -o out", 1, &[]);
+    folder.assert_exit("sweep own.json --seeds 2 --axis r=1,2 -o out", 1, &[]);
     for command in [
         "report out -o out/summary.json",
         "plot out --kind table -o out/summary.csv",
@@ -88,39 +89,39 @@ fn no_view_replaces_a_file_of_results() {
     }
     folder.write("curve.csv", "series,x,y\nmeasured,1,5\nmeasured,2,9\n");
     assert_refused(&folder, "plot out --y get.latency.mean --reference curve.csv -o curve.csv", REFUSAL);
-    folder.ok("report out -o out/report.html");
+    folder.run_ok("report out -o out/report.html");
 }
 
 #[test]
-fn a_scenario_may_be_rewritten_as_a_scenario() {
+fn scenario_can_be_overwritten_by_scenario() {
     let folder = project_with_data();
-    folder.ok("shrink own.json --budget 1 -o own.json --force");
-    folder.ok("drill b.json --write b.json --force");
-    folder.ok("run a.json -o out");
-    folder.ok("run out/scenario.json --seed 2 -o out --force");
-    folder.ok("validate own.json b.json out/scenario.json");
+    folder.run_ok("shrink own.json --budget 1 -o own.json --force");
+    folder.run_ok("drill b.json --write b.json --force");
+    folder.run_ok("run a.json -o out");
+    folder.run_ok("run out/scenario.json --seed 2 -o out --force");
+    folder.run_ok("validate own.json b.json out/scenario.json");
 }
 
 #[test]
-fn no_report_or_trace_replaces_a_scenario() {
+fn report_and_trace_do_not_overwrite_scenarios() {
     let folder = project_with_data();
     folder.write("base.jsonc", "// Incomplete.\n{ \"network\": {} }");
-    folder.ok("run a.json -o out");
+    folder.run_ok("run a.json -o out");
     for command in ["report out", "trace out --format html", "trace out --format perfetto", "trace b.json --format csv"]
     {
         for scenario in ["a.json", "own.json", "base.jsonc"] {
             assert_refused(&folder, &format!("{command} -o {scenario}"), scenario);
         }
         for _ in 0..2 {
-            folder.ok(&format!("{command} -o export.json"));
+            folder.run_ok(&format!("{command} -o export.json"));
         }
     }
 }
 
 #[test]
-fn no_report_or_trace_replaces_a_scenario_with_a_syntax_error() {
+fn report_and_trace_do_not_overwrite_malformed_scenarios() {
     let folder = project();
-    folder.ok("run a.json -o out");
+    folder.run_ok("run a.json -o out");
     for broken in [r#"{ "version": 2 "duration": "1s" }"#, "// Unfinished.\n{ cluster: { \"nodes"] {
         folder.write("broken.json", broken);
         for command in ["report out", "trace out --format csv"] {
@@ -129,14 +130,14 @@ fn no_report_or_trace_replaces_a_scenario_with_a_syntax_error() {
     }
     // This export also begins with a brace and is not JSON.
     for _ in 0..2 {
-        folder.ok("trace out --format edn -o history.edn");
+        folder.run_ok("trace out --format edn -o history.edn");
     }
 }
 
 #[test]
-fn no_report_or_trace_of_results_replaces_a_data_file() {
+fn report_and_trace_do_not_overwrite_data_files() {
     let folder = project_with_data();
-    folder.exits("run own.json -o out", 1, &[]);
+    folder.assert_exit("run own.json -o out", 1, &[]);
     folder.write("renamed.csv", folder.read("latency.csv"));
     folder.write("latency.csv", "3ms\n");
     for command in ["report out", "trace out --format csv"] {

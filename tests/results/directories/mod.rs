@@ -29,7 +29,7 @@ fn edit(folder: &Folder, file: &str, old: &str, new: &str) {
     folder.write(file, text.replace(old, new));
 }
 
-fn lose_the_guarantee(folder: &Folder, file: &str) {
+fn weaken_read_quorum(folder: &Folder, file: &str) {
     edit(folder, file, r#""r": 2"#, r#""r": 1"#);
 }
 
@@ -49,7 +49,7 @@ fn snapshot(directory: &Path) -> Snapshot {
 }
 
 /// Returns the arguments of each `compare` command that the output suggests.
-fn advised_comparisons(screen: &str) -> Vec<String> {
+fn suggested_comparisons(screen: &str) -> Vec<String> {
     let mut commands = Vec::new();
     for rest in screen.split("dynamo-sim compare ").skip(1) {
         let paths: Vec<&str> = rest.split_whitespace().take(2).collect();
@@ -60,7 +60,7 @@ fn advised_comparisons(screen: &str) -> Vec<String> {
 
 /// Returns the options that a refusal suggests for replacing the existing files.
 #[cfg(unix)]
-fn advised_force(message: &str) -> Option<&str> {
+fn suggested_force_options(message: &str) -> Option<&str> {
     let in_backticks = message.split('`').skip(1).step_by(2).find(|options| options.ends_with("--force"));
     in_backticks.or_else(|| message.matches("--force").next())
 }

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::{Snapshot, advised_comparisons, advised_force, edit, interrupt, project, snapshot};
-use crate::common::{Dice, Folder, copy, json_files, printed, search_size, status};
+use super::{Snapshot, edit, interrupt, project, snapshot, suggested_comparisons, suggested_force_options};
+use crate::common::{Folder, TestRng, combined_output, copy, json_files, search_size, status};
 
 /// Seed count that marks a command to be interrupted.
-const ENDLESS: u32 = 5000;
+const ENDLESS_SEEDS: u32 = 5000;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Step {
@@ -27,7 +27,7 @@ enum Step {
 impl Step {
     /// Returns the steps that users typically take next. Uniform sampling would rarely reach a third command that
     /// depends on the first.
-    fn usual_successors(self) -> &'static [Step] {
+    fn likely_successors(self) -> &'static [Step] {
         match self {
             Step::Simulate => &[Step::CopyBaseline, Step::CopyBaseline, Step::Interrupt, Step::Edit],
             Step::Interrupt => &[Step::Simulate, Step::Simulate, Step::FollowAdvice],
@@ -43,50 +43,50 @@ impl Step {
 /// A command that writes results.
 #[derive(Clone)]
 struct Simulation {
-    verb: &'static str,
+    subcommand: &'static str,
     scenarios: Vec<&'static str>,
     seeds: u32,
-    set: &'static str,
+    overrides: &'static str,
     options: String,
 }
 
 impl Simulation {
-    fn draw(dice: &mut Dice) -> Simulation {
-        let verb = dice.pick(&["run", "run", "sweep", "sweep", "drill"]);
-        let is_suite = verb == "run" && dice.between(0, 1) == 0;
+    fn random(rng: &mut TestRng) -> Simulation {
+        let verb = rng.pick(&["run", "run", "sweep", "sweep", "drill"]);
+        let is_suite = verb == "run" && rng.between(0, 1) == 0;
         let scenarios = if is_suite { vec!["a", "b"] } else { vec!["a"] };
-        Simulation { verb, scenarios, seeds: 2, set: "", options: String::new() }
+        Simulation { subcommand: verb, scenarios, seeds: 2, overrides: "", options: String::new() }
     }
 
     fn arguments(&self) -> String {
-        let Simulation { verb, seeds, set, options, .. } = self;
+        let Simulation { subcommand: verb, seeds, overrides: set, options, .. } = self;
         let files: String = self.scenarios.iter().map(|name| format!(" {name}.json")).collect();
-        let drill = if self.verb == "drill" { " node-pause=1s" } else { "" };
+        let drill = if self.subcommand == "drill" { " node-pause=1s" } else { "" };
         format!("{verb}{files}{drill} --seeds {seeds} -j 1 {set} {options}")
     }
 
-    fn name_of_results(&self, scenario: &str) -> String {
-        if self.verb == "drill" { format!("{scenario}-drills") } else { scenario.into() }
+    fn results_name(&self, scenario: &str) -> String {
+        if self.subcommand == "drill" { format!("{scenario}-drills") } else { scenario.into() }
     }
 
     /// Returns the folder that a plain `--force` replaces, according to the manual.
     fn default_folder(&self, scenario: &str) -> String {
-        let kind = if self.verb == "run" && self.seeds == 1 { "run-1" } else { "sweep" };
-        format!("results/{}/{kind}", self.name_of_results(scenario))
+        let kind = if self.subcommand == "run" && self.seeds == 1 { "run-1" } else { "sweep" };
+        format!("results/{}/{kind}", self.results_name(scenario))
     }
 }
 
 struct User {
     folder: Folder,
-    dice: Dice,
+    rng: TestRng,
     simulation: Simulation,
     log: Vec<String>,
     /// Output of the last command.
-    message: String,
+    last_output: String,
     /// Folders that a command asked to replace and that have not been replaced yet.
-    given_up: BTreeSet<PathBuf>,
+    replaceable_folders: BTreeSet<PathBuf>,
     /// Regression tests and files written by the user.
-    own_files: BTreeSet<PathBuf>,
+    protected_files: BTreeSet<PathBuf>,
     /// Whether the scenario guaranteed fresh reads in its last completed run, keyed by results name.
     guarantees: BTreeMap<String, bool>,
     baseline: Option<BTreeMap<String, bool>>,
@@ -99,15 +99,15 @@ impl User {
         let folder = project();
         folder.write("results/notes.txt", "mine");
         fs::create_dir(folder.join("tests")).unwrap();
-        let mut dice = Dice::new(seed);
+        let mut rng = TestRng::new(seed);
         User {
-            own_files: snapshot(folder.path()).into_keys().collect(),
-            simulation: Simulation::draw(&mut dice),
+            protected_files: snapshot(folder.path()).into_keys().collect(),
+            simulation: Simulation::random(&mut rng),
             folder,
-            dice,
+            rng,
             log: Vec::new(),
-            message: String::new(),
-            given_up: BTreeSet::new(),
+            last_output: String::new(),
+            replaceable_folders: BTreeSet::new(),
             guarantees: BTreeMap::new(),
             baseline: None,
             regressions_compared: 0,
@@ -116,54 +116,54 @@ impl User {
     }
 
     fn one_in(&mut self, cases: u64) -> bool {
-        self.dice.between(1, cases) == 1
+        self.rng.between(1, cases) == 1
     }
 
-    fn work(&mut self) -> Result<(), String> {
+    fn run_sequence(&mut self) -> Result<(), String> {
         let mut step = Step::Simulate;
-        for _ in 0..self.dice.between(5, 10) {
+        for _ in 0..self.rng.between(5, 10) {
             match step {
                 Step::Simulate => {
-                    let seeds = self.dice.pick(&[1, 2, 2, 2, 3]);
-                    self.simulate_a_variant(seeds)?;
+                    let seeds = self.rng.pick(&[1, 2, 2, 2, 3]);
+                    self.simulate_variant(seeds)?;
                 }
-                Step::Interrupt => self.simulate_a_variant(ENDLESS)?,
+                Step::Interrupt => self.simulate_variant(ENDLESS_SEEDS)?,
                 Step::Check => self.check()?,
                 Step::Edit => self.edit(),
                 Step::CopyBaseline => self.copy_baseline(),
                 Step::Compare => self.compare()?,
                 Step::FollowAdvice => self.follow_advice()?,
             }
-            step = self.step_after(step);
+            step = self.next_step(step);
         }
         Ok(())
     }
 
-    fn step_after(&mut self, last: Step) -> Step {
+    fn next_step(&mut self, last: Step) -> Step {
         if self.one_in(6) {
-            self.dice.pick(&[Step::Simulate, Step::Interrupt, Step::Check, Step::Edit, Step::Compare])
+            self.rng.pick(&[Step::Simulate, Step::Interrupt, Step::Check, Step::Edit, Step::Compare])
         } else if self.refusal().is_some() {
             Step::FollowAdvice
         } else if last == Step::Simulate && self.baseline.is_some() {
             Step::Compare
         } else {
-            self.dice.pick(last.usual_successors())
+            self.rng.pick(last.likely_successors())
         }
     }
 
-    fn simulate_a_variant(&mut self, seeds: u32) -> Result<(), String> {
+    fn simulate_variant(&mut self, seeds: u32) -> Result<(), String> {
         if self.one_in(6) {
-            self.simulation = Simulation::draw(&mut self.dice);
+            self.simulation = Simulation::random(&mut self.rng);
         }
-        if seeds == ENDLESS || self.one_in(6) {
-            self.simulation.set = self.dice.pick(&["", "--set cluster.nodes=5", "--set cluster.nodes=6"]);
+        if seeds == ENDLESS_SEEDS || self.one_in(6) {
+            self.simulation.overrides = self.rng.pick(&["", "--set cluster.nodes=5", "--set cluster.nodes=6"]);
         }
         self.simulation.seeds = seeds;
         self.simulation.options.clear();
         if self.one_in(6) {
             self.simulation.options = "--force".into();
             for scenario in &self.simulation.scenarios {
-                self.given_up.insert(self.folder.join(&self.simulation.default_folder(scenario)));
+                self.replaceable_folders.insert(self.folder.join(&self.simulation.default_folder(scenario)));
             }
         }
         self.simulate().map(drop)
@@ -172,32 +172,32 @@ impl User {
     fn simulate(&mut self) -> Result<i32, String> {
         let status = self.execute(&self.simulation.arguments())?;
         for scenario in &self.simulation.scenarios {
-            let has_finished = status == 0 || self.message.contains(&format!("→ results/{scenario}/"));
+            let has_finished = status == 0 || self.last_output.contains(&format!("→ results/{scenario}/"));
             if has_finished {
                 let is_guaranteed = self.folder.read(&format!("{scenario}.json")).contains(r#""r": 2"#);
-                self.guarantees.insert(self.simulation.name_of_results(scenario), is_guaranteed);
+                self.guarantees.insert(self.simulation.results_name(scenario), is_guaranteed);
             }
         }
         Ok(status)
     }
 
     fn check(&mut self) -> Result<(), String> {
-        let files = self.dice.pick(&["a.json", "a.json", "a.json b.json"]);
-        let option = self.dice.pick(&["--test", "--test", ""]);
-        let bug = self.dice.pick(&["r=1", "w=1"]);
+        let files = self.rng.pick(&["a.json", "a.json", "a.json b.json"]);
+        let option = self.rng.pick(&["--test", "--test", ""]);
+        let bug = self.rng.pick(&["r=1", "w=1"]);
         let before = json_files(self.folder.join("tests"));
         self.execute(&format!(
             r#"check {files} --exhaustive --faults 0 --set {bug} --set expect=["stale.reads=0"] {option} -o tests"#
         ))?;
         if option == "--test" {
             let after = json_files(self.folder.join("tests"));
-            self.own_files.extend(after.into_iter().filter(|path| !before.contains(path)));
+            self.protected_files.extend(after.into_iter().filter(|path| !before.contains(path)));
         }
         Ok(())
     }
 
     fn edit(&mut self) {
-        let file = format!("{}.json", self.dice.pick(&self.simulation.scenarios));
+        let file = format!("{}.json", self.rng.pick(&self.simulation.scenarios));
         let (old, new) = if self.one_in(5) {
             (r#""keys": "#, r#""keys":  "#)
         } else if self.folder.read(&file).contains(r#""r": 2"#) {
@@ -207,7 +207,7 @@ impl User {
         };
         edit(&self.folder, &file, old, new);
         self.log.push(format!("edit {file}: {new}"));
-        self.message.clear();
+        self.last_output.clear();
     }
 
     fn copy_baseline(&mut self) {
@@ -235,31 +235,31 @@ impl User {
 
     /// Returns the folder that the last command refused to replace, and the rest of that message.
     fn refusal(&self) -> Option<(String, String)> {
-        let (start, advice) = self.message.lines().find_map(|line| line.split_once(": holds "))?;
-        advised_force(advice)?;
+        let (start, advice) = self.last_output.lines().find_map(|line| line.split_once(": holds "))?;
+        suggested_force_options(advice)?;
         Some((start.rsplit(' ').next()?.into(), advice.into()))
     }
 
     fn follow_advice(&mut self) -> Result<(), String> {
-        let comparisons = advised_comparisons(&self.message);
+        let comparisons = suggested_comparisons(&self.last_output);
         let status = if let Some((folder, advice)) = self.refusal() {
             self.refusals_followed += 1;
             if advice.contains("--resume continues") && self.one_in(2) {
                 self.simulation.options = "--resume".into();
             } else {
-                self.simulation.options = advised_force(&advice).unwrap().into();
-                self.given_up.insert(self.folder.join(&folder));
+                self.simulation.options = suggested_force_options(&advice).unwrap().into();
+                self.replaceable_folders.insert(self.folder.join(&folder));
             }
             if advice.contains("this scenario alone") {
                 self.simulation.scenarios.retain(|name| folder.starts_with(&format!("results/{name}/")));
             }
             self.simulate()?
-        } else if let Some(advice) = self.message.lines().find(|line| line.ends_with("continues it")) {
+        } else if let Some(advice) = self.last_output.lines().find(|line| line.ends_with("continues it")) {
             let kept = self.simulation.options.replace("--force", "").replace("--resume", "");
             self.simulation.options = if advice.contains("--resume") { kept + " --resume" } else { kept };
             self.simulate()?
         } else if !comparisons.is_empty() {
-            let command = self.dice.pick(&comparisons);
+            let command = self.rng.pick(&comparisons);
             self.execute(&command)?
         } else {
             return self.compare();
@@ -269,9 +269,9 @@ impl User {
 
     fn execute(&mut self, arguments: &str) -> Result<i32, String> {
         let before = snapshot(self.folder.path());
-        let is_endless = arguments.contains(&format!("--seeds {ENDLESS}"));
+        let is_endless = arguments.contains(&format!("--seeds {ENDLESS_SEEDS}"));
         let output = if is_endless { interrupt(&self.folder, arguments) } else { self.folder.run(arguments) };
-        self.message = printed(&output);
+        self.last_output = combined_output(&output);
         self.log.push(format!("{arguments}: exit {}", status(&output)));
         if status(&output) == 70 {
             return Err("the program has failed".into());
@@ -284,16 +284,16 @@ impl User {
             }
         }
         // An interrupted command replaces its folder only when it is resumed.
-        self.given_up.retain(|folder| folder.join("journal.partial").exists());
+        self.replaceable_folders.retain(|folder| folder.join("journal.partial").exists());
         Ok(status(&output))
     }
 
     fn may_change(&self, path: &Path, before: &Snapshot, after: &Snapshot) -> bool {
-        if self.own_files.contains(path) || path.starts_with(self.folder.join("baseline")) {
+        if self.protected_files.contains(path) || path.starts_with(self.folder.join("baseline")) {
             return false;
         }
         let folder = path.parent().unwrap();
-        if self.given_up.contains(folder) {
+        if self.replaceable_folders.contains(folder) {
             return true;
         }
         if path.ends_with("journal.partial") {
@@ -324,14 +324,14 @@ fn finished_runs(files: &Snapshot, folder: &Path) -> BTreeSet<String> {
 
 #[test]
 #[ignore = "slow: a search"]
-fn no_sequence_of_commands_loses_a_file_or_passes_a_regression() {
+fn random_sequences_lose_no_files_and_pass_no_regressions() {
     let mut failures = Vec::new();
     let mut regressions_compared = 0;
     let mut refusals_followed = 0;
     for seed in 0..search_size(20, 300) {
         let mut user = User::new(seed);
-        if let Err(error) = user.work() {
-            failures.push(format!("sequence {seed}: {error}\n  {}\n{}", user.log.join("\n  "), user.message));
+        if let Err(error) = user.run_sequence() {
+            failures.push(format!("sequence {seed}: {error}\n  {}\n{}", user.log.join("\n  "), user.last_output));
         }
         regressions_compared += user.regressions_compared;
         refusals_followed += user.refusals_followed;

@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::edit;
-use crate::common::{Folder, copy, folder, released};
+use crate::common::{Folder, copy, folder, released_path};
 
 const COMPACT: &str =
     r#"{"version":2,"about":"a b // c","duration":"50ms","cluster":{"nodes":3},"clients":[{"rate":"100/s"}]}"#;
@@ -19,12 +19,12 @@ const COMMENTED: &str = r#"// A small cluster.
 "#;
 
 fn scenario_hash(folder: &Folder, arguments: &str) -> Json {
-    folder.ok(&format!("run {arguments} -o out --force"));
+    folder.run_ok(&format!("run {arguments} -o out --force"));
     folder.json("out/manifest.json")["scenario_hash"].clone()
 }
 
 #[test]
-fn the_hash_is_that_of_the_compact_json() {
+fn hash_equals_hash_of_compact_json() {
     let folder = folder(&[]);
     let expected = format!("{:032x}", xxh3_128(COMPACT.as_bytes()));
     for text in [COMPACT, COMMENTED, &COMMENTED.replace('\n', "\r"), &format!("\u{feff}{COMMENTED}")] {
@@ -38,7 +38,7 @@ fn the_hash_is_that_of_the_compact_json() {
 }
 
 #[test]
-fn whitespace_in_a_base_or_an_override_does_not_change_the_hash() {
+fn hash_ignores_whitespace_in_bases_and_overrides() {
     let folder = folder(&[("a.jsonc", COMPACT), ("child.json", r#"{"extends":"a.jsonc"}"#)]);
     let before = scenario_hash(&folder, "child.json");
     folder.write("a.jsonc", COMMENTED);
@@ -53,14 +53,14 @@ fn whitespace_in_a_base_or_an_override_does_not_change_the_hash() {
 
 #[cfg(unix)]
 #[test]
-fn an_interrupted_sweep_is_merged_and_resumed_after_reformatting() {
+fn interrupted_sweep_merges_and_resumes_after_reformatting() {
     let folder = folder(&[("a.jsonc", COMPACT)]);
     let sweep = "sweep a.jsonc --seeds 100000 -j 1 -o out";
     super::interrupt(&folder, sweep);
     let journal = folder.read("out/journal.partial");
     folder.write("a.jsonc", COMMENTED);
 
-    folder.ok("merge a.jsonc out --partial -o partial");
+    folder.run_ok("merge a.jsonc out --partial -o partial");
     assert_eq!(folder.table("partial/runs.csv").len(), journal.lines().count() - 1);
 
     let resumed = super::interrupt(&folder, &format!("{sweep} --resume"));
@@ -69,33 +69,33 @@ fn an_interrupted_sweep_is_merged_and_resumed_after_reformatting() {
 }
 
 #[test]
-fn a_finished_sweep_is_extended_after_reformatting() {
+fn finished_sweep_is_extended_after_reformatting() {
     let folder = folder(&[("a.jsonc", COMPACT)]);
-    folder.ok("sweep a.jsonc --seeds 2");
+    folder.run_ok("sweep a.jsonc --seeds 2");
     folder.write("a.jsonc", COMMENTED);
-    folder.ok("sweep a.jsonc --seeds 3");
+    folder.run_ok("sweep a.jsonc --seeds 3");
     assert_eq!(folder.table("results/a/sweep/runs.csv").len(), 3);
 }
 
 #[test]
-fn results_with_the_hash_of_the_verbatim_text_are_still_recognised() {
+fn results_with_verbatim_text_hash_are_recognised() {
     let folder = folder(&[]);
-    copy(&released("7936451"), folder.path());
-    folder.ok("merge stored.json shard-1-of-2 shard-2-of-2 -o sweep");
+    copy(&released_path("7936451"), folder.path());
+    folder.run_ok("merge stored.json shard-1-of-2 shard-2-of-2 -o sweep");
 
     // Shards that were not recognised as merged would count as unfinished results.
     for name in ["shard-1-of-2", "shard-2-of-2", "sweep"] {
         copy(&folder.join(name), &folder.join(&format!("merged/{name}")));
     }
-    folder.ok("compare merged merged");
+    folder.run_ok("compare merged merged");
 }
 
 #[test]
-fn nines_with_the_hash_of_the_verbatim_text_are_replaced_without_force() {
+fn nines_with_verbatim_text_hash_are_replaced_without_force() {
     let text = COMMENTED.replace(
         r#""version": 2,"#,
         r#""version": 2, "failures": { "disk": { "afr": 0.02, "replaced_after": "12h" }, "data": "1GB" },"#,
     );
     let earlier = format!(r#"{{ "scenario_hash": "{:032x}", "seed": 1 }}"#, xxh3_128(text.as_bytes()));
-    folder(&[("a.jsonc", &text), ("out/nines.json", &earlier)]).ok("nines a.jsonc -o out");
+    folder(&[("a.jsonc", &text), ("out/nines.json", &earlier)]).run_ok("nines a.jsonc -o out");
 }

@@ -38,7 +38,7 @@ fn assert_cluster_path(steps: &[&str], set: &[(&str, &str)], expected: &[&str]) 
 }
 
 /// Returns the path of the last operation of a client group that starts one per millisecond, with R = W = 1.
-fn last_path_of_group(steps: &[&str], fields: &str, set: &[(&str, &str)]) -> Vec<String> {
+fn last_group_path(steps: &[&str], fields: &str, set: &[(&str, &str)]) -> Vec<String> {
     let clients = format!(
         r#"[{{ "name": "web", "arrival": {{ "open": {{ "rate": "1000/s", "spacing": "even" }} }}, "start": "10ms",
           "keys": {{ "only": ["k"] }}, "r": 1, "w": 1, "routing": {{ "load_balancer": {{ "among": "n1" }} }}, {fields} }}]"#
@@ -83,15 +83,15 @@ fn second_request_waits_in_the_limiting_queue() {
 fn waiting_for_disk_throughput_is_queueing() {
     let set = [("cluster.storage.workers", "8"), ("cluster.storage.throughput", "1MB/s")];
     let puts = r#""operations": 2, "mix": { "put": 1 }, "value_size": "10kB""#;
-    assert_eq!(last_path_of_group(&[], puts, &set)[1..3], ["disk queue n1 9", "disk service n1 15"]);
+    assert_eq!(last_group_path(&[], puts, &set)[1..3], ["disk queue n1 9", "disk service n1 15"]);
 
     // The second put arrives at 12 ms. From 15 ms on, all remaining work takes twice as long.
     let slow = r#"{ "at": "15ms", "slow": { "nodes": ["n1", "n2", "n3"], "storage": 2 } }"#;
-    assert_eq!(last_path_of_group(&[slow], puts, &set)[1..3], ["disk queue n1 15", "disk service n1 30"]);
+    assert_eq!(last_group_path(&[slow], puts, &set)[1..3], ["disk queue n1 15", "disk service n1 30"]);
 }
 
 #[test]
-fn timers_name_the_silent_peer() {
+fn timer_waits_name_unresponsive_peer() {
     let stand_in = ["peer timeout n2 100", "local network n4 2", "disk service n4 3", "local network n4 2"];
     assert_cluster_path(&[CRASH_N2, GET], &[R3], &stand_in);
 
@@ -125,16 +125,16 @@ fn retry_covers_the_failed_attempt_and_the_backoff() {
     let get = r#""operations": 1, "mix": { "get": 1 }, "timeout": "30ms",
       "retries": { "backoff": { "base": "7ms", "jitter": "none" } }"#;
     let path = ["client retry n1 37", "client network n1 1", "disk service n1 3", "client network n1 1"];
-    assert_eq!(last_path_of_group(&[lossy], get, &[]), path);
+    assert_eq!(last_group_path(&[lossy], get, &[]), path);
 }
 
 #[test]
-fn update_includes_its_wait_its_get_and_its_put() {
+fn update_path_includes_client_wait_get_and_put() {
     // The first update takes 12 ms, and the second is due 1 ms after it began.
     let updates = r#""operations": 2, "mix": { "update": 1 }, "one_at_a_time": true"#;
     let hop = "client network n1 1";
     let path = ["client wait - 11", hop, "disk service n1 3", hop, hop, "disk service n1 5", hop];
-    assert_eq!(last_path_of_group(&[], updates, &[]), path);
+    assert_eq!(last_group_path(&[], updates, &[]), path);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use dynamo_sim::scenario::swarm;
 use dynamo_sim::{LatencyComponent, Scenario};
 
 use super::checked_paths;
-use crate::common::{config_of, search_size};
+use crate::common::{build_run_config, search_size};
 
 #[test]
 #[ignore = "slow: a search"]
@@ -14,7 +14,7 @@ fn components_sum_to_every_latency() {
     let mut seen = BTreeSet::new();
     for seed in 1..=search_size(20, 300) {
         let (loaded, _) = swarm::load(&swarm::built_in(), &[], Some(seed)).unwrap();
-        let paths = checked_paths(&config_of(&loaded, 0, seed));
+        let paths = checked_paths(&build_run_config(&loaded, 0, seed));
         seen.extend(paths.iter().flatten().map(|segment| segment.component));
     }
     assert!(seen.len() >= search_size(10, LatencyComponent::ALL.len()), "{seen:?}");

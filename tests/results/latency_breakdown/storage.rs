@@ -4,47 +4,47 @@ use dynamo_sim::cluster::run;
 use dynamo_sim::measure::tail::TailRecorder;
 
 use super::slow_disk;
-use crate::common::{assert_same_files, config, printed};
+use crate::common::{assert_same_files, combined_output, config};
 
 #[test]
-fn sweep_has_the_same_bytes_with_jobs_shards_and_resume() {
+fn sweep_is_byte_identical_across_jobs_shards_and_resume() {
     let place = slow_disk();
     let options =
         r#"disk.json --show tail --set duration=11s --set cluster.storage.read={"exponential":{"mean":"1ms"}}"#;
     let sweep = format!("sweep {options} --seeds 4");
-    place.ok(&format!("{sweep} --jobs 1 -o whole"));
+    place.run_ok(&format!("{sweep} --jobs 1 -o whole"));
     let whole = place.files("whole");
     assert_eq!(place.table("whole/tail.csv").iter().find(|row| row["window"] == "all").unwrap()["operations"], "880");
 
-    place.ok(&format!("{sweep} --shard 1/2 -o one"));
-    place.ok(&format!("{sweep} --shard 2/2 -o two"));
-    place.ok(&format!("merge {options} two one -o merged"));
+    place.run_ok(&format!("{sweep} --shard 1/2 -o one"));
+    place.run_ok(&format!("{sweep} --shard 2/2 -o two"));
+    place.run_ok(&format!("merge {options} two one -o merged"));
     assert_same_files(&whole, &place.files("merged"));
 
     let journal = place.read("whole/journal.jsonl");
     place.write("resumed/journal.partial", String::from_iter(journal.split_inclusive('\n').take(2)));
-    place.ok(&format!("{sweep} --jobs 3 --resume -o resumed"));
+    place.run_ok(&format!("{sweep} --jobs 3 --resume -o resumed"));
     assert_same_files(&whole, &place.files("resumed"));
 }
 
 #[test]
-fn runs_without_the_breakdown_are_not_reused_for_it() {
+fn runs_without_breakdown_are_not_reused() {
     let place = slow_disk();
-    place.ok("sweep disk.json --seeds 2 -o out");
-    place.ok("sweep disk.json --seeds 3 --show tail -o out");
+    place.run_ok("sweep disk.json --seeds 2 -o out");
+    place.run_ok("sweep disk.json --seeds 3 --show tail -o out");
     assert_eq!(place.table("out/tail.csv").iter().find(|row| row["window"] == "all").unwrap()["operations"], "3000");
 
-    place.ok("sweep disk.json --seeds 2 --shard 1/1 -o shard");
-    place.refused("merge disk.json shard --show tail", 2, "did not record tail");
+    place.run_ok("sweep disk.json --seeds 2 --shard 1/1 -o shard");
+    place.assert_refused("merge disk.json shard --show tail", 2, "did not record tail");
 }
 
 #[test]
-fn advised_command_adds_the_breakdown_and_changes_nothing_else() {
+fn suggested_command_adds_only_the_breakdown() {
     let place = slow_disk();
-    assert!(place.ok("run disk.json -o out").contains("--show tail"));
-    let refusal = printed(&place.run("report out --text --show tail"));
+    assert!(place.run_ok("run disk.json -o out").contains("--show tail"));
+    let refusal = combined_output(&place.run("report out --text --show tail"));
     let (_, command) = refusal.split_once("to store it: dynamo-sim ").expect(&refusal);
-    assert!(!place.ok(command).contains("--show tail"));
+    assert!(!place.run_ok(command).contains("--show tail"));
 
     let mut summary = place.json("out-more/summary.json");
     assert!(summary.as_object_mut().unwrap().remove("tail").is_some());
@@ -52,7 +52,7 @@ fn advised_command_adds_the_breakdown_and_changes_nothing_else() {
 }
 
 #[test]
-fn sums_of_a_ten_times_longer_run_are_at_most_twice_as_large() {
+fn recorded_size_at_most_doubles_for_tenfold_duration() {
     let text = r#"{ "version": 2, "cluster": { "nodes": 6 }, "clients": [ { "rate": "1000/s" } ] }"#;
     let [short, long] = ["5s", "50s"].map(|duration| {
         let config = config(text, &[("duration", duration)], 1);

@@ -95,7 +95,7 @@ fn cases() -> Vec<Case> {
 
 fn assert_damage(overrides: &str, unit: &str, expected: &RangeInclusive<f64>) {
     let options: Vec<String> = overrides.split_whitespace().map(|field| format!("--set {field}")).collect();
-    let screen = one_line(&folder(&[("s.json", BASE)]).ok(&format!("run s.json {}", options.join(" "))));
+    let screen = one_line(&folder(&[("s.json", BASE)]).run_ok(&format!("run s.json {}", options.join(" "))));
     let damage = if screen.contains(unit) { number_before(&screen, unit) } else { 0.0 };
     assert!(expected.contains(&damage), "{overrides}: {damage} is not in {expected:?}\n{screen}");
 }

@@ -11,16 +11,16 @@ mod sweeps;
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, assert_line, copy_of, has_line, one_line};
+use crate::common::{Folder, assert_line, copy_fixtures, has_line, one_line};
 
 pub const TOPICS: [&str; 6] = ["ring", "quorum", "clocks", "hints", "merkle", "gossip"];
 
 fn inputs() -> Folder {
-    copy_of(&["topics"])
+    copy_fixtures(&["topics"])
 }
 
 /// Returns the text of a topic in a run's output, unwrapped, or an empty string if the topic is absent.
-fn line(screen: &str, topic: &str) -> String {
+fn topic_line(screen: &str, topic: &str) -> String {
     let label = format!("  {topic}  ");
     let mut lines = screen.lines().skip_while(|line| !line.starts_with(&label));
     let Some(first) = lines.next() else { return String::new() };
@@ -54,7 +54,7 @@ pub fn assert_sync_state(summary: &Json, screen: &str, state: &str) {
 
 /// Runs `report ARGUMENTS` and returns the JSON embedded in the HTML page.
 fn page_data(place: &Folder, arguments: &str) -> Json {
-    place.ok(&format!("report {arguments} -o page.html"));
+    place.run_ok(&format!("report {arguments} -o page.html"));
     let page = place.read("page.html");
     let (_, data) = page.split_once(r#"<script type="application/json" id="data">"#).unwrap();
     serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()

@@ -7,10 +7,10 @@ use super::{TOPICS, inputs};
 const RUN: &str = "run join.json --set duration=2s --set settle=5s --set script.0.at=1s --set clients.0.keys=100";
 
 #[test]
-fn a_topic_has_further_names() {
+fn topics_have_aliases() {
     let place = inputs();
-    place.ok(&format!("{RUN} --set cluster.anti_entropy=off -o out"));
-    let shown = |name: &str| place.ok(&format!("report out --text --show {name}"));
+    place.run_ok(&format!("{RUN} --set cluster.anti_entropy=off -o out"));
+    let shown = |name: &str| place.run_ok(&format!("report out --text --show {name}"));
     for (alias, topic) in [
         ("load", "ring"),
         ("movement", "ring"),
@@ -21,20 +21,20 @@ fn a_topic_has_further_names() {
     ] {
         assert_eq!(shown(alias), shown(topic));
     }
-    place.exits("report out --text --show merkle", 0, &["anti_entropy.total.rounds off"]);
-    place.exits("report out --text --show ring,clocks", 0, &["movement.time", "siblings.max"]);
+    place.assert_exit("report out --text --show merkle", 0, &["anti_entropy.total.rounds off"]);
+    place.assert_exit("report out --text --show ring,clocks", 0, &["movement.time", "siblings.max"]);
 }
 
 #[test]
-fn a_topic_is_taken_wherever_a_list_of_numbers_is() {
+fn topic_is_accepted_wherever_metric_list_is() {
     let place = inputs();
-    place.exits(&format!("{RUN} --show clocks -o asked"), 0, &["clock.entries.max"]);
-    place.ok("replay asked");
-    place.exits(&format!(r#"{RUN} --set show.metrics=["clocks"]"#), 0, &["clock.entries.max"]);
-    place.ok(&format!(r#"{RUN} --set series=["clocks"] -o series"#));
-    place.ok("plot series --y clocks --x time -o time.svg");
-    place.ok(&format!(r#"{RUN} --axis w=1,2 --set show.figures=[{{"name":"own","y":"ring"}}] -o figure"#));
-    place.ok("plot figure --figure own -o own.svg");
+    place.assert_exit(&format!("{RUN} --show clocks -o asked"), 0, &["clock.entries.max"]);
+    place.run_ok("replay asked");
+    place.assert_exit(&format!(r#"{RUN} --set show.metrics=["clocks"]"#), 0, &["clock.entries.max"]);
+    place.run_ok(&format!(r#"{RUN} --set series=["clocks"] -o series"#));
+    place.run_ok("plot series --y clocks --x time -o time.svg");
+    place.run_ok(&format!(r#"{RUN} --axis w=1,2 --set show.figures=[{{"name":"own","y":"ring"}}] -o figure"#));
+    place.run_ok("plot figure --figure own -o own.svg");
 
     let scenario = Scenario::example("smallest").unwrap().show("clocks").unwrap();
     assert!(scenario.run().unwrap().text(100).contains("siblings.max"));
@@ -43,22 +43,22 @@ fn a_topic_is_taken_wherever_a_list_of_numbers_is() {
 }
 
 #[test]
-fn a_topic_in_a_window_has_the_numbers_that_have_windows() {
+fn topic_in_window_shows_only_windowed_metrics() {
     let place = inputs();
     let output = place.command(RUN).args(["--show", "ring in before"]).output().unwrap();
-    let screen = crate::common::printed(&output);
+    let screen = crate::common::combined_output(&output);
     assert!(screen.contains("load.max_over_mean in before") && !screen.contains("movement.time"), "{screen}");
 }
 
 #[test]
-fn where_one_number_is_needed_a_topic_names_its_own() {
-    inputs().refused("sweep writers.json --require clocks<2", 2, "siblings.max");
+fn topic_used_as_single_metric_lists_its_metrics() {
+    inputs().assert_refused("sweep writers.json --require clocks<2", 2, "siblings.max");
 }
 
 #[test]
-fn the_list_of_metrics_has_each_under_its_topic_and_help_and_errors_point_there() {
+fn metric_list_groups_by_topic_and_errors_point_to_it() {
     let place = inputs();
-    let list = place.ok("list --metrics");
+    let list = place.run_ok("list --metrics");
     for (topic, metric) in TOPICS.into_iter().zip([
         "movement.time",
         "read_repair.writes",
@@ -71,9 +71,9 @@ fn the_list_of_metrics_has_each_under_its_topic_and_help_and_errors_point_there(
         assert!(section.contains(&format!("\n  {metric} ")), "{section}");
     }
     assert!(list.contains("hints.expired ") && list.contains("<stat>  "), "{list}");
-    place.exits("run --help", 0, &["list --metrics"]);
+    place.assert_exit("run --help", 0, &["list --metrics"]);
     for wrong in ["xyzzy", "merkel", "hints.expird", "gossip.spread"] {
-        place.refused(&format!("{RUN} --show {wrong}"), 2, "list --metrics");
+        place.assert_refused(&format!("{RUN} --show {wrong}"), 2, "list --metrics");
     }
-    place.refused(&format!("{RUN} --show merkel"), 2, "did you mean `merkle`");
+    place.assert_refused(&format!("{RUN} --show merkel"), 2, "did you mean `merkle`");
 }

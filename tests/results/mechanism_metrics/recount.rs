@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_sim::measure::humanize::{compact_number, duration_ms, precise_percent, with_commas};
 use serde_json::Value as Json;
 
-use super::{inputs, line};
+use super::{inputs, topic_line};
 
 // These constants describe `everything.json`.
 const LOAD_ENDS_MS: f64 = 130_000.0;
@@ -16,7 +16,7 @@ const COPIES: f64 = 24.0 * 3.0;
 
 struct Trace(Vec<Json>);
 
-fn at(event: &Json) -> f64 {
+fn time_ms(event: &Json) -> f64 {
     event["at_ms"].as_f64().unwrap()
 }
 
@@ -25,7 +25,7 @@ fn field<'a>(event: &'a Json, name: &str) -> &'a str {
 }
 
 fn time_node_and_key(event: &Json) -> (u64, &str, &str) {
-    (at(event).to_bits(), field(event, "node"), field(event, "key"))
+    (time_ms(event).to_bits(), field(event, "node"), field(event, "key"))
 }
 
 fn keys(message: &Json) -> Vec<&str> {
@@ -40,7 +40,7 @@ fn imbalance<'a>(nodes: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Formats the non-zero counts. Mechanism lines omit counts of zero.
-fn positive<const N: usize>(counts: [usize; N]) -> Vec<String> {
+fn format_nonzero<const N: usize>(counts: [usize; N]) -> Vec<String> {
     counts.into_iter().filter(|number| *number > 0).map(|number| with_commas(number as u64)).collect()
 }
 
@@ -49,15 +49,15 @@ impl Trace {
         self.0.iter().filter(move |event| event["event"] == name)
     }
 
-    fn sent(&self, words: &'static str) -> impl Iterator<Item = &Json> {
+    fn sent_messages(&self, words: &'static str) -> impl Iterator<Item = &Json> {
         self.events("sent").filter(move |message| field(message, "text").starts_with(words))
     }
 
     /// Returns the serving node of each replica read and write before the first fault. A coordinator serves itself
     /// without a message.
-    fn served(&self) -> Vec<&str> {
-        let first_fault = self.0.iter().find(|event| field(event, "event").starts_with("fault")).map(at).unwrap();
-        let early = |name| self.events(name).filter(move |event| at(event) < first_fault);
+    fn serving_nodes(&self) -> Vec<&str> {
+        let first_fault = self.0.iter().find(|event| field(event, "event").starts_with("fault")).map(time_ms).unwrap();
+        let early = |name| self.events(name).filter(move |event| time_ms(event) < first_fault);
         let responses = early("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
         let responses = responses.filter(|message| !field(message, "text").starts_with("connection"));
         let mut nodes: Vec<_> = responses.map(|message| field(message, "from")).collect();
@@ -76,16 +76,16 @@ impl Trace {
             };
         }
         let mut sent = Vec::new();
-        for batch in self.sent("transfer: sends") {
+        for batch in self.sent_messages("transfer: sends") {
             sent.extend(keys(batch).into_iter().map(|key| (field(batch, "to"), key)));
         }
         let moved = BTreeSet::from_iter(sent.iter().filter(|(node, _)| *node == "n6")).len();
         let mut numbers = vec![
-            imbalance(self.served().into_iter()),
+            imbalance(self.serving_nodes().into_iter()),
             imbalance(held.iter().map(|(node, _)| *node)),
             precise_percent(moved as f64 / COPIES),
             moved.to_string(),
-            duration_ms(at(self.events("change_in_place").next().unwrap()) - JOIN_MS),
+            duration_ms(time_ms(self.events("change_in_place").next().unwrap()) - JOIN_MS),
         ];
         if sent.len() != moved {
             numbers.push(sent.len().to_string());
@@ -93,8 +93,8 @@ impl Trace {
         numbers
     }
 
-    fn share_with_stand_ins(&self, ms: &std::ops::Range<f64>) -> f64 {
-        let within = |name| self.events(name).filter(|event| ms.contains(&at(event)));
+    fn stand_in_fraction(&self, ms: &std::ops::Range<f64>) -> f64 {
+        let within = |name| self.events(name).filter(|event| ms.contains(&time_ms(event)));
         let request = |event: &Json, node: &str, kind: &str| format!("{} {} {kind}", event["op"], event[node]);
         let stand_in_requests = within("stand_in_asked");
         let sloppy =
@@ -104,8 +104,8 @@ impl Trace {
         requests.extend(within("own_answer").map(|event| request(event, "node", "get")));
         requests.extend(within("coordinated").map(|event| request(event, "node", "put")));
         for write in self
-            .sent("write request")
-            .filter(|write| ms.contains(&at(write)) && field(write, "text").contains("as a hint"))
+            .sent_messages("write request")
+            .filter(|write| ms.contains(&time_ms(write)) && field(write, "text").contains("as a hint"))
         {
             assert!(sloppy.contains(&request(write, "from", "put")), "{write}");
         }
@@ -120,9 +120,9 @@ impl Trace {
         let remote = self.events("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
         let hints: BTreeSet<_> = self.events("hint_stored").map(time_node_and_key).collect();
         let to_stand_ins = local.intersection(&hints).count()
-            + self.sent("read repair").filter(|repair| field(repair, "text").contains("as a hint")).count();
-        let mut numbers = positive([local.len() + remote, to_stand_ins]);
-        let fractions = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
+            + self.sent_messages("read repair").filter(|repair| field(repair, "text").contains("as a hint")).count();
+        let mut numbers = format_nonzero([local.len() + remote, to_stand_ins]);
+        let fractions = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.stand_in_fraction(&ms));
         if fractions[0] > 0.0 {
             numbers.splice(..0, fractions.map(precise_percent));
         }
@@ -148,7 +148,7 @@ impl Trace {
         let expired = self.events("hint_dropped").filter(|hint| hint["why"] == "expired").count();
         let lost = self.events("hint_stored").count() - delivered - replaced as usize - expired;
         let mut numbers =
-            positive([stored("write"), stored("read_repair"), delivered, replaced as usize, expired, lost]);
+            format_nonzero([stored("write"), stored("read_repair"), delivered, replaced as usize, expired, lost]);
         numbers.push(duration_ms(self.drain_ms()));
         numbers
     }
@@ -163,26 +163,28 @@ impl Trace {
             match field(event, "event") {
                 "hint_stored" => *held.entry(owner).or_default() += 1 - event["replaced"].as_i64().unwrap(),
                 "hint_delivered" | "hint_dropped" => *held.entry(owner).or_default() -= 1,
-                "fault_ends" if at(event) == CUT_MS.end => back_at.extend(held.keys().map(|owner| (*owner, at(event)))),
-                "up" => _ = back_at.entry(field(event, "node")).or_insert(at(event)),
+                "fault_ends" if time_ms(event) == CUT_MS.end => {
+                    back_at.extend(held.keys().map(|owner| (*owner, time_ms(event))))
+                }
+                "up" => _ = back_at.entry(field(event, "node")).or_insert(time_ms(event)),
                 _ => continue,
             }
             if held.get(owner) == Some(&0)
                 && let Some(back) = back_at.remove(owner)
             {
-                longest = longest.max(at(event) - back);
+                longest = longest.max(time_ms(event) - back);
             }
         }
         longest
     }
 
     fn merkle(&self) -> Vec<String> {
-        let exchanges = self.sent("anti-entropy: roots").count();
+        let exchanges = self.sent_messages("anti-entropy: roots").count();
         let hashes: u64 = self.events("hashes_compared").map(|level| level["hashes"].as_u64().unwrap()).sum();
-        let sent: usize = self.sent("anti-entropy: sends").map(|batch| keys(batch).len()).sum();
+        let sent: usize = self.sent_messages("anti-entropy: sends").map(|batch| keys(batch).len()).sum();
         let applied = self.events("applied").filter(|copy| copy["by"] == "anti_entropy");
         let needed: BTreeSet<_> = applied.map(time_node_and_key).collect();
-        positive([exchanges, hashes as usize, sent, sent - needed.len(), self.events("round_skipped").count()])
+        format_nonzero([exchanges, hashes as usize, sent, sent - needed.len(), self.events("round_skipped").count()])
     }
 
     fn gossip(&self) -> Vec<String> {
@@ -192,31 +194,31 @@ impl Trace {
         for suspicion in self.events("suspected") {
             let (node, peer) = (field(suspicion, "node"), field(suspicion, "peer"));
             let has_just_started =
-                self.events("up").any(|up| up["node"] == "n4" && node == "n4" && at(up) == at(suspicion));
-            if has_just_started || [node, peer].contains(&"n6") && at(suspicion) < JOIN_MS {
+                self.events("up").any(|up| up["node"] == "n4" && node == "n4" && time_ms(up) == time_ms(suspicion));
+            if has_just_started || [node, peer].contains(&"n6") && time_ms(suspicion) < JOIN_MS {
                 continue;
             }
             let [down, up] =
-                ["down", "up"].map(|name| self.events(name).find(|event| event["node"] == peer).map_or(0.0, at));
-            let mut wrong_since = at(suspicion);
-            if (down..up).contains(&at(suspicion)) {
+                ["down", "up"].map(|name| self.events(name).find(|event| event["node"] == peer).map_or(0.0, time_ms));
+            let mut wrong_since = time_ms(suspicion);
+            if (down..up).contains(&time_ms(suspicion)) {
                 conditions[usize::from(peer == "n3")] += 1;
-                detections.push(at(suspicion) - down);
+                detections.push(time_ms(suspicion) - down);
                 wrong_since = up;
-            } else if CUT_MS.contains(&at(suspicion)) && (node < "n3") != (peer < "n3") {
+            } else if CUT_MS.contains(&time_ms(suspicion)) && (node < "n3") != (peer < "n3") {
                 conditions[2] += 1;
-            } else if at(suspicion) < LOAD_ENDS_MS {
+            } else if time_ms(suspicion) < LOAD_ENDS_MS {
                 conditions[3] += 1;
             }
             let mut ends =
-                self.events("trusted").filter(|trust| trust["node"] == node && trust["peer"] == peer).map(at);
-            longest_mistake = longest_mistake.max(ends.find(|end| *end >= at(suspicion)).unwrap() - wrong_since);
+                self.events("trusted").filter(|trust| trust["node"] == node && trust["peer"] == peer).map(time_ms);
+            longest_mistake = longest_mistake.max(ends.find(|end| *end >= time_ms(suspicion)).unwrap() - wrong_since);
         }
         let view_changes = self.events("view_changed").filter(|view| field(view, "text").contains("n6 joins"));
         let mean = detections.iter().sum::<f64>() / detections.len() as f64;
         let mut numbers = vec![duration_ms(mean), duration_ms(detections.into_iter().fold(0.0, f64::max))];
-        numbers.extend(positive(conditions));
-        numbers.extend([duration_ms(longest_mistake), duration_ms(at(view_changes.last().unwrap()) - JOIN_MS)]);
+        numbers.extend(format_nonzero(conditions));
+        numbers.extend([duration_ms(longest_mistake), duration_ms(time_ms(view_changes.last().unwrap()) - JOIN_MS)]);
         numbers
     }
 
@@ -243,12 +245,14 @@ impl Trace {
             BTreeMap::from_iter(self.events("applied").map(|copy| (field(copy, "key"), value(&copy["version"]))));
         let ancestors = finals.values().flat_map(|last| std::iter::successors(Some(last), |value| parents.get(value)));
         let kept = BTreeSet::from_iter(ancestors);
-        positive([puts().filter(|put| put["outcome"] == "ok" && !kept.contains(&written[field(put, "op")])).count()])
+        format_nonzero([puts()
+            .filter(|put| put["outcome"] == "ok" && !kept.contains(&written[field(put, "op")]))
+            .count()])
     }
 }
 
 /// Extracts the numbers in `text`, each with its time unit. Skips ownership and bytes, which a trace lacks.
-fn numbers(text: &str) -> Vec<String> {
+fn extract_numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
         if word.starts_with(|first: char| first.is_ascii_digit()) {
@@ -263,10 +267,10 @@ fn numbers(text: &str) -> Vec<String> {
 }
 
 /// Asserts that each mechanism line matches the trace, and returns the run's output.
-fn assert_recounted(store: &str, has_vector_clocks: bool) -> String {
+fn assert_lines_match_trace(store: &str, has_vector_clocks: bool) -> String {
     let place = inputs();
-    let screen = place.ok(&format!("run everything.json --set store={store} -o out"));
-    let trace = place.ok("trace out --all --format json");
+    let screen = place.run_ok(&format!("run everything.json --set store={store} -o out"));
+    let trace = place.run_ok("trace out --all --format json");
     let trace = Trace(trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect());
     let recounts = [
         ("ring", trace.ring()),
@@ -276,29 +280,30 @@ fn assert_recounted(store: &str, has_vector_clocks: bool) -> String {
         ("merkle", trace.merkle()),
         ("gossip", trace.gossip()),
     ];
-    let wrong =
-        recounts.iter().filter(|(topic, recount)| recount.is_empty() || numbers(&line(&screen, topic)) != *recount);
+    let wrong = recounts
+        .iter()
+        .filter(|(topic, recount)| recount.is_empty() || extract_numbers(&topic_line(&screen, topic)) != *recount);
     assert_eq!(Vec::from_iter(wrong), Vec::<&(&str, Vec<String>)>::new(), "{screen}");
     screen
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_lines_without_a_store_equal_the_trace() {
-    assert!(line(&assert_recounted("null", true), "quorum").contains("stand-ins"));
+fn lines_match_trace_without_store() {
+    assert!(topic_line(&assert_lines_match_trace("null", true), "quorum").contains("stand-ins"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_lines_of_riak_equal_the_trace_and_speak_of_fallbacks() {
-    assert!(line(&assert_recounted("riak-3", true), "quorum").contains("fallback vnodes"));
+fn riak_lines_match_trace_and_mention_fallbacks() {
+    assert!(topic_line(&assert_lines_match_trace("riak-3", true), "quorum").contains("fallback vnodes"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_lines_of_cassandra_and_scylladb_equal_the_trace_and_have_no_stand_ins() {
+fn cassandra_and_scylladb_lines_match_trace_without_stand_ins() {
     for store in ["cassandra-4.1", "cassandra-5.0", "scylladb-6"] {
-        let screen = assert_recounted(store, false);
+        let screen = assert_lines_match_trace(store, false);
         assert!(!screen.contains("stand-in") && !screen.contains("siblings"), "{screen}");
     }
 }

@@ -3,8 +3,8 @@
 use dynamo_sim::measure::humanize::{compact_number, precise_percent, with_commas};
 use serde_json::Value as Json;
 
-use super::{column_values, line, number_before, page_data};
-use crate::common::{Folder, copy_of, one_line};
+use super::{column_values, number_before, page_data, topic_line};
+use crate::common::{Folder, copy_fixtures, one_line};
 
 const LIGHT_LOAD: &str = "--set clients.0.rate=50/s --set clients.0.keys=500";
 
@@ -16,8 +16,8 @@ struct Run {
 
 impl Run {
     fn new(command: &str) -> Run {
-        let place = copy_of(&["repair"]);
-        let screen = place.ok(&format!("{command} -o out"));
+        let place = copy_fixtures(&["repair"]);
+        let screen = place.run_ok(&format!("{command} -o out"));
         Run { summary: place.json("out/summary.json"), place, screen }
     }
 
@@ -27,7 +27,7 @@ impl Run {
     }
 
     fn line(&self, topic: &str) -> String {
-        line(&self.screen, topic)
+        topic_line(&self.screen, topic)
     }
 
     /// Returns the last cell of the first row below `heading` that has this label.
@@ -63,11 +63,11 @@ fn sync_time_excludes_the_wait_for_a_flush() {
     assert!(run.metric("sync.time_ms") < 10.0);
     let durable = format!("{} s", compact_number(run.metric("recovery.time_ms") / 1e3));
     assert!(!run.screen.contains(&durable), "{}", run.screen);
-    run.place.exits("report out --text --details", 0, &[&durable]);
+    run.place.assert_exit("report out --text --details", 0, &[&durable]);
 }
 
 #[test]
-fn writes_in_flight_at_the_end_are_not_behind() {
+fn writes_in_flight_at_end_count_as_in_sync() {
     let run = Run::new("run scy-regions.json");
     assert!(run.metric("divergent_keys.end") > 0.0);
     assert_eq!(run.summary["replicas"]["state"], "caught_up");
@@ -149,7 +149,7 @@ fn stand_in_warning_agrees_with_the_quorum_line() {
 }
 
 #[test]
-fn detection_says_how_many_nodes_noticed() {
+fn detection_reports_fraction_of_nodes_that_noticed() {
     let run = Run::new(&format!("run cas-crash.json {LIGHT_LOAD} --set script.0.for=20s"));
     let during_crash = run.metric("suspicions.crashed") - run.metric("suspicions.after_fault");
     assert!(0.0 < during_crash && during_crash < 5.0, "{}", run.screen);
@@ -193,7 +193,7 @@ fn quorum_line_counts_repairs_of_stand_ins() {
 }
 
 #[test]
-fn hints_that_are_never_sent_stall_the_sync() {
+fn unsent_hints_stall_sync() {
     let options = "--set cluster.anti_entropy=off --set cluster.hints.scan_every=never";
     assert_eq!(Run::new(&format!("run crash.json {LIGHT_LOAD} {options}")).summary["replicas"]["state"], "stalled");
 }

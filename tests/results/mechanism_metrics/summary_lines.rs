@@ -1,36 +1,36 @@
 //! Tests the summary line that `run` prints for each mechanism that was active.
 
-use super::{TOPICS, assert_sync_state, inputs, line, number_before};
-use crate::common::{copy_of, released};
+use super::{TOPICS, assert_sync_state, inputs, number_before, topic_line};
+use crate::common::{copy_fixtures, released_path};
 
 const SMALL_TOUR: &str = "run tour.json --set clients.0.rate=100/s --set clients.0.keys=200";
 
 #[test]
-fn the_screen_and_the_reports_of_a_partition_have_all_six_mechanisms() {
+fn partition_output_covers_all_six_mechanisms() {
     let place = inputs();
-    let screen = place.ok(&format!("{SMALL_TOUR} -o out"));
-    let markdown = place.ok(&format!("{SMALL_TOUR} --format markdown"));
+    let screen = place.run_ok(&format!("{SMALL_TOUR} -o out"));
+    let markdown = place.run_ok(&format!("{SMALL_TOUR} --format markdown"));
     for topic in TOPICS {
-        assert_ne!(line(&screen, topic), "", "{screen}");
+        assert_ne!(topic_line(&screen, topic), "", "{screen}");
         assert!(markdown.contains(&format!("{topic}  ")), "{markdown}");
     }
     // Three nodes suspect five, and five suspect three.
-    assert!(line(&screen, "gossip").contains("30 suspicions due to a partition"), "{screen}");
+    assert!(topic_line(&screen, "gossip").contains("30 suspicions due to a partition"), "{screen}");
     assert_sync_state(&place.json("out/summary.json"), &screen, "caught_up");
 }
 
 #[test]
-fn a_mechanism_that_is_off_or_idle_has_no_line() {
-    let screen = inputs().ok("run join.json --set script=null --set duration=2s --set clients.0.mix={\"get\":1}");
-    let shown: Vec<_> = TOPICS.into_iter().filter(|topic| !line(&screen, topic).is_empty()).collect();
+fn disabled_or_idle_mechanism_has_no_line() {
+    let screen = inputs().run_ok("run join.json --set script=null --set duration=2s --set clients.0.mix={\"get\":1}");
+    let shown: Vec<_> = TOPICS.into_iter().filter(|topic| !topic_line(&screen, topic).is_empty()).collect();
     assert_eq!(shown, ["ring"], "{screen}");
 }
 
 /// Of the 3 × 5,000 replicas, the new node ends up with those that moved. Keys written during the move are sent again.
 #[test]
-fn a_join_says_which_share_of_the_copies_it_moved() {
+fn join_reports_fraction_of_replicas_moved() {
     let place = inputs();
-    let ring = line(&place.ok("run join.json -o out"), "ring");
+    let ring = topic_line(&place.run_ok("run join.json -o out"), "ring");
     let held = place.json("out/summary.json")["nodes"]["n9"]["stored.share"].as_f64().unwrap();
     assert_eq!(number_before(&ring, ") moved"), (held * 15_000.0).round());
     assert!(ring.contains(&format!("{:.1}% of the copies", 100.0 * held)), "{ring}");
@@ -39,19 +39,19 @@ fn a_join_says_which_share_of_the_copies_it_moved() {
 
 /// Both other replicas send each key.
 #[test]
-fn copies_that_are_sent_twice_have_moved_once() {
+fn replicas_streamed_twice_count_as_moved_once() {
     let place = inputs();
-    let ring = line(&place.ok("run replace.json --set store=scylladb-6"), "ring");
+    let ring = topic_line(&place.run_ok("run replace.json --set store=scylladb-6"), "ring");
     assert_eq!(number_before(&ring, ") moved"), 2_899.0);
     assert_eq!(number_before(&ring, "copies were streamed"), 2.0 * 2_899.0);
     // The total is 3 × 5,000 replicas.
-    place.exits("sweep replace.json --set store=scylladb-6 --seeds 1", 0, &["share of copies moved 19.3%"]);
+    place.assert_exit("sweep replace.json --set store=scylladb-6 --seeds 1", 0, &["share of copies moved 19.3%"]);
 }
 
 /// The crashed node owns three fifths of the keys, and 52 puts fall into its downtime.
 #[test]
-fn hints_of_writes_stand_apart_from_those_of_read_repair() {
-    let hints = line(&copy_of(&["claims"]).ok("run hints-off.json --set sweep=null"), "hints");
+fn write_hints_and_read_repair_hints_are_counted_separately() {
+    let hints = topic_line(&copy_fixtures(&["claims"]).run_ok("run hints-off.json --set sweep=null"), "hints");
     let for_writes = number_before(&hints, "stored for writes");
     assert!((for_writes - 0.6 * 52.0).abs() < 8.0, "{hints}");
     assert_eq!(for_writes + number_before(&hints, "by read repair"), 254.0);
@@ -60,31 +60,31 @@ fn hints_of_writes_stand_apart_from_those_of_read_repair() {
 /// Two nodes each run four rounds per second, for one minute plus 20 s of settle. One round precedes the first key and
 /// has nothing to skip.
 #[test]
-fn each_round_of_anti_entropy_is_an_exchange_or_is_skipped() {
-    let merkle = line(&inputs().ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");
+fn anti_entropy_rounds_are_either_exchanges_or_skipped() {
+    let merkle = topic_line(&inputs().run_ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");
     assert_eq!(number_before(&merkle, "exchanges") + number_before(&merkle, "rounds were skipped"), 640.0 - 1.0);
 }
 
 #[test]
-fn after_joins_the_nodes_of_a_rack_have_equal_shares() {
-    inputs().ok("run racks.json --seeds 20");
+fn rack_nodes_have_equal_shares_after_joins() {
+    inputs().run_ok("run racks.json --seeds 20");
 }
 
 #[test]
-fn a_crash_that_nobody_noticed_is_news() {
+fn undetected_crash_is_reported() {
     let script = r#"script=[{"at":"1s","for":"3s","crash":"n2"}]"#;
-    let screen = inputs().ok(&format!("run detection.json --set sweep=null --set duration=6s --set {script}"));
-    assert_eq!(line(&screen, "gossip"), "no member suspected another", "{screen}");
+    let screen = inputs().run_ok(&format!("run detection.json --set sweep=null --set duration=6s --set {script}"));
+    assert_eq!(topic_line(&screen, "gossip"), "no member suspected another", "{screen}");
 }
 
 #[test]
-fn earlier_results_show_the_numbers_that_they_have() {
+fn older_results_show_only_recorded_metrics() {
     let place = inputs();
-    let screen = place.ok(&format!("report {} --text", released("a74fb5d/run").display()));
-    assert!(line(&screen, "ring").contains("times the mean load"), "{screen}");
+    let screen = place.run_ok(&format!("report {} --text", released_path("a74fb5d/run").display()));
+    assert!(topic_line(&screen, "ring").contains("times the mean load"), "{screen}");
     assert!(!screen.contains("no member suspected another") && !screen.contains("for writes"), "{screen}");
     for release in ["be0eea6", "1b82a3f", "191f355", "a74fb5d"] {
-        let command = format!("report {} --text --show hints", released(release).join("sweep").display());
-        place.exits(&command, 0, &["hints delivered"]);
+        let command = format!("report {} --text --show hints", released_path(release).join("sweep").display());
+        place.assert_exit(&command, 0, &["hints delivered"]);
     }
 }

@@ -4,15 +4,15 @@ use super::{TOPICS, inputs};
 use crate::common::{Folder, one_line};
 
 /// Runs a sweep, then the command that it suggests for its mechanisms, and returns the output of the latter.
-fn advised_screen(place: &Folder, sweep: &str) -> String {
-    let screen = place.ok(sweep);
+fn run_suggested_command(place: &Folder, sweep: &str) -> String {
+    let screen = place.run_ok(sweep);
     let (_, more) = screen.split_once("More: dynamo-sim ").unwrap_or_else(|| panic!("{screen}"));
-    place.ok(more.split(['(', '\n']).next().unwrap())
+    place.run_ok(more.split(['(', '\n']).next().unwrap())
 }
 
 /// Returns one column of a topic's table, with one value per setting.
-fn values(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
-    place.ok(&format!("plot out --y {topic} --kind table -o table.csv"));
+fn topic_column(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
+    place.run_ok(&format!("plot out --y {topic} --kind table -o table.csv"));
     let table = place.read("table.csv");
     let mut rows = table.lines().map(|row| row.split(',').collect::<Vec<_>>());
     let index = rows.next().unwrap().iter().position(|name| *name == column).unwrap_or_else(|| panic!("{table}"));
@@ -20,39 +20,39 @@ fn values(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
 }
 
 #[test]
-fn a_sweep_over_writers_leads_to_their_siblings() {
+fn writer_sweep_suggests_sibling_metrics() {
     let place = inputs();
-    let screen = advised_screen(&place, "sweep writers.json -o out");
+    let screen = run_suggested_command(&place, "sweep writers.json -o out");
     assert!(screen.contains("maximum siblings"), "{screen}");
-    assert_eq!(values(&place, "clocks", "siblings.max"), [2.0, 5.0, 9.0]);
+    assert_eq!(topic_column(&place, "clocks", "siblings.max"), [2.0, 5.0, 9.0]);
 }
 
 /// With one heartbeat per second, φ reaches 8 after 8 × ln 10 = 18.4 s of silence.
 #[test]
-fn a_sweep_with_a_detector_leads_to_the_time_of_detection() {
+fn detector_sweep_suggests_detection_time() {
     let place = inputs();
-    let screen = advised_screen(&place, "sweep detection.json --axis cluster.nodes=8,32 -o out");
+    let screen = run_suggested_command(&place, "sweep detection.json --axis cluster.nodes=8,32 -o out");
     assert!(screen.contains("time to detect"), "{screen}");
-    for ms in values(&place, "gossip", "detection.latency.mean_ms") {
+    for ms in topic_column(&place, "gossip", "detection.latency.mean_ms") {
         assert!((ms - 18_400.0).abs() < 1_100.0, "{screen}");
     }
 }
 
 /// Five nodes suspect the crashed one. At φ = 4, which takes 9.2 s, a pause of 10 s is suspected too.
 #[test]
-fn suspicions_are_told_by_what_the_node_was_doing() {
+fn suspicions_are_classified_by_node_state() {
     let place = inputs();
-    let screen = place.ok("sweep phi.json --set clients.0.rate=20/s -o out");
+    let screen = place.run_ok("sweep phi.json --set clients.0.rate=20/s -o out");
     assert!(screen.contains("pauses") && !screen.contains("false"), "{screen}");
-    assert_eq!(values(&place, "gossip", "suspicions.crashed"), [5.0; 3]);
-    assert_eq!(values(&place, "gossip", "suspicions.paused"), [27.0 / 3.0, 0.0, 0.0]);
+    assert_eq!(topic_column(&place, "gossip", "suspicions.crashed"), [5.0; 3]);
+    assert_eq!(topic_column(&place, "gossip", "suspicions.paused"), [27.0 / 3.0, 0.0, 0.0]);
 }
 
 #[test]
-fn the_scorecard_has_the_mechanisms_of_the_screen() {
+fn scorecard_matches_terminal_mechanism_columns() {
     let place = inputs();
-    let screen = place.ok("sweep vnodes.json --set duration=1s --seeds 2 -o out");
-    place.ok("plot out --figure scorecard --text -o card.svg");
+    let screen = place.run_ok("sweep vnodes.json --set duration=1s --seeds 2 -o out");
+    place.run_ok("plot out --figure scorecard --text -o card.svg");
     let card = place.read("card.svg");
     assert!(card.contains("imbalance"), "{card}");
     for tokens in ["1 ", "4 ", "16 ", "256 "] {
@@ -63,18 +63,18 @@ fn the_scorecard_has_the_mechanisms_of_the_screen() {
 }
 
 #[test]
-fn each_topic_is_one_figure() {
+fn each_topic_plots_as_one_figure() {
     let place = inputs();
     let short = "--set duration=8s --set script.0.at=1s --set script.0.for=6s --set settle=10s";
-    place.ok(&format!(
+    place.run_ok(&format!(
         "sweep tour.json {short} --set clients.0.rate=50/s --set clients.0.keys=50 --axis w=1,2 --seeds 2 -o out"
     ));
     for (topic, word) in
         TOPICS.into_iter().zip(["imbalance", "stand-in", "siblings", "delivered", "Hashes", "partition"])
     {
-        let files = place.ok(&format!("plot out --y {topic} --format svg --text -o figures"));
+        let files = place.run_ok(&format!("plot out --y {topic} --format svg --text -o figures"));
         assert_eq!(one_line(&files), format!("figures/{topic}.svg"));
         assert!(place.read(&format!("figures/{topic}.svg")).contains(word), "{topic}");
     }
-    place.ok("plot out --y quorum --x w -o curves.svg");
+    place.run_ok("plot out --y quorum --x w -o curves.svg");
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, assert_has_all, copy_of, has_line, run, text};
+use crate::common::{Folder, assert_has_all, copy_fixtures, has_line, run, text};
 
 fn answer(folder: &Folder, command: &str) -> Json {
     folder.run(&format!("{command} -o answer --force"));
@@ -10,26 +10,27 @@ fn answer(folder: &Folder, command: &str) -> Json {
 }
 
 /// Returns the setting names in ranked order.
-fn order(answer: &Json) -> Vec<&str> {
+fn ranked_names(answer: &Json) -> Vec<&str> {
     answer["settings"].as_array().unwrap().iter().map(|setting| setting["name"].as_str().unwrap()).collect()
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_setting_in_which_nothing_happened_ranks_as_zero() {
-    let folder = copy_of(&["numbers"]);
+fn setting_without_events_ranks_as_zero() {
+    let folder = copy_fixtures(&["numbers"]);
     // Only R=3 overlaps W=1 of three replicas, and so has no stale read.
     let by_age = answer(&folder, "sweep age.json --require ops.success>=99% --by stale.age.max");
     assert!(by_age["statement"].as_str().unwrap().starts_with("N=3 R=3 W=1 has the lowest"), "{by_age}");
     let by_repairs = answer(&folder, "sweep off.json --require ops.success>=90% --by read_repair.writes");
-    assert!(order(&by_repairs)[..2].iter().all(|name| name.contains("read_repair=off")), "{by_repairs}");
+    assert!(ranked_names(&by_repairs)[..2].iter().all(|name| name.contains("read_repair=off")), "{by_repairs}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
-    let folder = copy_of(&["numbers"]);
-    let chosen = folder.exits("choose age.json --require stale.age.max<1ms", 0, &["N=3 R=3 W=1", "by a guarantee"]);
+fn bound_on_absent_events_is_checked_as_zero_count() {
+    let folder = copy_fixtures(&["numbers"]);
+    let chosen =
+        folder.assert_exit("choose age.json --require stale.age.max<1ms", 0, &["N=3 R=3 W=1", "by a guarantee"]);
     assert!(!chosen.contains("ndecided"), "{chosen}");
     for (bound, with_off) in [("read_repair.writes<=0", "meets"), ("read_repair.writes>=1", "fails")] {
         let found = answer(&folder, &format!("sweep off.json --require {bound}"));
@@ -44,8 +45,8 @@ fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
 
 #[test]
 #[ignore = "slow"]
-fn a_percentile_with_too_few_samples_names_no_winner() {
-    let folder = copy_of(&["numbers"]);
+fn ranking_with_too_few_samples_has_no_winner() {
+    let folder = copy_fixtures(&["numbers"]);
     // Five seeds have 5 × 2 s × 280 = 2,800 gets, and P99.9 needs 10,000.
     let found = answer(&folder, "sweep age.json --require ops.success>=99% --by get.latency.p999");
     assert_eq!(found["best"], Json::Array(Vec::new()), "{found}");
@@ -57,27 +58,27 @@ fn a_percentile_with_too_few_samples_names_no_winner() {
 }
 
 /// Splits a line into cells, which are separated by at least two spaces.
-fn cells_of(line: &str) -> Vec<&str> {
+fn split_cells(line: &str) -> Vec<&str> {
     line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect()
 }
 
-fn wide(folder: &Folder, command: &str) -> String {
+fn wide_output(folder: &Folder, command: &str) -> String {
     text(&folder.command(command).env("COLUMNS", "300").output().unwrap().stdout)
 }
 
 #[test]
 #[ignore = "slow"]
-fn compare_has_the_values_of_the_tables() {
-    let folder = copy_of(&["numbers"]);
+fn compare_values_match_tables() {
+    let folder = copy_fixtures(&["numbers"]);
     let tables = ["old", "new"].map(|side| {
-        folder.ok(&format!("sweep compare-{side}.json --show siblings.p90 --show recovered.after -o {side}"));
+        folder.run_ok(&format!("sweep compare-{side}.json --show siblings.p90 --show recovered.after -o {side}"));
         let columns = folder.json(&format!("{side}/summary.json"))["columns"].clone();
         move |path: &str| {
             columns.as_array().unwrap().iter().find(|column| column["of"] == path).unwrap()["cells"][0]["value"]
                 .as_f64()
         }
     });
-    let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
+    let changes: Json = serde_json::from_str(&wide_output(&folder, "compare old new --format json")).unwrap();
     let rows: Vec<_> = ["rows", "also_changed"].iter().flat_map(|list| changes[list].as_array().unwrap()).collect();
     for (measure, metric) in [("recovered after", "recovered.after"), ("siblings.p90", "siblings.p90")] {
         let row =
@@ -90,12 +91,12 @@ fn compare_has_the_values_of_the_tables() {
 
 #[test]
 #[ignore = "slow"]
-fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not_worse() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("run hedge.json --seeds 31..40 -o hedged");
-    folder.ok("run hedge.json --seeds 31..40 --set cluster.reads.hedge=never -o plain");
+fn compare_treats_percentile_reached_by_failures_as_worse() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("run hedge.json --seeds 31..40 -o hedged");
+    folder.run_ok("run hedge.json --seeds 31..40 --set cluster.reads.hedge=never -o plain");
     let row = |command: &str| {
-        let table = wide(&folder, &format!("{command} --format markdown"));
+        let table = wide_output(&folder, &format!("{command} --format markdown"));
         let line = table.lines().find(|line| line.starts_with("| get P99 |")).unwrap_or_else(|| panic!("{table}"));
         line.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect::<Vec<_>>()
     };
@@ -105,71 +106,71 @@ fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not
 }
 
 #[test]
-fn a_percentile_that_failures_move_is_that_of_the_tables() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --set script=[] -o old");
-    folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --show get.latency.p50 -o new");
+fn compare_matches_tables_for_percentile_shifted_by_failures() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --set script=[] -o old");
+    folder.run_ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --show get.latency.p50 -o new");
     let columns = folder.json("new/summary.json")["columns"].as_array().unwrap().clone();
     let median = columns.iter().find(|column| column["asked"] == true).unwrap()["cells"][0]["value"].as_f64().unwrap();
-    let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
+    let changes: Json = serde_json::from_str(&wide_output(&folder, "compare old new --format json")).unwrap();
     let row = changes["rows"].as_array().unwrap().iter().find(|row| row["measure"] == "get P50").unwrap();
     assert!((row["new"].as_f64().unwrap() - median).abs() < 1e-3, "{row}: {median}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
-    let folder = copy_of(&["numbers"]);
+fn all_fault_phases_use_same_percentile() {
+    let folder = copy_fixtures(&["numbers"]);
     // Three seeds have 3 × 3 s × 100 = 900 gets before the fault, and P99 needs 1,000.
-    let screen = folder.ok("sweep rw.json -o rw");
+    let screen = folder.run_ok("sweep rw.json -o rw");
     let (phases, _) = screen.split_once("whole run").expect("the whole run has enough gets for P99");
     assert_eq!([phases.matches("get P50").count(), phases.matches("get P99").count()], [3, 1], "{screen}");
-    folder.ok("plot rw --figure fault-trade-off -o figure.svg");
+    folder.run_ok("plot rw --figure fault-trade-off -o figure.svg");
     assert!(folder.read("figure.svg").contains("Read latency, P50 (ms)"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_zero_has_its_limit_unless_it_is_guaranteed() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("sweep rw.json -o rw");
-    folder.ok("plot rw --y stale.fraction --baseline r=1 --where w=1 --kind table -o ratios.md");
+fn zero_shows_upper_limit_unless_guaranteed() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("sweep rw.json -o rw");
+    folder.run_ok("plot rw --y stale.fraction --baseline r=1 --where w=1 --kind table -o ratios.md");
     let table = folder.read("ratios.md");
     assert!(table.contains("| 3 | never | 0 |"), "{table}");
     // 1 − 0.025^(1/3) = 70.8 %
     for options in ["--x r --by w", "--x r --by w --window before", "--x r --by w --kind heatmap"] {
-        folder.ok(&format!("plot rw --y stale.fraction {options} -o zeros.svg"));
+        folder.run_ok(&format!("plot rw --y stale.fraction {options} -o zeros.svg"));
         assert!(folder.read("zeros.svg").contains("70.8%"), "{options}");
     }
 }
 
 /// Returns whether `found` is the text `wanted`, optionally followed by a unit or a remark.
-fn is_cell(found: &str, wanted: &str) -> bool {
+fn matches_cell(found: &str, wanted: &str) -> bool {
     found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(" ms") || rest.starts_with(" ("))
 }
 
 /// Returns the contents of an SVG's text elements.
-fn texts(svg: &str) -> Vec<String> {
+fn svg_texts(svg: &str) -> Vec<String> {
     svg.split("</text>").map(|before| before.rsplit('>').next().unwrap().replace('\u{a0}', " ")).collect()
 }
 
 /// The Python tests read the same two files, and the tests in `tests/html` check the page in a browser.
 #[test]
 #[ignore = "slow"]
-fn each_kind_of_cell_has_one_text_in_all_views() {
-    let folder = copy_of(&["numbers"]);
+fn each_cell_kind_has_same_text_in_all_views() {
+    let folder = copy_fixtures(&["numbers"]);
     let sweep = "sweep cells.json --axis cluster.hints=on,off --axis cluster.ring.random_tokens.per_node=8,16";
-    let screen = wide(&folder, &format!("{sweep} -o new"));
+    let screen = wide_output(&folder, &format!("{sweep} -o new"));
     let rows = screen.lines().filter(|line| line.split_whitespace().take(2).eq(["on", "8"]));
     let mut on_screen: Vec<_> =
-        rows.flat_map(|line| cells_of(line).split_off(2)).filter(|cell| *cell != "all").collect();
+        rows.flat_map(|line| split_cells(line).split_off(2)).filter(|cell| *cell != "all").collect();
     // The harm columns precede the metrics requested by `show`.
     on_screen.drain(..on_screen.len() - folder.table("cells.csv").len());
-    let report = wide(&folder, &format!("{sweep} --format markdown"));
+    let report = wide_output(&folder, &format!("{sweep} --format markdown"));
     let in_report: Vec<_> =
         report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2).collect();
-    folder.ok("report new -o page.html");
-    let page = crate::html::browser::data(&folder.read("page.html"));
+    folder.run_ok("report new -o page.html");
+    let page = crate::html::browser::embedded_data(&folder.read("page.html"));
     let plot = |metric: &str, kind: &str, file: &str| {
         let options = ["plot", "new", "--y", metric, "--kind", kind, "-o", file, "--text"];
         let output = run(&options[..if kind == "table" { 8 } else { 9 }], folder.path());
@@ -186,30 +187,37 @@ fn each_kind_of_cell_has_one_text_in_all_views() {
             [("screen", on_screen[index]), ("CI report", in_report[index]), ("table", in_table), ("page", &on_page)];
         for (view, found) in views {
             assert!(
-                is_cell(found.trim_end_matches([' ', '|']), wanted),
+                matches_cell(found.trim_end_matches([' ', '|']), wanted),
                 "{metric} in the {view} is {found}, not {wanted}"
             );
         }
         assert!(
             plot(metric, "table", "table.tex").contains(wanted.trim_start_matches("≥ ").replace('%', "\\%").as_str())
         );
-        assert!(texts(&plot(metric, "heatmap", "map.svg")).iter().any(|found| is_cell(found, wanted)), "{metric}");
+        assert!(
+            svg_texts(&plot(metric, "heatmap", "map.svg")).iter().any(|found| matches_cell(found, wanted)),
+            "{metric}"
+        );
     }
 }
 
 #[test]
-fn compare_has_the_same_texts() {
-    let folder = copy_of(&["numbers"]);
+fn compare_uses_same_cell_texts() {
+    let folder = copy_fixtures(&["numbers"]);
     // Reads repair the node after its pause, and find it stale.
     let pause = r#"script.down={"name":"down","at":"500ms","for":"600ms","pause":"n3"}"#;
-    folder.ok(&format!(
+    folder.run_ok(&format!(
         "sweep cells.json --set cluster.read_repair=on --set r=1 --set clients.app.mix.put=1 --set {pause} -o old"
     ));
-    folder.ok("sweep cells.json -o new");
-    let screen = wide(&folder, "compare old new --details");
-    let cells: Vec<_> = screen.lines().flat_map(cells_of).collect();
+    folder.run_ok("sweep cells.json -o new");
+    let screen = wide_output(&folder, "compare old new --details");
+    let cells: Vec<_> = screen.lines().flat_map(split_cells).collect();
     for row in folder.table("cells.csv") {
         let is_in_a_note = row["text"] == "too few" && has_line(&screen, &["note", "too few", "get P99"]);
-        assert!(is_in_a_note || cells.iter().any(|found| is_cell(found, &row["text"])), "{}: {screen}", row["kind"]);
+        assert!(
+            is_in_a_note || cells.iter().any(|found| matches_cell(found, &row["text"])),
+            "{}: {screen}",
+            row["kind"]
+        );
     }
 }

@@ -5,68 +5,78 @@ use dynamo_sim::{Scenario, Status};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use super::{assert_near, numbers, says};
-use crate::common::{Dice, Folder, copy_of, folder, one_line, run};
+use super::{assert_near, assert_output, csv_column};
+use crate::common::{Folder, TestRng, copy_fixtures, folder, one_line, run};
 
 fn inputs() -> Folder {
-    copy_of(&["numbers"])
+    copy_fixtures(&["numbers"])
 }
 
 #[test]
-fn gossip_and_hints_that_are_not_over_meet_no_bound_on_screens_or_in_files() {
+fn unfinished_gossip_and_hints_meet_no_bound() {
     let folder = inputs();
     let quorums = "--set n=3 --set r=2 --set w=2";
-    says(&folder, &format!("choose gossip-short.json {quorums} --require 'gossip.convergence.time<8.5s'"), 1, &[]);
-    says(&folder, "run drain-never.json -o out", 1, &["✗ hints.drain_time > 20 s"]);
+    assert_output(
+        &folder,
+        &format!("choose gossip-short.json {quorums} --require 'gossip.convergence.time<8.5s'"),
+        1,
+        &[],
+    );
+    assert_output(&folder, "run drain-never.json -o out", 1, &["✗ hints.drain_time > 20 s"]);
     assert_eq!(folder.json("out/summary.json")["metrics"].get("hints.drain_time_ms"), Some(&Json::Null));
 }
 
 #[test]
-fn a_write_that_never_gets_its_copies_gives_a_lower_bound_and_keeps_a_cdf_below_one() {
+fn under_replicated_write_gives_lower_bound_and_incomplete_cdf() {
     let folder = inputs();
-    says(&folder, "run vulnerable.json -o out", 3, &["vulnerability.max ≥ 4,977 ms"]);
-    says(&folder, "report out --text --show vulnerability.p50 --show vulnerability.max", 0, &["max ≥ 4,977 ms"]);
-    says(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
-    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "rank last"]);
+    assert_output(&folder, "run vulnerable.json -o out", 3, &["vulnerability.max ≥ 4,977 ms"]);
+    assert_output(
+        &folder,
+        "report out --text --show vulnerability.p50 --show vulnerability.max",
+        0,
+        &["max ≥ 4,977 ms"],
+    );
+    assert_output(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
+    assert_output(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "rank last"]);
     // Each key is written once, so the writes with fewer than N replicas at the end are those that never had N.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
-    assert_near(&[numbers(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
+    assert_near(&[csv_column(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
 }
 
 #[test]
-fn a_median_says_in_how_many_runs_a_time_never_ended() {
+fn median_reports_number_of_censored_runs() {
     let folder = inputs();
-    says(&folder, "sweep never.json --where r=1 --show convergence.time -o out", 0, &["(not over in 3 runs)"]);
-    let times = numbers(&folder, "out/runs.csv", &[], "convergence.time_ms");
+    assert_output(&folder, "sweep never.json --where r=1 --show convergence.time -o out", 0, &["(not over in 3 runs)"]);
+    let times = csv_column(&folder, "out/runs.csv", &[], "convergence.time_ms");
     assert_eq!(times.iter().filter(|time| time.is_infinite()).count(), 3);
 }
 
 #[test]
-fn results_of_an_earlier_format_do_not_show_pending_hints_as_drained() {
+fn older_format_does_not_show_pending_hints_as_drained() {
     let folder = inputs();
-    folder.ok("run drain-never.json --set expect=null -o out");
+    folder.run_ok("run drain-never.json --set expect=null -o out");
     let mut summary = folder.json("out/summary.json");
     summary["metrics"]["hints.drain_time_ms"] = json!(1050.0);
-    crate::common::forge(&folder.join("out"), "summary.json", &summary.to_string());
-    crate::common::reseal(&folder.join("out"), |manifest| manifest["format"] = json!(11));
-    says(&folder, "report out --text --show hints.drain_time", 0, &["hints.drain_time > 20 s"]);
+    crate::common::replace_result_file(&folder.join("out"), "summary.json", &summary.to_string());
+    crate::common::edit_sealed_manifest(&folder.join("out"), |manifest| manifest["format"] = json!(11));
+    assert_output(&folder, "report out --text --show hints.drain_time", 0, &["hints.drain_time > 20 s"]);
 }
 
 #[test]
 fn gossip_rounds_do_not_count_streaming() {
     let folder = inputs();
-    folder.ok("sweep gossip-data.json --seeds 3 -o out");
+    folder.run_ok("sweep gossip-data.json --seeds 3 -o out");
     let [rounds, moves] = ["gossip.convergence.rounds", "movement.time_ms"]
-        .map(|column| numbers(&folder, "out/summary.csv", &[], column));
+        .map(|column| csv_column(&folder, "out/summary.csv", &[], column));
     // Push-pull gossip informs 32 nodes in about log3(32) rounds.
     assert!(rounds.iter().all(|count| *count == rounds[0] && (3.0..=4.0).contains(count)), "{rounds:?}");
     assert!(moves[2] > 10e3, "{moves:?}");
 }
 
 #[test]
-fn a_fault_without_effect_does_not_restart_the_clock_of_hints() {
+fn ineffective_fault_does_not_reset_hint_drain_time() {
     for blip in ["", "--set script.blip=null"] {
-        says(
+        assert_output(
             &inputs(),
             &format!("run drain-blip.json {blip}"),
             0,
@@ -76,11 +86,11 @@ fn a_fault_without_effect_does_not_restart_the_clock_of_hints() {
 }
 
 #[test]
-fn a_full_scan_carries_the_same_values_as_the_trees() {
+fn full_scan_and_merkle_sync_transfer_same_values() {
     let folder = inputs();
-    folder.ok("sweep full-scan.json --where depth=10 --seeds 1 -o out");
+    folder.run_ok("sweep full-scan.json --where depth=10 --seeds 1 -o out");
     let [trees, scan] = ["bytes", "full_scan_bytes"]
-        .map(|metric| numbers(&folder, "out/runs.csv", &[], &format!("anti_entropy.{metric}")));
+        .map(|metric| csv_column(&folder, "out/runs.csv", &[], &format!("anti_entropy.{metric}")));
     // A list of 4,096 keys with their hashes takes 98 kB, and the trees never take more.
     assert!(
         trees.iter().zip(&scan).all(|(trees, scan)| (0.0..98_400.0).contains(&(scan - trees))),
@@ -89,33 +99,34 @@ fn a_full_scan_carries_the_same_values_as_the_trees() {
 }
 
 #[test]
-fn an_observer_that_restarts_has_not_been_slow_to_detect() {
+fn observer_restart_does_not_inflate_detection_latency() {
     let folder = inputs();
     for restart in ["", r#",{"at":"35s","for":"1s","crash":"n3"}"#] {
         let script = format!(r#"--set script=[{{"at":"10s","crash":"n2"}}{restart}] --set duration=90s"#);
-        says(&folder, &format!("run detect.json {script}"), 0, &["detection.latency.max 18,920 ms"]);
+        assert_output(&folder, &format!("run detect.json {script}"), 0, &["detection.latency.max 18,920 ms"]);
     }
 }
 
 /// Generates a scenario that, for some seeds, ends while hints, replication, gossip or suspicions are still pending.
-fn ending_early(dice: &mut Dice) -> Json {
-    let (kind, target) = dice.pick(&[("crash", json!("1 of all")), ("cut", json!([["n1"], ["n2", "n3"]]))]);
-    let fault = json!({ "at": "200ms", "for": format!("{}ms", dice.between(500, 1_800)), kind: target });
-    json!({ "version": 2, "duration": "2s", "settle": dice.pick(&["0s", "300ms", "5s"]),
+fn random_short_scenario(rng: &mut TestRng) -> Json {
+    let (kind, target) = rng.pick(&[("crash", json!("1 of all")), ("cut", json!([["n1"], ["n2", "n3"]]))]);
+    let fault = json!({ "at": "200ms", "for": format!("{}ms", rng.between(500, 1_800)), kind: target });
+    json!({ "version": 2, "duration": "2s", "settle": rng.pick(&["0s", "300ms", "5s"]),
         "cluster": { "nodes": 5, "hints": { "scan_every": "500ms" }, "membership": { "gossip_every": "300ms" }, "storage": { "write": "1ms" } },
         "clients": [{ "rate": "150/s", "stop": "1900ms", "keys": 200, "mix": { "get": 1, "put": 2 } }],
         "script": [fault, { "at": "1s", "leave": "n5" }], "sweep": { "seeds": 6, "axes": { "w": [1, 2] } } })
 }
 
 /// Returns the inconsistencies found for a randomly chosen time metric, and whether any run censored it.
-fn disagreements(seed: u64) -> (Vec<String>, bool) {
-    let mut dice = Dice::new(seed);
+fn find_inconsistencies(seed: u64) -> (Vec<String>, bool) {
+    let mut rng = TestRng::new(seed);
     let names = "hints.drain_time hints.age_max vulnerability.max vulnerability.mean vulnerability.p90 convergence.time \
                  recovery.time movement.time gossip.convergence.time detection.mistake.max detection.latency.mean";
-    let name = dice.pick(&names.split_whitespace().collect::<Vec<_>>());
-    let (limit, folder) = (dice.pick(&[300.0, 1e3, 1e5]), folder(&[("s.json", &ending_early(&mut dice).to_string())]));
+    let name = rng.pick(&names.split_whitespace().collect::<Vec<_>>());
+    let (limit, folder) =
+        (rng.pick(&[300.0, 1e3, 1e5]), folder(&[("s.json", &random_short_scenario(&mut rng).to_string())]));
     let bound = format!("{name} < {limit}ms");
-    says(&folder, &format!("sweep s.json --show {name} -o plain"), 0, &[]);
+    assert_output(&folder, &format!("sweep s.json --show {name} -o plain"), 0, &[]);
     let cells = |out: &str| {
         let summary = folder.json(&format!("{out}/summary.json"));
         summary["columns"].as_array().unwrap().iter().find(|entry| entry["of"] == name).unwrap()["cells"].clone()
@@ -151,7 +162,7 @@ fn disagreements(seed: u64) -> (Vec<String>, bool) {
         let column = format!("{name}_ms");
         let has_any = folder.read("plain/runs.csv").contains(&column);
         let read_column =
-            |file: &str| if has_any { numbers(&folder, file, &[("setting", setting)], &column) } else { Vec::new() };
+            |file: &str| if has_any { csv_column(&folder, file, &[("setting", setting)], &column) } else { Vec::new() };
         let (mut runs, cell) = (read_column("plain/runs.csv"), &cells("plain")[setting.parse::<usize>().unwrap()]);
         runs.sort_by(f64::total_cmp);
         let unfinished = runs.iter().filter(|time| time.is_infinite()).count() as u64;
@@ -174,16 +185,16 @@ fn disagreements(seed: u64) -> (Vec<String>, bool) {
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
 #[ignore = "slow: a search"]
-fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
+fn random_time_bounds_agree_with_tables() {
     let last = std::env::var("NUMBER_DRAWS").map_or(16, |draws| draws.parse().unwrap());
-    let (errors, are_censored): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();
+    let (errors, are_censored): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(find_inconsistencies).unzip();
     assert!(errors.concat().is_empty(), "{}", errors.concat().join("\n"));
     assert!(are_censored.contains(&true) && are_censored.contains(&false));
 }
 
 /// Returns a scenario with a fault that lasts until 1 s. If the put misses C, then D stores a hint for it, which it
 /// sends only when a step tells it to.
-fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Scenario {
+fn pending_hint_scenario((kind, target): &(&str, Json), steps: &[Json]) -> Scenario {
     let first = [
         json!({ "name": "first", "at": "100ms", "for": "900ms", *kind: target }),
         json!({ "at": "200ms", "client": "a", "put": { "key": "K", "value": "v", "via": "A" } }),
@@ -200,14 +211,14 @@ fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Scenari
 }
 
 #[track_caller]
-fn assert_run_says(scenario: &Scenario, status: Status, part: &str) {
+fn assert_run_output(scenario: &Scenario, status: Status, part: &str) {
     let run = scenario.run().unwrap();
     let output = one_line(&anstream::adapter::strip_str(&run.text(100)).to_string());
     assert!(run.status() == status && output.contains(part), "{output}");
 }
 
 #[test]
-fn a_second_fault_does_not_end_a_recovery() {
+fn second_fault_does_not_end_recovery() {
     let send = json!({ "at": "3s", "run": { "task": "hints", "node": "D" } });
     let faults = [
         ("crash", json!("C")),
@@ -219,19 +230,19 @@ fn a_second_fault_does_not_end_a_recovery() {
         ("link", json!({ "from": "A", "to": "C", "extra": "300ms" })),
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
-        let permanent = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
-        assert_run_says(&permanent, Status::Violated, "> 2.01 s");
+        let permanent = pending_hint_scenario(first, &[json!({ "at": "1010ms", "crash": node })]);
+        assert_run_output(&permanent, Status::Violated, "> 2.01 s");
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
-            let temporary = with_a_waiting_hint(first, &[second, send.clone()]);
+            let temporary = pending_hint_scenario(first, &[second, send.clone()]);
             // The hint is gone just after 3 s, which the poll at 3.1 s sees.
-            assert_run_says(&temporary, Status::Passed, "recovered.after of first 2.1 s");
+            assert_run_output(&temporary, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
 
 #[test]
-fn every_repetition_of_a_fault_has_a_recovery() {
+fn every_fault_repetition_has_recovery() {
     let send = json!({ "at": "3s", "run": { "task": "hints", "node": "D" } });
     let faults = [
         ("crash", json!("C")),
@@ -240,18 +251,18 @@ fn every_repetition_of_a_fault_has_a_recovery() {
         ("link", json!({ "from": "A", "to": "C", "loss": 1 })),
     ];
     for first in &faults {
-        let scenario = with_a_waiting_hint(first, std::slice::from_ref(&send));
+        let scenario = pending_hint_scenario(first, std::slice::from_ref(&send));
         // Only the first repetition causes a hint. The second comes after its delivery, before it, or without a gap.
         for every in ["4s", "1500ms", "900ms"] {
             let repeated = scenario.clone().set("script.first.repeat", json!({ "every": every, "times": 2 })).unwrap();
             // The first ends at 1 s, and the poll at 3.1 s sees that its hint is gone.
-            assert_run_says(&repeated, Status::Passed, "recovered.after of first 2.1 s");
+            assert_run_output(&repeated, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
 
 #[test]
-fn a_fault_is_not_said_to_have_no_effect_if_one_of_its_repetitions_had() {
+fn no_effect_notice_counts_ineffective_repetitions() {
     let file = json!({
         "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off", "hints": "off" },
         "script": [
@@ -261,43 +272,43 @@ fn a_fault_is_not_said_to_have_no_effect_if_one_of_its_repetitions_had() {
         ]
     });
     let folder = folder(&[("s.json", &file.to_string())]);
-    says(&folder, "run s.json", 0, &["no effect", "idle, once (2 of 3"]);
+    assert_output(&folder, "run s.json", 0, &["no effect", "idle, once (2 of 3"]);
     let turns =
         "--set script.once.repeat=null --set script.once.disk_error.nodes=all --set script.once.in_turn.wait=1s";
-    says(&folder, &format!("run s.json {turns}"), 0, &["no effect", "idle, once (2 of 3"]);
+    assert_output(&folder, &format!("run s.json {turns}"), 0, &["no effect", "idle, once (2 of 3"]);
 }
 
 #[test]
-fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_off() {
+fn network_fault_recovery_ignores_nodes_it_never_isolated() {
     let down_throughout = (("cut", json!([["C"], ["A", "B", "D"]])), "50ms");
     let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");
     let within_the_timeout = (("link", json!({ "from": "A", "to": "C", "extra": "1ms" })), "150ms");
     for (first, crash_time) in [down_throughout, on_no_side, within_the_timeout] {
-        let scenario = with_a_waiting_hint(&first, &[json!({ "at": crash_time, "crash": "C" })]);
+        let scenario = pending_hint_scenario(&first, &[json!({ "at": crash_time, "crash": "C" })]);
         // The first poll is at 100 ms.
-        assert_run_says(&scenario, Status::Passed, "recovered.after of first 100 ms");
+        assert_run_output(&scenario, Status::Passed, "recovered.after of first 100 ms");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_mean_or_median_of_lower_bounds_is_one_of_all_runs() {
+fn mean_and_median_of_lower_bounds_cover_all_runs() {
     let folder = inputs();
-    folder.ok("sweep vulnerable.json --seeds 5 --set expect=null --show vulnerability.mean --long -o out");
+    folder.run_ok("sweep vulnerable.json --seeds 5 --set expect=null --show vulnerability.mean --long -o out");
     let mut lower_bounds =
-        numbers(&folder, "out/slices.csv", &[("metric", "vulnerability.mean"), ("window", "all")], "at_least");
+        csv_column(&folder, "out/slices.csv", &[("metric", "vulnerability.mean"), ("window", "all")], "at_least");
     lower_bounds.sort_by(f64::total_cmp);
     for (over, lower_bound) in [("mean", lower_bounds.iter().sum::<f64>() / 5.0), ("median", lower_bounds[2])] {
         for (limit, status) in [(lower_bound - 0.01, 1), (lower_bound + 0.01, 3)] {
             let expect = json!([{ "metric": "vulnerability.mean", "below": format!("{limit:.3}ms"), "over": over }]);
-            says(&folder, &format!("sweep vulnerable.json --seeds 5 --set expect={expect}"), status, &[]);
+            assert_output(&folder, &format!("sweep vulnerable.json --seeds 5 --set expect={expect}"), status, &[]);
         }
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
+fn compare_and_figure_data_mark_censored_times() {
     let file = json!({
         "version": 2, "duration": "2s", "settle": "1s", "series": ["vulnerability.max"],
         "cluster": { "nodes": 4, "detector": "perfect", "read_repair": "off", "hints": { "scan_every": "200ms" } },
@@ -305,21 +316,26 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
         "script": [{ "at": "300ms", "for": "500ms", "crash": "n2" }]
     });
     let folder = folder(&[("s.json", &file.to_string())]);
-    folder.ok("sweep s.json --seeds 8 -o old");
-    folder.ok("sweep s.json --seeds 8 --set cluster.hints.scan_every=never -o new");
-    let changes: Json = serde_json::from_str(&folder.exits("compare old new --format json", 1, &[])).unwrap();
+    folder.run_ok("sweep s.json --seeds 8 -o old");
+    folder.run_ok("sweep s.json --seeds 8 --set cluster.hints.scan_every=never -o new");
+    let changes: Json = serde_json::from_str(&folder.assert_exit("compare old new --format json", 1, &[])).unwrap();
     let rows: Vec<_> = ["rows", "also_changed"].iter().flat_map(|key| changes[key].as_array().unwrap()).collect();
     for name in ["all copies back after", "hints.age_max"] {
         let row = rows.iter().find(|row| row["measure"] == name).expect(name);
         assert!(row["old"].is_number() && row["new"].is_null(), "{row}");
     }
-    says(&folder, "compare old new", 1, &["ms (not over in 1 run) worse", "both runs", "unfinished in 8 runs"]);
-    says(
+    assert_output(
+        &folder,
+        "compare old new",
+        1,
+        &["ms (not over in 1 run) worse", "both runs", "unfinished in 8 runs"],
+    );
+    assert_output(
         &folder,
         "plot new --y vulnerability.max --x time -o time.svg",
         0,
         &["run: vulnerability.max from 0 s to 1 s"],
     );
-    folder.ok("sweep s.json --seeds 2 --axis cluster.hints.scan_every=200ms,never -o both");
-    says(&folder, "plot both --y hints.drain_time --format csv", 0, &["Not reached"]);
+    folder.run_ok("sweep s.json --seeds 2 --axis cluster.hints.scan_every=200ms,never -o both");
+    assert_output(&folder, "plot both --y hints.drain_time --format csv", 0, &["Not reached"]);
 }

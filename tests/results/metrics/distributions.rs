@@ -4,67 +4,77 @@
 use dynamo_sim::measure::metrics::{Kind, Metric, Narrowing};
 use serde_json::json;
 
-use super::{assert_near, drawn, numbers, says};
-use crate::common::{Folder, copy_of, folder, printed, status};
+use super::{assert_near, assert_output, csv_column, plotted_values};
+use crate::common::{Folder, combined_output, copy_fixtures, folder, status};
 
 #[test]
-fn the_p95_of_a_uniform_delay_is_an_expectation_a_series_and_a_stored_number() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("run f5-p95.json -o out");
-    assert_near(&drawn(&folder, "--x time --y get.latency.p95", &[]), &[9.5; 4], 0.03);
-    says(&folder, "report out --text --show get.latency.p75 --show get.latency.p99.5", 0, &["p75 7.", "p99.5 9.9"]);
+fn p95_works_as_expectation_series_and_stored_metric() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("run f5-p95.json -o out");
+    assert_near(&plotted_values(&folder, "--x time --y get.latency.p95", &[]), &[9.5; 4], 0.03);
+    assert_output(
+        &folder,
+        "report out --text --show get.latency.p75 --show get.latency.p99.5",
+        0,
+        &["p75 7.", "p99.5 9.9"],
+    );
 }
 
 /// Returns the probability that at least `r` of three exponential delays with a mean of 10 ms have ended after `ms`.
-fn order_statistic(r: usize, ms: f64) -> f64 {
+fn order_statistic_cdf(r: usize, ms: f64) -> f64 {
     let p = 1.0 - dynamo_sim::kernel::math::exp(-ms / 10.0);
     [3.0 * p * (1.0 - p) * (1.0 - p), 3.0 * p * p * (1.0 - p), p * p * p][r - 1..].iter().sum()
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_p95_the_cdf_and_the_tail_of_r_of_n_exponential_delays_are_their_order_statistics() {
+fn quorum_latency_matches_exponential_order_statistics() {
     let file = json!({ "version": 2, "duration": "5s", "network": { "client": "0s", "within_region": "0s" },
         "cluster": { "nodes": 3, "storage": { "read": { "exponential": { "mean": "10ms" } }, "workers": "unlimited" } },
         "clients": [{ "rate": "2000/s", "mix": { "get": 1 } }], "sweep": { "seeds": 3, "axes": { "r": [1, 2, 3] } } });
     let folder = folder(&[("s.json", &file.to_string())]);
-    folder.ok("sweep s.json -o out");
+    folder.run_ok("sweep s.json -o out");
     for (r, label) in [(1, "1"), (2, "2"), (3, "3")] {
         let cells = [("r", label)];
-        assert_near(&[order_statistic(r, drawn(&folder, "--y get.latency.p95", &cells)[0])], &[0.95], 0.005);
+        assert_near(
+            &[order_statistic_cdf(r, plotted_values(&folder, "--y get.latency.p95", &cells)[0])],
+            &[0.95],
+            0.005,
+        );
         let (fractions, times) =
-            (drawn(&folder, "--y get.latency", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
-        let distance = times.iter().zip(&fractions).map(|(ms, fraction)| (order_statistic(r, *ms) - fraction).abs());
+            (plotted_values(&folder, "--y get.latency", &cells), csv_column(&folder, "drawn.csv", &cells, "x"));
+        let distance =
+            times.iter().zip(&fractions).map(|(ms, fraction)| (order_statistic_cdf(r, *ms) - fraction).abs());
         assert!(fractions.len() > 100 && distance.fold(0.0, f64::max) < 0.012, "R={r}");
         let near_p999 = fractions.iter().position(|fraction| *fraction > 0.999).unwrap();
-        assert_near(&[1.0 - order_statistic(r, times[near_p999])], &[0.001], 0.5);
+        assert_near(&[1.0 - order_statistic_cdf(r, times[near_p999])], &[0.001], 0.5);
         let (fractions, times) =
-            (drawn(&folder, "--y get.latency --tail", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
+            (plotted_values(&folder, "--y get.latency --tail", &cells), csv_column(&folder, "drawn.csv", &cells, "x"));
         let index = fractions.iter().position(|fraction| *fraction < 0.01).unwrap();
-        assert_near(&[1.0 - order_statistic(r, times[index])], &[fractions[index]], 0.2);
+        assert_near(&[1.0 - order_statistic_cdf(r, times[index])], &[fractions[index]], 0.2);
     }
 }
 
 #[test]
-fn a_cdf_ends_where_failures_begin() {
+fn cdf_ends_where_failures_begin() {
     let folder = folder(&[("cut.json", super::CUT)]);
-    folder.ok("sweep cut.json -o out");
+    folder.run_ok("sweep cut.json -o out");
     // One of two groups is cut off.
-    let shares = drawn(&folder, "--y get.latency --window cut", &[("r", "2")]);
+    let shares = plotted_values(&folder, "--y get.latency --window cut", &[("r", "2")]);
     assert_near(&shares[shares.len() - 1..], &[0.5], 0.02);
 }
 
 #[test]
 #[ignore = "slow"]
-fn divergent_keys_after_an_outage_are_those_that_were_written_meanwhile() {
-    let folder = copy_of(&["numbers"]);
+fn divergent_keys_match_keys_written_during_outage() {
+    let folder = copy_fixtures(&["numbers"]);
     for seconds in [5, 20, 50] {
         let set = format!(
             r#"--set script.outage.for={seconds}s --set duration=62s --set series=["divergent_keys.max","divergent_keys.mean"]"#
         );
-        folder.ok(&format!("sweep r6.json --where ae=off --force -o out {set}"));
+        folder.run_ok(&format!("sweep r6.json --where ae=off --force -o out {set}"));
         let [max, mean] =
-            ["max", "mean"].map(|stat| drawn(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
+            ["max", "mean"].map(|stat| plotted_values(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
         // The node owns 600 of 1,000 keys, and each is written every 50 s.
         let expected = 600.0 * (1.0 - dynamo_sim::kernel::math::exp(-(seconds as f64) / 50.0));
         assert_near(&[max[10 + seconds]], &[expected], 0.1);
@@ -73,31 +83,35 @@ fn divergent_keys_after_an_outage_are_those_that_were_written_meanwhile() {
 }
 
 #[test]
-fn the_longest_queue_omits_the_warm_up_and_its_series_has_it() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok(r#"run f6-a-queue-in-the-warm-up.json -o out --set series=["queue.length_max"]"#);
+fn max_queue_length_excludes_warmup_but_series_includes_it() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok(r#"run f6-a-queue-in-the-warm-up.json -o out --set series=["queue.length_max"]"#);
     // 2,000 writes of 100 µs arrive within 100 ms.
-    assert_near(&drawn(&folder, "--x time --y queue.length_max", &[]), &[1_000.0, 1.0, 1.0, 1.0, 1.0, 1.0], 0.03);
+    assert_near(
+        &plotted_values(&folder, "--x time --y queue.length_max", &[]),
+        &[1_000.0, 1.0, 1.0, 1.0, 1.0, 1.0],
+        0.03,
+    );
 }
 
 #[test]
-fn levels_and_writes_count_in_the_bucket_in_which_they_are() {
+fn gauges_and_writes_fall_in_correct_bucket() {
     let folder = folder(&[]);
     let series =
         ["hints.held_max", "copies.at_ack.mean", "vulnerability.max", "divergent_keys.end", "stored.share at A"];
-    says(
+    assert_output(
         &folder,
         &format!("run one-write -o out --set duration=4s --set measure.bucket=50ms --set 'series={}'", json!(series)),
         0,
         &[],
     );
-    let series_values = |metric| numbers(&folder, "out/series.csv", &[("metric", metric)], "value");
+    let series_values = |metric| csv_column(&folder, "out/series.csv", &[("metric", metric)], "value");
     // The put is acknowledged at 14 ms, D has its hint from 112 ms, A returns at 300 ms and has the write at 366.5 ms.
     assert_eq!(series_values("hints.held_max")[..9], [0.0, 0.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.0]);
     assert_eq!(series_values("divergent_keys.end")[..8], [0.0, 0.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0]);
     assert_eq!(series_values("copies.at_ack.mean"), [2.0]);
     assert_near(
-        &numbers(&folder, "out/series.csv", &[("metric", "vulnerability.max"), ("at_ms", "0.0")], "value"),
+        &csv_column(&folder, "out/series.csv", &[("metric", "vulnerability.max"), ("at_ms", "0.0")], "value"),
         &[352.5],
         0.001,
     );
@@ -105,11 +119,11 @@ fn levels_and_writes_count_in_the_bucket_in_which_they_are() {
 }
 
 #[test]
-fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_some_bucket() {
+fn push_gossip_at_most_doubles_and_minimum_agreement_matches_series() {
     let folder = folder(&[]);
-    folder.ok(r#"run gossip-rounds --where mode=push --where nodes=64 --seed 1 --set expect=null -o out --set series=["gossip.informed","gossip.agreement.min"]"#);
+    folder.run_ok(r#"run gossip-rounds --where mode=push --where nodes=64 --seed 1 --set expect=null -o out --set series=["gossip.informed","gossip.agreement.min"]"#);
     let [informed, agreement] =
-        ["gossip.informed", "gossip.agreement.min"].map(|y| drawn(&folder, &format!("--x time --y {y}"), &[]));
+        ["gossip.informed", "gossip.agreement.min"].map(|y| plotted_values(&folder, &format!("--x time --y {y}"), &[]));
     // The node that leaves has no data, so 63 members are left at once.
     assert_near(&informed[4..7], &[1.0, 1.0 / 63.0, 2.0 / 63.0], 1e-4);
     assert_near(&agreement[4..6], &[1.0, 61.0 / 63.0], 1e-6);
@@ -119,38 +133,41 @@ fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_so
 
 #[test]
 #[ignore = "slow"]
-fn the_figures_of_latency_take_by_and_window() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("run r5.json --set duration=25s -o out");
-    says(&folder, "plot out --figure latency --by region", 0, &["latency-by-region.svg"]);
-    assert!(!drawn(&folder, "--figure latency --by region", &[("series", "successful gets, ap")]).is_empty());
-    says(&folder, "plot out --figure latency --by nonsense", 2, &["nonsense"]);
-    folder.ok("run r2.json --set cluster.reads.ask=needed --set duration=7s --seeds 1 -o reads");
-    says(&folder, "plot reads --figure latency-get --window slow", 0, &["latency-get-in-slow.svg"]);
+fn latency_figures_accept_by_and_window() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("run r5.json --set duration=25s -o out");
+    assert_output(&folder, "plot out --figure latency --by region", 0, &["latency-by-region.svg"]);
+    assert!(!plotted_values(&folder, "--figure latency --by region", &[("series", "successful gets, ap")]).is_empty());
+    assert_output(&folder, "plot out --figure latency --by nonsense", 2, &["nonsense"]);
+    folder.run_ok("run r2.json --set cluster.reads.ask=needed --set duration=7s --seeds 1 -o reads");
+    assert_output(&folder, "plot reads --figure latency-get --window slow", 0, &["latency-get-in-slow.svg"]);
 }
 
 #[test]
-fn few_buckets_are_steps_and_a_state_stands_at_its_time() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
-    says(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["their arrival"]);
-    assert_eq!(["x_low", "x_high"].map(|end| numbers(&folder, "steps.csv", &[], end)[4]), [20.0, 25.0]);
-    let states = drawn(&folder, "--figure timeline", &[("y_label", "Divergent keys")]);
+fn few_buckets_plot_as_steps_and_gauges_at_sample_time() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
+    assert_output(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["their arrival"]);
+    assert_eq!(["x_low", "x_high"].map(|end| csv_column(&folder, "steps.csv", &[], end)[4]), [20.0, 25.0]);
+    let states = plotted_values(&folder, "--figure timeline", &[("y_label", "Divergent keys")]);
     assert!(states[5] < 2.0 && states[6] > 100.0, "the node returns at 30 s: {states:?}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_windows() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("run t04-lone-points-and-repeated-faults.json -o out");
+fn latency_variants_have_distinct_labels_and_harms_have_windows() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("run t04-lone-points-and-repeated-faults.json -o out");
     for name in ["get P50", "successful get P50"] {
-        assert!(!drawn(&folder, "--x time --y get.latency.p50 --y get.latency_ok.p50", &[("series", name)]).is_empty());
+        assert!(
+            !plotted_values(&folder, "--x time --y get.latency.p50 --y get.latency_ok.p50", &[("series", name)])
+                .is_empty()
+        );
     }
-    folder.ok("run t06-windows-and-regions.json --seeds 1 --force -o out");
+    folder.run_ok("run t06-windows-and-regions.json --seeds 1 --force -o out");
     // One of two regions has lost its local quorum.
     assert_near(
-        &drawn(&folder, "--y harms.failed_operations.fraction --window down", &[("r", "local_quorum")]),
+        &plotted_values(&folder, "--y harms.failed_operations.fraction --window down", &[("r", "local_quorum")]),
         &[0.5],
         0.06,
     );
@@ -158,24 +175,24 @@ fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_win
 
 #[test]
 #[ignore = "slow"]
-fn plot_names_what_to_look_at_and_examples_show_their_claim() {
-    let folder = copy_of(&["numbers"]);
-    folder.ok("run join-waits-for-the-disk -o out");
-    let output = says(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
+fn plot_suggests_first_figure_and_examples_show_their_claims() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.run_ok("run join-waits-for-the-disk -o out");
+    let output = assert_output(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
     assert!(!output.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{output}");
-    says(&folder, "run one-write", 0, &["hints.created at D 1"]);
-    says(
+    assert_output(&folder, "run one-write", 0, &["hints.created at D 1"]);
+    assert_output(
         &folder,
         "run presets --seeds 1 --set expect=null --set claims=null --set clients.users.arrival.open.rate=20/s",
         0,
         &["durable 5/3/3"],
     );
-    assert!(!says(&folder, "run tokens-and-repair", 0, &["Durability in a year"]).contains("balance"));
-    assert!(folder.ok("run dropped-hints.json").starts_with("dropped-hints: "));
+    assert!(!assert_output(&folder, "run tokens-and-repair", 0, &["Durability in a year"]).contains("balance"));
+    assert!(folder.run_ok("run dropped-hints.json").starts_with("dropped-hints: "));
 }
 
 /// Returns a scenario in which nearly every metric has data.
-fn busy(figures: &[serde_json::Value]) -> String {
+fn busy_scenario(figures: &[serde_json::Value]) -> String {
     let group = |name: &str, mix| json!({ "name": name, "count": 4, "rate": "300/s", "keys": 4, "mix": mix, "retries": 1, "location": format!("region:{name}") });
     json!({ "version": 2, "duration": "4s", "settle": "1s", "show": { "figures": figures },
         "cluster": { "nodes": 5, "spares": 1, "regions": ["a", "b"], "cpu": "10us", "replication": { "r": 1, "w": 1 },
@@ -187,14 +204,14 @@ fn busy(figures: &[serde_json::Value]) -> String {
 }
 
 /// Returns one metric per `Metric` variant, except that all balance metrics are kept.
-fn rows_of_metrics() -> Vec<Metric> {
+fn representative_metrics() -> Vec<Metric> {
     let mut metrics = Metric::all();
     metrics.dedup_by(|a, b| std::mem::discriminant(a) == std::mem::discriminant(b) && !a.is_of_balance());
     metrics
 }
 
 /// Returns the figure that shows `metric` in `view`, and whether the kind of metric supports that view.
-fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
+fn figure_for_view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
     let name = if metric.needs_node() && view != "node" { format!("{metric} at n1") } else { metric.to_string() };
     let is_level = matches!(metric.kind(), Kind::Level(_));
     // The widening of a key follows from its whole history.
@@ -214,17 +231,17 @@ fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
 
 #[test]
 #[ignore = "slow"]
-fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
+fn each_metric_is_plotted_or_rejected_in_each_view() {
     let (folder, mut figures, mut metrics) = (folder(&[]), Vec::new(), Vec::new());
-    for metric in rows_of_metrics() {
+    for metric in representative_metrics() {
         for kind in ["window", "time", "region", "node", "cdf"] {
-            let (figure, is_allowed) = view(&metric, kind);
+            let (figure, is_allowed) = figure_for_view(&metric, kind);
             if is_allowed {
                 figures.push(figure);
                 metrics.push(metric.clone());
                 continue;
             }
-            let refusal = dynamo_sim::Scenario::from_text(&busy(&[figure]))
+            let refusal = dynamo_sim::Scenario::from_text(&busy_scenario(&[figure]))
                 .and_then(|scenario| scenario.validate())
                 .err()
                 .map(|error| error.to_string());
@@ -239,9 +256,9 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
             );
         }
     }
-    folder.write("busy.json", busy(&figures));
-    folder.ok("run busy.json -o out");
-    folder.ok("plot out --format csv -o drawn");
+    folder.write("busy.json", busy_scenario(&figures));
+    folder.run_ok("run busy.json -o out");
+    folder.run_ok("plot out --format csv -o drawn");
     let (summary, files) = (folder.json("out/summary.json"), folder.files("drawn"));
     let measured: Vec<_> =
         (0..figures.len()).filter(|index| summary["metrics"][metrics[*index].column()].is_number()).collect();
@@ -257,33 +274,36 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
 }
 
 #[test]
-fn a_region_has_the_session_violations_of_its_only_group() {
+fn region_session_violations_equal_those_of_its_only_group() {
     let metric = "session.read_your_writes.violations";
-    let folder =
-        folder(&[("busy.json", &busy(&[json!({ "y": metric, "x": "region" })]).replace(r#""r":1"#, r#""r":1,"n":5"#))]);
-    folder.ok("run busy.json -o out");
-    let [regions, groups] = ["region", "client"].map(|x| drawn(&folder, &format!("--y {metric} --x {x}"), &[]));
+    let folder = folder(&[(
+        "busy.json",
+        &busy_scenario(&[json!({ "y": metric, "x": "region" })]).replace(r#""r":1"#, r#""r":1,"n":5"#),
+    )]);
+    folder.run_ok("run busy.json -o out");
+    let [regions, groups] =
+        ["region", "client"].map(|x| plotted_values(&folder, &format!("--y {metric} --x {x}"), &[]));
     assert!(regions == groups && regions.iter().sum::<f64>() > 0.0, "{regions:?} {groups:?}");
 }
 
-fn outcome(folder: &Folder, arguments: &str) -> (i32, String, Vec<Vec<u8>>) {
+fn plot_outcome(folder: &Folder, arguments: &str) -> (i32, String, Vec<Vec<u8>>) {
     let _ = std::fs::remove_dir_all(folder.join("f"));
     let output = folder.run(&format!("plot {arguments} -o f --format svg"));
     let files = if folder.join("f").exists() { folder.files("f").into_values().collect() } else { Vec::new() };
-    (status(&output), printed(&output), files)
+    (status(&output), combined_output(&output), files)
 }
 
 #[test]
 #[ignore = "slow"]
-fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
+fn each_plot_option_changes_figure_or_output() {
     let folder =
         folder(&[("cut.json", &super::cut_with(r#""series": ["get.count"]"#)), ("ref.csv", "x,y\n1,0.5\n2,0.6\n")]);
-    folder.ok("sweep cut.json -o sweep");
-    folder.ok("run cut.json --where r=2 --seed 1 -o run");
+    folder.run_ok("sweep cut.json -o sweep");
+    folder.run_ok("run cut.json --where r=2 --seed 1 -o run");
     let options = "--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
                    --y-axis 0.2..0.9|--reference ref.csv|--height 200mm|--width 120mm|--font-size 12pt|--no-title|--text|\
                    --kind bars|--baseline r=2|--style r=2=pink|--title T";
-    let help = folder.ok("plot --help");
+    let help = folder.run_ok("plot --help");
     let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
     let others = ["format", "figure", "y", "color", "max-memory", "mutant"];
     assert_eq!(
@@ -294,23 +314,23 @@ fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
                    sweep --y get.count --x time|run --figure timeline|run --figure latency|run --y get.latency";
     let mut ignored = Vec::new();
     for figure in figures.split('|') {
-        let plain = outcome(&folder, figure);
+        let plain = plot_outcome(&folder, figure);
         assert_eq!(plain.0, 0, "{figure}: {}", plain.1);
         ignored.extend(
             options
                 .split('|')
                 .map(|option| format!("{figure} {option}"))
-                .filter(|arguments| outcome(&folder, arguments) == plain),
+                .filter(|arguments| plot_outcome(&folder, arguments) == plain),
         );
     }
     assert!(ignored.is_empty(), "{ignored:#?}");
 }
 
 #[test]
-fn lines_keep_their_whole_names_in_a_narrow_figure() {
+fn narrow_figure_keeps_full_series_names() {
     let folder = folder(&[("cut.json", &super::cut_with(r#""series": ["get.success", "stale.fraction"]"#))]);
-    folder.ok("sweep cut.json -o out");
-    folder.ok("plot out --y get.success --y stale.fraction --x time --width 84mm --text -o f.svg");
+    folder.run_ok("sweep cut.json -o out");
+    folder.run_ok("plot out --y get.success --y stale.fraction --x time --width 84mm --text -o f.svg");
     let svg = folder.read("f.svg");
     assert!(svg.contains("Success rate of gets, r=2") && !svg.contains('…'), "{svg}");
 }

@@ -2,101 +2,103 @@
 
 use serde_json::Value as Json;
 
-use super::says;
-use crate::common::{Folder, copy_of};
+use super::assert_output;
+use crate::common::{Folder, copy_fixtures};
 
 /// Runs `command` with `--show` for each name, and returns those cells for the first setting.
-fn cells<const N: usize>(folder: &Folder, command: &str, names: [&str; N]) -> [Json; N] {
+fn show_cells<const N: usize>(folder: &Folder, command: &str, names: [&str; N]) -> [Json; N] {
     let shown: String = names.iter().map(|name| format!(" --show '{name}'")).collect();
-    says(folder, &format!("{command}{shown} --set expect=[] -o out --force"), 0, &[]);
+    assert_output(folder, &format!("{command}{shown} --set expect=[] -o out --force"), 0, &[]);
     let columns = folder.json("out/summary.json")["columns"].as_array().unwrap().clone();
     let name =
         |column: &Json| format!("{} {}", column["of"].as_str().unwrap(), column["narrowed"].as_str().unwrap_or(""));
     names.map(|wanted| columns.iter().find(|column| name(column).trim() == wanted).expect(wanted)["cells"][0].clone())
 }
 
-fn values<const N: usize>(command: &str, names: [&str; N]) -> [f64; N] {
-    cells(&copy_of(&["numbers"]), command, names).map(|cell| cell["value"].as_f64().unwrap_or_else(|| panic!("{cell}")))
+fn show_values<const N: usize>(command: &str, names: [&str; N]) -> [f64; N] {
+    show_cells(&copy_fixtures(&["numbers"]), command, names)
+        .map(|cell| cell["value"].as_f64().unwrap_or_else(|| panic!("{cell}")))
 }
 
 #[test]
 #[ignore = "slow"]
-fn operations_that_were_failing_anyway_stay_before_the_fault() {
-    let [before, span] = values("sweep lossy.json --seeds 20", ["ops.success in before", "ops.success in first2s"]);
+fn unrelated_failures_are_not_attributed_to_fault() {
+    let [before, span] =
+        show_values("sweep lossy.json --seeds 20", ["ops.success in before", "ops.success in first2s"]);
     assert!((before - span).abs() < 2e-4 && before < 0.997, "{before} {span}");
-    let [during, away] = values("run lossy.json --set r=3", ["ops.success in during", "ops.success in away"]);
+    let [during, away] = show_values("run lossy.json --set r=3", ["ops.success in during", "ops.success in away"]);
     assert!((during - away).abs() < 0.03 && away < 0.5, "{during} {away}");
 }
 
 #[test]
-fn a_bound_that_only_the_operations_under_way_violate_has_a_warning() {
-    let folder = copy_of(&["numbers"]);
+fn bound_violated_only_by_in_flight_operations_warns() {
+    let folder = copy_fixtures(&["numbers"]);
     let run = |limit: &str| {
         let expect = format!(r#"--set 'expect=["ops.success in loss >= {limit}"]'"#);
-        says(&folder, &format!("run region-lost.json --set sweep=null {expect} --force"), 0, &[])
+        assert_output(&folder, &format!("run region-lost.json --set sweep=null {expect} --force"), 0, &[])
     };
     let (strict, loose) = (run("99.9%"), run("99%"));
     assert!(strict.contains("under way") && !strict.contains("during loss"), "{strict}");
     assert!(!loose.contains("under way"), "{loose}");
     let sweep =
         r#"sweep region-lost.json --set sweep.axes={} --seeds 2 --set 'expect=["ops.success in loss >= 99.9%"]'"#;
-    says(&folder, sweep, 0, &["under way"]);
+    assert_output(&folder, sweep, 0, &["under way"]);
     let count = r#"run region-lost.json --set sweep=null --set 'expect=["ops.failures.timeout in loss <= 5"]' --force"#;
-    says(&folder, count, 0, &["under way"]);
+    assert_output(&folder, count, 0, &["under way"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
-    let folder = copy_of(&["numbers"]);
-    folder.exits("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
-    folder.exits("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
-    folder.exits("plot out --y stale.age.max --no-title", 0, &["lower bound", "a read missed"]);
+fn stale_age_beyond_checker_memory_is_lower_bound() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.assert_exit("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
+    folder.assert_exit("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
+    folder.assert_exit("plot out --y stale.age.max --no-title", 0, &["lower bound", "a read missed"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
-    let (folder, warning) = (copy_of(&["numbers"]), "lower bounds");
+fn possibly_forgotten_violations_cause_warning() {
+    let (folder, warning) = (copy_fixtures(&["numbers"]), "lower bounds");
     // 2,000 sessions and 100 keys make 200,000 pairs.
     let run = "run old-writes.json --set expect=[] --force --details";
-    folder.exits(&format!("{run} --set clients.w.count=2000"), 0, &["session guarantees", warning]);
-    assert!(!folder.ok(run).contains(warning));
+    folder.assert_exit(&format!("{run} --set clients.w.count=2000"), 0, &["session guarantees", warning]);
+    assert!(!folder.run_ok(run).contains(warning));
 
     let reading = r#"run old-writes.json --set expect=[] --force --set clients.w.count=2000 --set clients.w.stop=104s
         --set clients.w.mix={"get":1,"put":9}"#;
-    folder.exits(reading, 0, &["At least ", "read-your-writes"]);
+    folder.assert_exit(reading, 0, &["At least ", "read-your-writes"]);
 }
 
 #[test]
-fn a_percentile_of_hours_is_not_the_end_of_a_histogram() {
+fn percentile_of_hours_is_not_clamped_by_histogram() {
     // Writes arrive evenly over 7 h, and those in the first 4 min of the outage wait longest.
-    let [p99] = values("run long-outage.json", ["vulnerability.p99"]);
+    let [p99] = show_values("run long-outage.json", ["vulnerability.p99"]);
     assert!((p99 / 1e3 - (6.0 * 3600.0 - 0.01 * 7.0 * 3600.0)).abs() < 150.0, "{p99}");
 }
 
 #[test]
 fn latencies_of_hours_are_stored_and_pooled() {
-    let folder = copy_of(&["numbers"]);
+    let folder = copy_fixtures(&["numbers"]);
     let slow = r#"{ "version": 2, "duration": "4h", "cluster": { "nodes": 3, "membership": { "gossip_every": "never" }, "anti_entropy": "off",
         "storage": { "read": "3h", "workers": "unlimited" }, "coordination": { "timeout": "9h", "peer_timeout": "never" } },
         "clients": [{ "count": 20, "operations": 20, "arrival": "closed", "timeout": "never", "mix": { "get": 1 } }] }"#;
     folder.write("slow.json", slow);
     for command in ["run slow.json", "sweep slow.json --seeds 2"] {
-        let [median] = cells(&folder, command, ["get.latency.p50"]);
+        let [median] = show_cells(&folder, command, ["get.latency.p50"]);
         assert!((median["value"].as_f64().unwrap() / 3.6e6 - 3.0).abs() < 0.003, "{median}");
-        folder.ok("replay out");
+        folder.run_ok("replay out");
     }
 }
 
 #[test]
-fn a_node_that_keeps_deleted_keys_has_not_recovered() {
-    let folder = copy_of(&["numbers"]);
+fn node_retaining_deleted_keys_has_not_recovered() {
+    let folder = copy_fixtures(&["numbers"]);
     for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
         let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
-        says(&folder, &run, 1, &["recovery.time not by background repair"]);
+        assert_output(&folder, &run, 1, &["recovery.time not by background repair"]);
         // With hints, the node learns of the deletes.
-        says(
+        assert_output(
             &folder,
             &format!(r#"{run} --set 'cluster.hints={{"holder":"coordinator","scan_every":"100ms"}}' --set expect=[]"#),
             0,
@@ -109,59 +111,60 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
 
 #[test]
 #[ignore = "slow"]
-fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
-    let folder = copy_of(&["numbers"]);
-    folder.exits("run read-back.json", 3, &["late enough"]);
-    let [pooled] = cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
+fn immediate_reads_cannot_measure_visibility_time() {
+    let folder = copy_fixtures(&["numbers"]);
+    folder.assert_exit("run read-back.json", 3, &["late enough"]);
+    let [pooled] = show_cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
-    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["late enough"]);
+    let chosen = folder.assert_exit("choose read-back.json --axis r=1 --budget 5", 3, &["late enough"]);
     assert!(!chosen.contains("settle"), "{chosen}");
 }
 
 #[test]
-fn the_exact_pairs_of_one_group_do_not_hide_the_reads_of_another() {
-    let [all, app, probe] = values("run pairs.json", ["fresh_at(0s)", "fresh_at(0s) of app", "fresh_at(0s) of probe"]);
+fn freshness_combines_paired_and_unpaired_groups() {
+    let [all, app, probe] =
+        show_values("run pairs.json", ["fresh_at(0s)", "fresh_at(0s) of app", "fresh_at(0s) of probe"]);
     // `app` reads 1,000 times per second, and `probe` 300 times.
     assert!(probe == 1.0 && (all - (app + 0.3) / 1.3).abs() < 0.02, "{all} {app}");
-    let folder = copy_of(&["numbers"]);
+    let folder = copy_fixtures(&["numbers"]);
     folder.run(r#"run pairs.json --set series=["fresh_at(0s)"] --set measure.bucket=1s -o out"#);
     let first: f64 = folder.table("out/series.csv")[0]["value"].parse().unwrap();
     assert!((first - all).abs() < 0.1, "{first}");
 }
 
 #[test]
-fn the_late_reads_of_one_group_do_not_hide_a_group_that_reads_at_once() {
-    let folder = copy_of(&["numbers"]);
+fn late_reads_do_not_mask_group_with_immediate_reads() {
+    let folder = copy_fixtures(&["numbers"]);
     let late = "pairs.json --set cluster.read_repair=on --set clients.probe.read_after=5ms --set clients.app.keys=new";
     for command in [format!("run {late}"), format!("sweep {late} --seeds 2")] {
-        let [visible, fresh] = cells(&folder, &command, ["visibility.p99", "fresh_at(5ms)"]);
+        let [visible, fresh] = show_cells(&folder, &command, ["visibility.p99", "fresh_at(5ms)"]);
         assert!(visible["at_least"] == 0.0 && fresh["value"].is_null(), "{command}: {visible} {fresh}");
     }
 }
 
 #[test]
-fn a_failure_counts_once_for_a_fault_that_repeats() {
-    let [for_step, total] = values("run flap.json", ["faults.failures of flap", "faults.failures"]);
+fn failure_counts_once_for_repeating_fault() {
+    let [for_step, total] = show_values("run flap.json", ["faults.failures of flap", "faults.failures"]);
     assert_eq!(for_step, total);
 }
 
 #[test]
-fn writes_of_the_warm_up_are_not_vulnerable_in_the_whole_run() {
-    assert_eq!(values("run warm-up.json", ["vulnerability.p90", "vulnerability.p90 in same"]), [0.0; 2]);
+fn whole_run_vulnerability_excludes_warmup_writes() {
+    assert_eq!(show_values("run warm-up.json", ["vulnerability.p90", "vulnerability.p90 in same"]), [0.0; 2]);
 }
 
 #[test]
-fn the_stale_get_of_an_update_is_no_operation_of_its_own() {
+fn stale_get_within_update_is_not_separate_operation() {
     let command = "run updates.json --set cluster.coordination=null --set clients.0.retries=0";
-    let [ops, updates, gets] = values(command, ["ops.goodput", "update.goodput", "get.goodput"]);
+    let [ops, updates, gets] = show_values(command, ["ops.goodput", "update.goodput", "get.goodput"]);
     assert!(ops == updates && gets < 0.8 * updates, "{ops} {updates} {gets}");
 }
 
 #[test]
-fn the_windows_of_a_file_are_no_faults() {
-    let folder = copy_of(&["numbers"]);
-    let [during] = cells(&folder, "sweep chaos-windows.json --axis r=3,1", ["get.success in during"]);
-    folder.ok("plot out --figure availability -o worst.csv");
+fn user_defined_windows_are_not_treated_as_faults() {
+    let folder = copy_fixtures(&["numbers"]);
+    let [during] = show_cells(&folder, "sweep chaos-windows.json --axis r=3,1", ["get.success in during"]);
+    folder.run_ok("plot out --figure availability -o worst.csv");
     let plotted = folder.table("worst.csv");
     let matches_during =
         |text: &String| text.parse().is_ok_and(|value: f64| (value - during["value"].as_f64().unwrap()).abs() < 1e-4);

@@ -11,7 +11,7 @@ mod show;
 mod slices;
 mod time_series;
 
-use crate::common::{Folder, folder, one_line, printed, read, root, run, status};
+use crate::common::{Folder, combined_output, folder, one_line, read, root, run, status};
 
 /// Two regions each send 50 gets per second. From 2 s to 4 s, `ap` can reach only one of the three replicas.
 const CUT: &str = r#"{ "version": 1, "duration": "6s",
@@ -28,41 +28,45 @@ fn cut_with(fields: &str) -> String {
     CUT.replacen('\n', &format!("\n  {fields},\n"), 1)
 }
 
-fn with(name: &str) -> Folder {
+fn slices_fixture(name: &str) -> Folder {
     folder(&[(name, &read(root().join("tests/data/slices").join(name)))])
 }
 
 /// Runs a command and asserts its exit code and that its output contains all `parts`. Arguments may be
 /// single-quoted. Returns the output joined into one line.
 #[track_caller]
-fn says(folder: &Folder, command: &str, code: i32, parts: &[&str]) -> String {
+fn assert_output(folder: &Folder, command: &str, code: i32, parts: &[&str]) -> String {
     let pieces = command.split('\'').enumerate();
     let words =
         pieces.flat_map(|(index, piece)| if index % 2 == 1 { vec![piece] } else { piece.split_whitespace().collect() });
     let output = run(&Vec::from_iter(words), folder.path());
-    let text = one_line(&printed(&output));
-    assert!(status(&output) == code && parts.iter().all(|part| text.contains(part)), "{command}: {}", printed(&output));
+    let text = one_line(&combined_output(&output));
+    assert!(
+        status(&output) == code && parts.iter().all(|part| text.contains(part)),
+        "{command}: {}",
+        combined_output(&output)
+    );
     text
 }
 
 /// Asserts that a command is refused for lack of data, then runs the command that the error suggests.
 #[track_caller]
 fn follow_advice(folder: &Folder, refused: &str) {
-    let output = says(folder, refused, 2, &["lack", "to store it: dynamo-sim "]);
-    says(folder, output.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
+    let output = assert_output(folder, refused, 2, &["lack", "to store it: dynamo-sim "]);
+    assert_output(folder, output.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
 }
 
 /// Returns the numbers in `column` of a CSV file, from the rows that match all `cells`.
-fn numbers(folder: &Folder, file: &str, cells: &[(&str, &str)], column: &str) -> Vec<f64> {
+fn csv_column(folder: &Folder, file: &str, cells: &[(&str, &str)], column: &str) -> Vec<f64> {
     let rows = folder.table(file).into_iter().filter(|row| cells.iter().all(|(name, cell)| row[*name] == *cell));
     rows.filter_map(|row| row[column].parse().ok()).collect()
 }
 
 /// Plots the results in `out` as CSV, and returns the y values of the rows that match all `cells`.
 #[track_caller]
-fn drawn(folder: &Folder, options: &str, cells: &[(&str, &str)]) -> Vec<f64> {
-    says(folder, &format!("plot out {options} -o drawn.csv"), 0, &[]);
-    numbers(folder, "drawn.csv", cells, "y")
+fn plotted_values(folder: &Folder, options: &str, cells: &[(&str, &str)]) -> Vec<f64> {
+    assert_output(folder, &format!("plot out {options} -o drawn.csv"), 0, &[]);
+    csv_column(folder, "drawn.csv", cells, "y")
 }
 
 #[track_caller]
@@ -73,7 +77,7 @@ fn assert_near(found: &[f64], expected: &[f64], tolerance: f64) {
 
 /// Returns the JSON embedded in the HTML report of the results in `out`.
 fn report_data(folder: &Folder) -> serde_json::Value {
-    folder.ok("report out -o report.html");
+    folder.run_ok("report out -o report.html");
     let page = folder.read("report.html");
     let data = page.split("application/json").nth(1).and_then(|rest| rest.split_once('>')?.1.split("</script>").next());
     serde_json::from_str(data.expect("the page has data")).expect("they are JSON")

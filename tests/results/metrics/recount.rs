@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::{report_data, says};
-use crate::common::{Dice, Folder, folder, one_line, printed, run, search_size, status};
+use super::{assert_output, report_data};
+use crate::common::{Folder, TestRng, combined_output, folder, one_line, run, search_size, status};
 
 const SEEDS: u64 = 4;
 const READ_QUORUMS: [&str; 2] = ["1", "3"];
@@ -19,7 +19,7 @@ struct Operation {
     outcome: String,
 }
 
-fn operations(history: &str) -> Vec<Operation> {
+fn parse_operations(history: &str) -> Vec<Operation> {
     let mut by_id = BTreeMap::new();
     for event in history.lines().map(|line| serde_json::from_str::<Json>(line).unwrap()) {
         let (Some(op), Some(at_ns)) = (event["op"].as_u64(), event["at_ns"].as_u64()) else { continue };
@@ -36,25 +36,25 @@ fn operations(history: &str) -> Vec<Operation> {
 }
 
 /// The seed decides whether the fault hits a replica of the only key, so seeds differ. `mid` is the second bucket.
-fn scenario(dice: &mut Dice) -> Json {
-    let (kind, fault) = dice.pick(&[
+fn scenario(rng: &mut TestRng) -> Json {
+    let (kind, fault) = rng.pick(&[
         ("pause", json!({ "nodes": "1 of all" })),
         ("crash", json!({ "nodes": "1 of all", "announced": true })),
         ("slow", json!({ "nodes": "1 of all", "storage": 60 })),
     ]);
     let mut script = vec![json!({ "name": "down", "at": "500ms", "for": "1500ms", kind: fault })];
-    if dice.between(0, 1) == 1 {
+    if rng.between(0, 1) == 1 {
         script
             .push(json!({ "name": "other", "at": "2200ms", "for": "200ms", "slow": { "nodes": "n2", "network": 2 } }));
     }
     let group = |name: &str, arrival: Json| json!({ "name": name, "count": 2, "arrival": arrival, "mix": { "get": 3, "put": 1 }, "keys": { "only": ["K"] } });
     json!({
         "version": 2, "duration": "3s",
-        "cluster": { "nodes": dice.between(4, 7), "versioning": "last_write_wins", "replication": { "quorum": "strict" },
+        "cluster": { "nodes": rng.between(4, 7), "versioning": "last_write_wins", "replication": { "quorum": "strict" },
             "storage": { "read": "300us", "write": "100us", "workers": "unlimited" } },
         "clients": [
-            group("closed", json!({ "closed": { "think": dice.pick(&["0ms", "1ms", "10ms"]) } })),
-            group("open", json!({ "open": { "rate": dice.pick(&["10/s", "100/s", "400/s"]) } })) ],
+            group("closed", json!({ "closed": { "think": rng.pick(&["0ms", "1ms", "10ms"]) } })),
+            group("open", json!({ "open": { "rate": rng.pick(&["10/s", "100/s", "400/s"]) } })) ],
         "script": script, "windows": { "mid": { "from": "1s", "to": "2s" } },
         "sweep": { "seeds": SEEDS, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 3] }] }
     })
@@ -68,7 +68,7 @@ enum Value {
 }
 
 impl Value {
-    fn of_cell(cell: &Json) -> Value {
+    fn from_cell(cell: &Json) -> Value {
         cell["value"]
             .as_f64()
             .map(Value::Number)
@@ -77,7 +77,7 @@ impl Value {
     }
 
     /// Returns the value as a figure shows it. A figure has no mark where failures reach a percentile.
-    fn as_drawn(self) -> Value {
+    fn as_plotted(self) -> Value {
         if let Value::Failed(_) = self { Value::Unknown } else { self }
     }
 
@@ -91,20 +91,20 @@ impl Value {
 }
 
 #[derive(Clone, Copy)]
-struct Name {
+struct MetricQuery {
     op: &'static str,
     metric: &'static str,
     window: &'static str,
     group: &'static str,
 }
 
-impl Name {
+impl MetricQuery {
     fn text(self) -> String {
         let part = |word: &str, name: &str| if name.is_empty() { String::new() } else { format!(" {word} {name}") };
         format!("{}.{}{}{}", self.op, self.metric, part("in", self.window), part("of", self.group))
     }
 
-    fn value(self, runs: &[Vec<Operation>]) -> Value {
+    fn recompute(self, runs: &[Vec<Operation>]) -> Value {
         let time = match self.window {
             "down" => 500..2_000,
             "mid" => 1_000..2_000,
@@ -145,73 +145,74 @@ impl Name {
 
 struct Case {
     folder: Folder,
-    name: Name,
+    name: MetricQuery,
     /// Indexed by setting, then by seed.
     runs: [Vec<Vec<Operation>>; 2],
-    wrong: Vec<String>,
+    errors: Vec<String>,
 }
 
 impl Case {
     fn new(draw: u64) -> Case {
-        let mut dice = Dice::new(draw);
+        let mut rng = TestRng::new(draw);
         let metrics = "count success success failures.timeout latency.p50 latency.p90 latency.p99 latency_ok.p99 \
                        latency_ok.mean latency_sent.p50";
-        let name = Name {
-            op: dice.pick(&["get", "get", "put", "ops"]),
-            metric: dice.pick(&metrics.split(' ').collect::<Vec<_>>()),
-            window: dice.pick(&["", "down", "mid"]),
-            group: dice.pick(&["", "", "closed", "open"]),
+        let name = MetricQuery {
+            op: rng.pick(&["get", "get", "put", "ops"]),
+            metric: rng.pick(&metrics.split(' ').collect::<Vec<_>>()),
+            window: rng.pick(&["", "down", "mid"]),
+            group: rng.pick(&["", "", "closed", "open"]),
         };
-        let mut file = scenario(&mut dice);
+        let mut file = scenario(&mut rng);
         let folder = folder(&[("plain.json", &file.to_string())]);
-        let [any_time, any_group] = [Name { window: "", ..name }, Name { group: "", ..name }].map(Name::text);
-        let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| Name { metric, ..name }.text());
+        let [any_time, any_group] =
+            [MetricQuery { window: "", ..name }, MetricQuery { group: "", ..name }].map(MetricQuery::text);
+        let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| MetricQuery { metric, ..name }.text());
         file["show"] = json!({ "metrics": ladder, "figures": [{ "name": "own", "y": name.text() },
             { "y": any_time, "x": "window" }, { "y": any_group, "x": "client" }, { "y": any_time, "x": "time" }] });
         folder.write("s.json", file.to_string());
         let history = |r: &str, seed| {
             let options = format!("--where r={r} --seed {seed} --show '{}' -o r{r}-{seed}", name.text());
-            says(&folder, &format!("run s.json --history {options}"), 0, &[]);
-            operations(&folder.read(&format!("r{r}-{seed}/history.jsonl")))
+            assert_output(&folder, &format!("run s.json --history {options}"), 0, &[]);
+            parse_operations(&folder.read(&format!("r{r}-{seed}/history.jsonl")))
         };
         let runs = READ_QUORUMS.map(|r| (1..=SEEDS).map(|seed| history(r, seed)).collect());
-        says(&folder, &format!("sweep s.json -o out --show '{}'", name.text()), 0, &[]);
-        Case { folder, name, runs, wrong: Vec::new() }
+        assert_output(&folder, &format!("sweep s.json -o out --show '{}'", name.text()), 0, &[]);
+        Case { folder, name, runs, errors: Vec::new() }
     }
 
     fn compare(&mut self, view: &str, found: Value, expected: Value) {
         if !found.is_near(expected) {
-            self.wrong.push(format!("{}, {view}: {found:?}, not {expected:?}", self.name.text()));
+            self.errors.push(format!("{}, {view}: {found:?}, not {expected:?}", self.name.text()));
         }
     }
 
-    fn cell(&self, results: &str, name: Name, setting: usize) -> Value {
+    fn cell(&self, results: &str, name: MetricQuery, setting: usize) -> Value {
         let summary = self.folder.json(&format!("{results}/summary.json"));
         let text =
             |entry: &Json| format!("{} {}", entry["of"].as_str().unwrap(), entry["narrowed"].as_str().unwrap_or(""));
         let column = summary["columns"].as_array().unwrap().iter().find(|entry| text(entry).trim() == name.text());
-        Value::of_cell(&column.expect("it was asked for")["cells"][setting])
+        Value::from_cell(&column.expect("it was asked for")["cells"][setting])
     }
 
-    fn tables(&mut self) {
+    fn check_tables(&mut self) {
         for (setting, r) in READ_QUORUMS.into_iter().enumerate() {
-            self.compare("table", self.cell("out", self.name, setting), self.name.value(&self.runs[setting]));
-            let single_run = self.name.value(&self.runs[setting][..1]);
+            self.compare("table", self.cell("out", self.name, setting), self.name.recompute(&self.runs[setting]));
+            let single_run = self.name.recompute(&self.runs[setting][..1]);
             self.compare("one run", self.cell(&format!("r{r}-1"), self.name, 0), single_run);
             let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| {
-                match self.cell("out", Name { metric, ..self.name }, setting) {
+                match self.cell("out", MetricQuery { metric, ..self.name }, setting) {
                     Value::Number(ms) => ms,
                     _ => f64::INFINITY,
                 }
             });
-            self.wrong.extend((!ladder.is_sorted()).then(|| format!("percentiles fall: {ladder:?}")));
+            self.errors.extend((!ladder.is_sorted()).then(|| format!("percentiles fall: {ladder:?}")));
         }
     }
 
     /// Returns the output of `plot` and the value that it plots for each setting, at `x` if given.
     fn plot(&self, arguments: &[&str], x: Option<&str>) -> (String, [Value; 2]) {
         let output = run(&[&["plot", "--no-title", "-o", "p.csv"], arguments].concat(), self.folder.path());
-        let text = one_line(&printed(&output));
+        let text = one_line(&combined_output(&output));
         let mark = |r| {
             let rows = if status(&output) == 0 { self.folder.table("p.csv") } else { Vec::new() };
             // Further panels show the failures and stalls that explain a latency.
@@ -222,10 +223,10 @@ impl Case {
         (text, READ_QUORUMS.map(mark))
     }
 
-    fn figures(&mut self) {
+    fn check_figures(&mut self) {
         let name = self.name;
         let [whole, any_time, any_group] =
-            [name, Name { window: "", ..name }, Name { group: "", ..name }].map(Name::text);
+            [name, MetricQuery { window: "", ..name }, MetricQuery { group: "", ..name }].map(MetricQuery::text);
         let mut invocations = vec![(vec!["out", "--y", &whole], None), (vec!["out", "--figure", "own"], None)];
         if !name.window.is_empty() {
             invocations.push((vec!["out", "--y", &any_time, "--window", name.window], None));
@@ -241,33 +242,33 @@ impl Case {
         for (arguments, x) in invocations {
             let (output, marks) = self.plot(&arguments, x);
             for (setting, mark) in marks.into_iter().enumerate() {
-                let expected = name.value(&self.runs[setting]);
-                self.compare(&arguments.join(" "), mark, expected.as_drawn());
+                let expected = name.recompute(&self.runs[setting]);
+                self.compare(&arguments.join(" "), mark, expected.as_plotted());
                 let hides_failures = matches!(expected, Value::Failed(_)) && !output.contains("% fail");
-                self.wrong.extend(hides_failures.then(|| format!("{arguments:?} has no failed share: {output}")));
+                self.errors.extend(hides_failures.then(|| format!("{arguments:?} has no failed share: {output}")));
             }
         }
     }
 
-    fn report(&mut self) {
+    fn check_report(&mut self) {
         let (data, name) = (report_data(&self.folder), self.name);
         let requested = data["asked"].as_array().unwrap().iter().find(|column| column["name"] == name.text()).unwrap();
         for setting in 0..2 {
-            let (cell, expected) = (&requested["cells"][setting], name.value(&self.runs[setting]));
+            let (cell, expected) = (&requested["cells"][setting], name.recompute(&self.runs[setting]));
             // The text has three digits.
             let percent = cell["text"].as_str().and_then(|text| text.strip_suffix("% fail")?.parse::<f64>().ok());
             let found = match (percent, expected) {
                 (Some(percent), Value::Failed(share)) if (percent / share - 100.0).abs() < 0.5 => expected,
-                _ => cell[0].as_f64().map_or(Value::of_cell(cell), Value::Number),
+                _ => cell[0].as_f64().map_or(Value::from_cell(cell), Value::Number),
             };
             self.compare("report", found, expected);
         }
     }
 
     /// Checks `sweep` and `choose` with a bound just below the larger of the two settings' values.
-    fn bounds(&mut self) {
+    fn check_bounds(&mut self) {
         let (name, text) = (self.name, self.name.text());
-        let values = [0, 1].map(|setting| name.value(&self.runs[setting]));
+        let values = [0, 1].map(|setting| name.recompute(&self.runs[setting]));
         let (is_time, more_is_better) =
             (name.metric.starts_with("latency"), ["count", "success"].contains(&name.metric));
         let numbers =
@@ -298,7 +299,7 @@ impl Case {
             && !Value::Number(a).is_near(Value::Number(b))
         {
             let best = usize::from((b > a) == more_is_better);
-            self.wrong.extend((first["setting"] != best).then(|| format!("--by {text} ranks {a} and {b} wrongly")));
+            self.errors.extend((first["setting"] != best).then(|| format!("--by {text} ranks {a} and {b} wrongly")));
         }
         for (verb, seeds) in [("sweep", "--seeds"), ("choose", "--budget")] {
             let options = ["--require", &bound, "--show", &text, "-o", "judged", "--force"];
@@ -308,22 +309,22 @@ impl Case {
             let passed = summary["expect"].as_array().unwrap().iter().filter(|entry| entry["held"] == true);
             for setting in met.chain(passed).map(|entry| entry["setting"].as_u64().unwrap() as usize) {
                 let shown = self.cell("judged", name, setting);
-                self.wrong.extend(is_beyond(shown).then(|| format!("{verb} meets {bound} beside {shown:?}")));
+                self.errors.extend(is_beyond(shown).then(|| format!("{verb} meets {bound} beside {shown:?}")));
             }
         }
     }
 
     /// Checks `summary.csv`, which has pooled percentiles and, for all other metrics, medians over the runs.
-    fn files(&mut self) {
-        let whole = Name { window: "", group: "", ..self.name };
-        let pooled = Name { op: "get", metric: "latency.p50", ..whole };
+    fn check_files(&mut self) {
+        let whole = MetricQuery { window: "", group: "", ..self.name };
+        let pooled = MetricQuery { op: "get", metric: "latency.p50", ..whole };
         for (setting, row) in self.folder.table("out/summary.csv").into_iter().enumerate() {
             let number = |column: &str| row[column].parse().map_or(Value::Unknown, Value::Number);
-            if let expected @ Value::Number(_) = pooled.value(&self.runs[setting]) {
+            if let expected @ Value::Number(_) = pooled.recompute(&self.runs[setting]) {
                 self.compare("summary.csv", number("pooled.get.latency.p50_ms"), expected);
             }
-            let success = Name { metric: "success", ..whole };
-            let run_success = |run| if let Value::Number(share) = success.value(run) { Some(share) } else { None };
+            let success = MetricQuery { metric: "success", ..whole };
+            let run_success = |run| if let Value::Number(share) = success.recompute(run) { Some(share) } else { None };
             let mut shares: Vec<_> = self.runs[setting].chunks(1).filter_map(run_success).collect();
             shares.sort_by(f64::total_cmp);
             let median = Value::Number(shares[(shares.len() - 1) / 2].midpoint(shares[shares.len() / 2]));
@@ -333,17 +334,17 @@ impl Case {
 
     /// Checks an extended sweep in which only the first runs recorded the metric. The results must behave as if no run
     /// had.
-    fn extended(&mut self) {
+    fn check_extended_sweep(&mut self) {
         let name = self.name.text();
-        says(&self.folder, &format!("sweep plain.json -o grown --seeds 2 --show '{name}'"), 0, &[]);
+        assert_output(&self.folder, &format!("sweep plain.json -o grown --seeds 2 --show '{name}'"), 0, &[]);
         let [(_, grown), (output, fresh)] = ["grown", "fresh"].map(|out| {
-            self.folder.ok(&format!("sweep plain.json -o {out}"));
+            self.folder.run_ok(&format!("sweep plain.json -o {out}"));
             self.plot(&[out, "--y", &name], None)
         });
         for setting in 0..2 {
             self.compare("extended", grown[setting], fresh[setting]);
             if fresh[setting] != Value::Unknown && !output.contains("Medians") {
-                self.compare("not asked for", fresh[setting], self.name.value(&self.runs[setting]));
+                self.compare("not asked for", fresh[setting], self.name.recompute(&self.runs[setting]));
             }
         }
     }
@@ -353,16 +354,23 @@ impl Case {
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
 #[ignore = "slow: a search"]
-fn all_views_of_a_drawn_number_agree_with_the_histories() {
+fn all_views_of_random_metric_match_histories() {
     let mut errors = Vec::new();
     let last = std::env::var("NUMBER_DRAWS").map_or(search_size(1, 4), |draws| draws.parse().unwrap());
     // In case 194, a bucket has no operation from the group. In 312, one setting fails and the other has too few
     // samples.
     for draw in (1..=last).chain([194, 312]) {
         let mut case = Case::new(draw);
-        let views = [Case::tables, Case::figures, Case::report, Case::bounds, Case::files, Case::extended];
+        let views = [
+            Case::check_tables,
+            Case::check_figures,
+            Case::check_report,
+            Case::check_bounds,
+            Case::check_files,
+            Case::check_extended_sweep,
+        ];
         views.iter().for_each(|compare| compare(&mut case));
-        errors.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));
+        errors.extend(case.errors.iter().map(|text| format!("draw {draw}: {text}")));
     }
     assert!(errors.is_empty(), "{}", errors.join("\n"));
 }

@@ -1,6 +1,6 @@
 //! Tests the `show` section, in which a scenario selects its table columns and figures.
 
-use super::{CUT, cut_with, says};
+use super::{CUT, assert_output, cut_with};
 use crate::common::folder;
 
 const SHOW: &str = r#""show": { "metrics": ["get.count in cut of east"], "figures": [
@@ -10,10 +10,10 @@ const SHOW: &str = r#""show": { "metrics": ["get.count in cut of east"], "figure
 
 #[test]
 #[ignore = "slow"]
-fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_result_file() {
+fn show_entries_come_first_and_hide_no_harm_or_file() {
     let [plain, shown] = [CUT.into(), cut_with(SHOW)].map(|text| folder(&[("cut.json", &text)]));
-    assert!(plain.ok("sweep cut.json -o out").contains("get P"));
-    let screen = says(
+    assert!(plain.run_ok("sweep cut.json -o out").contains("get P"));
+    let screen = assert_output(
         &shown,
         "sweep cut.json -o out",
         0,
@@ -22,14 +22,14 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
     assert!(!screen.contains("get P") && screen.contains("failed"), "{screen}");
     assert_eq!(plain.json("out/manifest.json")["digests"], shown.json("out/manifest.json")["digests"]);
     let commands = screen.split(" Tail: ").next().expect("there is output");
-    let plot_output = says(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
+    let plot_output = assert_output(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
     assert_eq!(plot_output.matches(".svg").count(), 3);
-    let [before, after] = [&plain, &shown].map(|folder| folder.ok("plot out --format csv"));
+    let [before, after] = [&plain, &shown].map(|folder| folder.run_ok("plot out --format csv"));
     assert!(before.lines().filter(|line| line.ends_with(".csv")).all(|file| after.contains(file)), "{after}");
     let mut axes: Vec<_> = shown.table("figures/speed.csv").into_iter().map(|row| row["y_label"].clone()).collect();
     axes.dedup();
     assert!(axes.len() == 2 && axes[0] == "Latency (ms)", "{axes:?}");
-    shown.ok("report out");
+    shown.run_ok("report out");
     let positions = ["\"figure-outage\"", "<details id=\"more-figures\"", "\"figure-scorecard\""]
         .map(|part| shown.read("out.html").find(part));
     assert!(positions[0].is_some() && positions.is_sorted(), "{positions:?}");
@@ -37,18 +37,22 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
 
 #[test]
 #[ignore = "slow"]
-fn editing_the_show_section_reruns_a_sweep_only_if_more_must_be_recorded() {
+fn editing_show_reruns_sweep_only_if_more_data_is_needed() {
     let folder = folder(&[("cut.json", CUT)]);
-    folder.ok("sweep cut.json -o out");
+    folder.run_ok("sweep cut.json -o out");
     let columns = r#""show": { "metrics": ["get.count of west"] }"#;
     for (show, is_reused) in [(columns, true), (SHOW, false), (&SHOW.replace("speed", "pace"), true), (columns, true)] {
         folder.write("cut.json", cut_with(show));
-        assert_eq!(says(&folder, "sweep cut.json -o out", 0, &[]).contains("4 runs were taken"), is_reused, "{show}");
+        assert_eq!(
+            assert_output(&folder, "sweep cut.json -o out", 0, &[]).contains("4 runs were taken"),
+            is_reused,
+            "{show}"
+        );
     }
 }
 
 #[test]
-fn an_invalid_show_section_is_refused_with_its_line_before_any_run() {
+fn invalid_show_is_rejected_with_line_before_running() {
     for (show, reason) in [
         (r#""metrics": ["get.cuont"]"#, "did you mean `get.count`?"),
         (r#""metrics": ["get.count of region:mars"]"#, "region"),
@@ -63,22 +67,22 @@ fn an_invalid_show_section_is_refused_with_its_line_before_any_run() {
         (r#""figures": [{ "y": "get.count", "name": "scorecard" }]"#, "built-in"),
     ] {
         let folder = folder(&[("cut.json", &cut_with(&format!("\"show\": {{ {show} }}")))]);
-        says(&folder, "run cut.json --set seed=2", 2, &["cut.json:2:", reason]);
+        assert_output(&folder, "run cut.json --set seed=2", 2, &["cut.json:2:", reason]);
         assert!(!folder.join("results").exists());
     }
 }
 
 #[test]
-fn the_show_section_accepts_the_name_of_every_built_in_figure() {
+fn show_accepts_every_built_in_figure() {
     let figures: Vec<_> = dynamo_sim::figure_names().map(|name| format!("{{ \"figure\": \"{name}\" }}")).collect();
     let text = cut_with(&format!("\"show\": {{ \"figures\": [{}] }}", figures.join(",")));
-    says(&folder(&[("cut.json", &text)]), "validate cut.json", 0, &["valid"]);
+    assert_output(&folder(&[("cut.json", &text)]), "validate cut.json", 0, &["valid"]);
 }
 
 #[test]
-fn entries_of_show_that_an_override_invalidates_are_left_out() {
+fn show_entries_invalidated_by_override_are_omitted() {
     let folder = folder(&[("cut.json", &cut_with(SHOW))]);
-    says(
+    assert_output(
         &folder,
         "run cut.json --set sweep=null --set script=[] --details",
         0,

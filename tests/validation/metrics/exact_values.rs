@@ -14,15 +14,15 @@ use serde_json::{Value as Json, json};
 use crate::common::{json_files, read, read_json, root};
 
 /// Metrics whose exact cases are separate tests: metric path prefix, file and test name.
-const LINKED: [(&str, &str, &str); 4] = [
-    ("levels.", "protocol/policies/levels.rs", "a_retry_gets_a_level_of_its_own_and_a_hedge_does_not"),
+const TESTED_ELSEWHERE: [(&str, &str, &str); 4] = [
+    ("levels.", "protocol/policies/levels.rs", "level_is_chosen_per_retry_but_not_per_hedge"),
     ("<risk>", "commands/nines/known.rs", "estimates_match_the_exact_values"),
-    ("messages.transfer", "validation/metrics/recount.rs", "transfers_send_the_messages_and_bytes_that_are_counted"),
-    ("bytes.transfer", "validation/metrics/recount.rs", "transfers_send_the_messages_and_bytes_that_are_counted"),
+    ("messages.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
+    ("bytes.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
 ];
 
 /// Metrics that are nonzero only if the simulator has a bug.
-const SIGNS_OF_BUGS: [&str; 2] = ["lost.truncation", "lost.unexplained"];
+const BUG_INDICATORS: [&str; 2] = ["lost.truncation", "lost.unexplained"];
 
 fn cases() -> Vec<Json> {
     let files = json_files(root().join("tests/data/metrics")).into_iter().filter(|path| !path.ends_with("base.json"));
@@ -42,7 +42,7 @@ fn patch(file: &mut Json, changes: &Json) {
     }
 }
 
-fn agrees(cell: &Json, expected: &Json) -> bool {
+fn matches_expected(cell: &Json, expected: &Json) -> bool {
     let is_near = |key: &str, value: f64, tolerance: Option<f64>| {
         cell[key].as_f64().is_some_and(|actual| (actual - value).abs() <= tolerance.unwrap_or(1e-6 + 2e-6 * value))
     };
@@ -54,17 +54,21 @@ fn agrees(cell: &Json, expected: &Json) -> bool {
         Some("none") => *cell == json!({}) || *cell == json!({ "no_event": true }),
         Some(text) => {
             let (key, text) = text.strip_prefix("≥ ").map_or(("value", text), |rest| ("at_least", rest));
-            is_near(key, number(text).unwrap(), text.split_once(" ± ").map(|(_, tolerance)| tolerance.parse().unwrap()))
+            is_near(
+                key,
+                parse_number(text).unwrap(),
+                text.split_once(" ± ").map(|(_, tolerance)| tolerance.parse().unwrap()),
+            )
         }
     }
 }
 
 /// Parses the number in an expected value, ignoring `≥` and the tolerance.
-fn number(text: &str) -> Option<f64> {
+fn parse_number(text: &str) -> Option<f64> {
     text.trim_start_matches(['"', '≥', ' ']).split([' ', '"']).next()?.parse().ok()
 }
 
-fn wrong_values(case: &Json) -> Vec<String> {
+fn find_mismatches(case: &Json) -> Vec<String> {
     let mut file = read_json(root().join("tests/data/metrics/base.json"));
     patch(&mut file, &case["with"]);
     let values = case["values"].as_object().unwrap();
@@ -82,30 +86,32 @@ fn wrong_values(case: &Json) -> Vec<String> {
     let wrong = values.iter().filter_map(|(metric, expected)| {
         let cell =
             &summary["columns"].as_array()?.iter().find(|column| name(column).trim() == metric).unwrap()["cells"][0];
-        (!agrees(cell, expected)).then(|| format!("{metric} is {cell}, not {expected}. {}", case["about"]))
+        (!matches_expected(cell, expected)).then(|| format!("{metric} is {cell}, not {expected}. {}", case["about"]))
     });
     wrong.collect()
 }
 
 #[test]
-fn each_exact_case_has_its_values() {
-    let wrong: Vec<String> = cases().par_iter().flat_map(wrong_values).collect();
+fn metrics_match_exact_cases() {
+    let wrong: Vec<String> = cases().par_iter().flat_map(find_mismatches).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 /// Recursively collects the exact metric values expected by a mechanism test scenario.
-fn add_expected(json: &Json, all: &mut Vec<(String, Json)>) {
+fn collect_expected_values(json: &Json, all: &mut Vec<(String, Json)>) {
     let exact = json.get("equals").or(json.get("close_to"));
     all.extend(json["metric"].as_str().zip(exact).map(|(name, value)| (name.into(), value.clone())));
     let inner =
         json.as_array().into_iter().flatten().chain(json.as_object().into_iter().flat_map(|object| object.values()));
-    inner.for_each(|inner| add_expected(inner, all));
+    inner.for_each(|inner| collect_expected_values(inner, all));
 }
 
 /// Returns the distinct values that the cases expect for each metric.
-fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
+fn covered_values() -> BTreeMap<Metric, BTreeSet<String>> {
     let mut all: Vec<_> = cases().iter().flat_map(|case| case["values"].as_object().unwrap().clone()).collect();
-    json_files(root().join("tests/data/mechanisms")).iter().for_each(|path| add_expected(&read_json(path), &mut all));
+    json_files(root().join("tests/data/mechanisms"))
+        .iter()
+        .for_each(|path| collect_expected_values(&read_json(path), &mut all));
     let mut values: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (name, value) in all.iter().filter(|(_, value)| !matches!(value.as_str(), Some("none" | "too few" | "off"))) {
         let metric = Metric::from_path(name.split(' ').next().unwrap()).unwrap_or_else(|| panic!("{name} is unknown"));
@@ -115,7 +121,7 @@ fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
 }
 
 /// Returns whether a metric belongs to a table row such as `<op>.latency.<stat>` or `fresh_at(T)`.
-fn is_of_row(metric: &Metric, row: &str) -> bool {
+fn matches_row(metric: &Metric, row: &str) -> bool {
     let parts = |path: &str| path.split(['.', '(', '@', ')']).map(String::from).collect::<Vec<_>>();
     let path = metric.to_string();
     let (actual, pattern) = (parts(&path), parts(row));
@@ -128,12 +134,12 @@ fn is_of_row(metric: &Metric, row: &str) -> bool {
 
 /// Each table row needs two distinct exact values, and each separate counter within a row needs a nonzero one.
 #[test]
-fn each_row_of_the_table_has_two_exact_values_and_each_of_its_kinds_has_one_above_zero() {
-    let covered = proved_values();
-    let is_linked = |path: &str| LINKED.iter().any(|(start, ..)| path.starts_with(start));
+fn every_metric_is_covered_by_exact_cases() {
+    let covered = covered_values();
+    let is_linked = |path: &str| TESTED_ELSEWHERE.iter().any(|(start, ..)| path.starts_with(start));
     let mut missing = Vec::new();
     for (row, ..) in Metric::rows().into_iter().filter(|(row, ..)| !is_linked(row)) {
-        let values = covered.iter().filter(|(metric, _)| is_of_row(metric, &row)).flat_map(|(_, values)| values);
+        let values = covered.iter().filter(|(metric, _)| matches_row(metric, &row)).flat_map(|(_, values)| values);
         missing.extend((BTreeSet::from_iter(values).len() < 2).then_some(row));
     }
     // In these metrics, the variable path segment selects a separate counter, not a statistic or operation kind.
@@ -144,24 +150,24 @@ fn each_row_of_the_table_has_two_exact_values_and_each_of_its_kinds_has_one_abov
     for metric in Metric::all().into_iter().filter(is_separate_counter) {
         let (path, is_covered) =
             (metric.to_string(), covered.get(&metric).is_some_and(|all| all.iter().any(|value| value != "0")));
-        missing.extend((!is_covered && !is_linked(&path) && !SIGNS_OF_BUGS.contains(&&path[..])).then_some(path));
+        missing.extend((!is_covered && !is_linked(&path) && !BUG_INDICATORS.contains(&&path[..])).then_some(path));
     }
     assert!(missing.is_empty(), "add cases to tests/data/metrics/ for {missing:?}");
-    for (_, file, test) in LINKED {
+    for (_, file, test) in TESTED_ELSEWHERE {
         assert!(read(root().join("tests").join(file)).contains(&format!("fn {test}(")), "{file} lacks {test}");
     }
 }
 
 /// A histogram's upper limit caps only percentiles, so the large case of a distribution must be a percentile.
 #[test]
-fn each_time_and_each_count_of_versions_has_a_large_case() {
+fn every_duration_and_version_count_has_large_case() {
     let cases = read_json(root().join("tests/data/metrics/large.json"));
     let is_large = |(name, value): (&String, &Json)| {
         let metric = Metric::from_path(name).unwrap();
         let size = match metric {
             Metric::WithinVersions(versions) | Metric::SiblingsShare(versions) => versions.0 as f64 / 1_100.0,
             Metric::WithinVersionsAt(_, after) => after.0.as_secs() / 7_200.0,
-            _ => number(&value.to_string())? / if metric.unit() == Unit::Ms { 7.2e6 } else { 1_100.0 },
+            _ => parse_number(&value.to_string())? / if metric.unit() == Unit::Ms { 7.2e6 } else { 1_100.0 },
         };
         let is_percentile = metric.quantile().is_some_and(|q| q < 1.0);
         (size >= 1.0 && (is_percentile || metric.distribution().is_none())).then_some(metric)
@@ -171,6 +177,6 @@ fn each_time_and_each_count_of_versions_has_a_large_case() {
     let counts_versions =
         |row: &str| row.contains("versions") || ["siblings.<stat>", "siblings.share(K)"].contains(&row);
     let rows = Metric::rows().into_iter().filter(|(row, unit, _)| *unit == Unit::Ms || counts_versions(row));
-    let missing: Vec<_> = rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))).collect();
+    let missing: Vec<_> = rows.filter(|(row, ..)| !large.iter().any(|metric| matches_row(metric, row))).collect();
     assert!(missing.is_empty(), "add cases to tests/data/metrics/large.json for {missing:?}");
 }

@@ -9,9 +9,9 @@ use dynamo_sim::measure::{Measured, Metric, MetricValue, Recorder, Scope};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, config, search_size};
+use crate::common::{TestRng, config, search_size};
 
-fn scenario(dice: &mut Dice) -> Json {
+fn random_scenario(rng: &mut TestRng) -> Json {
     let mixes = [
         json!({ "get": 1 }),
         json!({ "put": 1 }),
@@ -19,32 +19,32 @@ fn scenario(dice: &mut Dice) -> Json {
         json!({ "write_then_read": 1 }),
         json!({ "get": 4, "put": 2, "update": 1, "delete": 1 }),
     ];
-    let common = dice.pick(&[None, None, Some(0), Some(1), Some(2), Some(2), Some(3), Some(3)]);
+    let common = rng.pick(&[None, None, Some(0), Some(1), Some(2), Some(2), Some(3), Some(3)]);
     let mut group = |name: &str| {
-        let mix = common.map_or(dice.pick(&mixes), |at| mixes[at].clone());
-        let keys = dice.pick(&[json!(3), json!(200), if mix == mixes[3] { json!("new") } else { json!(20) }]);
-        json!({ "name": name, "count": 3, "rate": dice.pick(&["40/s", "150/s"]), "keys": keys, "mix": mix, "timeout": "600ms",
-            "key_prefix": if keys == "new" { name } else { "k" }, "r": dice.pick(&[1, 1, 2, 3]), "retries": dice.pick(&[0, 0, 1]) })
+        let mix = common.map_or(rng.pick(&mixes), |at| mixes[at].clone());
+        let keys = rng.pick(&[json!(3), json!(200), if mix == mixes[3] { json!("new") } else { json!(20) }]);
+        json!({ "name": name, "count": 3, "rate": rng.pick(&["40/s", "150/s"]), "keys": keys, "mix": mix, "timeout": "600ms",
+            "key_prefix": if keys == "new" { name } else { "k" }, "r": rng.pick(&[1, 1, 2, 3]), "retries": rng.pick(&[0, 0, 1]) })
     };
     let clients = [group("web"), group("batch"), group("probe")];
-    let (kind, fault) = dice.pick(&[
+    let (kind, fault) = rng.pick(&[
         ("crash", json!("n2")),
         ("pause", json!(["n1", "n2"])),
         ("cut", json!([["n1"], ["n2", "n3"]])),
         ("link", json!({ "between": ["n1", "n3"], "loss": 0.5 })),
     ]);
-    let (warmup, is_plain) = (dice.pick(&["0s", "1s"]), dice.between(0, 1) == 0);
+    let (warmup, is_plain) = (rng.pick(&["0s", "1s"]), rng.between(0, 1) == 0);
     let hints = if is_plain { json!("off") } else { json!({ "scan_every": "500ms", "holder": "coordinator" }) };
     json!({
         "version": 2, "warmup": warmup, "duration": "3s", "settle": "2s", "windows": { "same": { "from": warmup, "to": "3s" } },
-        "cluster": { "nodes": dice.between(3, 5), "replication": { "w": dice.pick(&[1, 1, 2, 3]), "quorum": "strict" }, "hints": hints,
-            "versioning": dice.pick(&["dotted", "vector_clock", "last_write_wins"]), "read_repair": if is_plain { "off" } else { "on" },
+        "cluster": { "nodes": rng.between(3, 5), "replication": { "w": rng.pick(&[1, 1, 2, 3]), "quorum": "strict" }, "hints": hints,
+            "versioning": rng.pick(&["dotted", "vector_clock", "last_write_wins"]), "read_repair": if is_plain { "off" } else { "on" },
             "anti_entropy": if is_plain { json!("off") } else { json!({ "every": "700ms" }) },
             "storage": if is_plain { json!({}) } else { json!({ "read": "1ms", "write": { "exponential": { "mean": "2ms" } } }) } },
         "network": { "within_region": { "exponential": { "mean": "4ms" } }, "client": "100us" },
         "clients": clients,
-        "script": [{ "name": "fault", "at": format!("{}ms", dice.between(200, 1_500)), "for": "150ms", kind: fault,
-            "repeat": { "every": "300ms", "times": dice.between(1, 4) } }]
+        "script": [{ "name": "fault", "at": format!("{}ms", rng.between(200, 1_500)), "for": "150ms", kind: fault,
+            "repeat": { "every": "300ms", "times": rng.between(1, 4) } }]
     })
 }
 
@@ -62,14 +62,14 @@ fn is_near(a: f64, b: f64) -> bool {
 
 /// Returns whether the metric, without a window, covers the whole run including warm-up or `settle`, as documented in
 /// the reference. A suspicion is counted when it ends, which may be during `settle`.
-fn outlasts_the_window_all(metric: &Metric) -> bool {
+fn extends_beyond_measured_window(metric: &Metric) -> bool {
     let is_extreme_or_last = matches!(metric.kind(), Kind::Level(LevelStat::Max | LevelStat::Min | LevelStat::End));
     metric.has_windows_on_request()
         && (is_extreme_or_last || matches!(metric, Metric::DetectionLatency(_) | Metric::DetectionMistake(_)))
 }
 
 /// Returns whether the value for all clients is consistent with the values of the groups that have one.
-fn fits_the_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool {
+fn is_consistent_with_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool {
     let [low, high] = [f64::min, f64::max].map(|end| parts.iter().copied().reduce(end).unwrap());
     match metric {
         Metric::Rate(_) => is_near(whole, parts.iter().sum()),
@@ -86,8 +86,8 @@ fn fits_the_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool {
     }
 }
 
-fn broken_relations(draw: u64) -> Vec<String> {
-    let file = scenario(&mut Dice::new(draw));
+fn find_inconsistencies(draw: u64) -> Vec<String> {
+    let file = random_scenario(&mut TestRng::new(draw));
     let config = config(&file.to_string(), &[], draw);
     let measured = measure(&config);
     let window = |name: &str| config.windows.iter().position(|window| window.name == name).unwrap() as u32;
@@ -108,7 +108,7 @@ fn broken_relations(draw: u64) -> Vec<String> {
             wrong.extend((!holds).then(|| format!("draw {draw}: {metric} is {whole:?}, and {detail}")));
         };
         let counts_late_writes = has_late_writes && matches!(metric, Metric::CopiesAtAck(_) | Metric::Vulnerability(_));
-        if metric.has_windows() && !outlasts_the_window_all(&metric) && !counts_late_writes {
+        if metric.has_windows() && !extends_beyond_measured_window(&metric) && !counts_late_writes {
             let same = value_in(&metric, Scope { window: window("same"), ..Scope::default() });
             let are_near = whole.number().zip(same.number()).is_some_and(|(a, b)| is_near(a, b));
             check(same == whole || are_near, format!("{same:?} in a window with the same ends"));
@@ -119,7 +119,10 @@ fn broken_relations(draw: u64) -> Vec<String> {
             let numbers: Vec<_> = parts.iter().filter_map(|part| part.number()).collect();
             let are_known =
                 !parts.iter().any(|value| matches!(value, MetricValue::TooFewSamples | MetricValue::AtLeast(_)));
-            check(!are_known || fits_the_groups(&metric, whole, &numbers), format!("{parts:?} in the groups"));
+            check(
+                !are_known || is_consistent_with_groups(&metric, whole, &numbers),
+                format!("{parts:?} in the groups"),
+            );
         }
         if let Some((op, rest)) = only_op.zip(metric.to_string().strip_prefix("ops.")) {
             let sliced = overall(&Metric::from_path(&format!("{}.{rest}", op.word())).unwrap());
@@ -133,18 +136,18 @@ fn broken_relations(draw: u64) -> Vec<String> {
     wrong
 }
 
-fn assert_relations(draws: u64) {
-    let wrong: Vec<String> = (1..=draws).into_par_iter().flat_map(broken_relations).collect();
+fn assert_slices_consistent(draws: u64) {
+    let wrong: Vec<String> = (1..=draws).into_par_iter().flat_map(find_inconsistencies).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
-fn parts_and_wholes_agree() {
-    assert_relations(40);
+fn slices_are_consistent_with_whole_run() {
+    assert_slices_consistent(40);
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn parts_and_wholes_agree_in_many_scenarios() {
-    assert_relations(search_size(80, 300));
+fn slices_are_consistent_with_whole_run_in_many_scenarios() {
+    assert_slices_consistent(search_size(80, 300));
 }

@@ -4,42 +4,42 @@
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, folder, search_size};
+use crate::common::{TestRng, folder, search_size};
 
 fn summary(file: &Json) -> Json {
     let folder = folder(&[("s.json", &file.to_string())]);
-    folder.ok("run s.json -q -o out");
+    folder.run_ok("run s.json -q -o out");
     folder.json("out/summary.json")
 }
 
-fn scenario(dice: &mut Dice) -> Json {
-    let (kind, fault) = dice.pick(&[
+fn random_scenario(rng: &mut TestRng) -> Json {
+    let (kind, fault) = rng.pick(&[
         ("crash", json!("n1")),
         ("pause", json!(["n1", "n2"])),
         ("cut", json!(["region:east", "region:west"])),
         ("slow", json!({ "nodes": "all", "network": 20 })),
     ]);
-    let mut clients = json!({ "count": 6, "rate": "300/s", "keys": 5, "timeout": "400ms", "retries": dice.between(0, 1),
-        "mix": dice.pick(&[json!({ "get": 2, "put": 1, "update": 1 }), json!({ "get": 1, "write_then_read": 1 })]) });
-    match dice.between(0, 3) {
+    let mut clients = json!({ "count": 6, "rate": "300/s", "keys": 5, "timeout": "400ms", "retries": rng.between(0, 1),
+        "mix": rng.pick(&[json!({ "get": 2, "put": 1, "update": 1 }), json!({ "get": 1, "write_then_read": 1 })]) });
+    match rng.between(0, 3) {
         0 => clients["fan_out"] = 3.into(),
         1 => (clients["one_at_a_time"], clients["rate"]) = (true.into(), "12/s".into()),
         _ => {}
     }
     json!({
-        "version": 2, "seed": dice.between(1, 1_000), "duration": "5s", "warmup": "200ms",
+        "version": 2, "seed": rng.between(1, 1_000), "duration": "5s", "warmup": "200ms",
         "cluster": { "nodes": 6, "regions": ["east", "west"],
-            "replication": { "r": dice.between(1, 2), "w": dice.between(1, 2), "quorum": dice.pick(&["sloppy", "strict"]) } },
-        "network": { "between_regions": { "exponential": { "mean": "15ms" } }, "loss": dice.pick(&[0.0, 0.01]) },
+            "replication": { "r": rng.between(1, 2), "w": rng.between(1, 2), "quorum": rng.pick(&["sloppy", "strict"]) } },
+        "network": { "between_regions": { "exponential": { "mean": "15ms" } }, "loss": rng.pick(&[0.0, 0.01]) },
         "clients": [clients],
-        "script": [{ "at": format!("{}ms", dice.between(2_000, 4_000)), "for": "500ms", kind: fault }]
+        "script": [{ "at": format!("{}ms", rng.between(2_000, 4_000)), "for": "500ms", kind: fault }]
     })
 }
 
 /// Checks `before` against the same span of a fault-free run, and returns the seconds from its end to the fault.
 /// Returns 0 without comparing if `before` contains an operation that was in flight at the fault.
-fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
-    let mut file = scenario(&mut Dice::new(draw));
+fn compare_with_fault_free_run(draw: u64) -> f64 {
+    let mut file = random_scenario(&mut TestRng::new(draw));
     let faulty = summary(&file);
     let (before, number) =
         (&faulty["windows"]["before"], |metrics: &Json, name: &str| metrics[name].as_f64().unwrap_or(0.0));
@@ -50,7 +50,7 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
     let end = 0.2 + number(before, "ops.count") / (rate + 1e-6) - 2e-9;
     let fault = faulty["faults"][0]["from_ms"].as_f64().unwrap();
     // An operation that was failing anyway stays in `before`, although the fault may change its outcome.
-    if operations(&file).iter().any(|op| op.0 < end * 1e3 && op.1 >= fault) {
+    if traced_operations(&file).iter().any(|op| op.0 < end * 1e3 && op.1 >= fault) {
         return 0.0;
     }
     file["script"] = json!([]);
@@ -68,21 +68,21 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
 
 #[test]
 #[ignore = "slow: a search"]
-fn before_equals_its_span_in_the_run_without_the_fault() {
-    let gaps = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
+fn before_window_matches_fault_free_run() {
+    let gaps = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_fault_free_run));
     assert!(gaps.iter().any(|seconds| *seconds > 0.05), "{gaps:?}");
 }
 
 #[test]
 #[ignore = "slow: a search"]
-fn before_equals_its_span_in_many_drawn_scenarios() {
-    (1..=search_size(24, 200)).into_par_iter().for_each(|draw| _ = compare_with_the_run_without_the_fault(draw));
+fn before_window_matches_fault_free_run_in_many_scenarios() {
+    (1..=search_size(24, 200)).into_par_iter().for_each(|draw| _ = compare_with_fault_free_run(draw));
 }
 
 /// A read takes 2 ms and a write 302 ms. The write at 800 ms is in flight at the fault, and the read at 900 ms falls
 /// between the two windows.
 #[test]
-fn before_ends_where_the_first_open_operation_began() {
+fn before_window_ends_at_first_in_flight_operation() {
     let get = |at: &str| json!({ "at": at, "client": "a", "get": { "key": "k" } });
     let results = summary(&json!({
         "version": 2, "duration": "2s", "cluster": { "nodes": 3, "storage": { "write": "300ms", "workers": 8 },
@@ -100,7 +100,7 @@ fn before_ends_where_the_first_open_operation_began() {
 }
 
 /// Returns each traced operation's arrival time, end time (both in ms) and whether it succeeded.
-fn operations(file: &Json) -> Vec<(f64, f64, bool)> {
+fn traced_operations(file: &Json) -> Vec<(f64, f64, bool)> {
     let folder = folder(&[("s.json", &file.to_string())]);
     folder.write("t.csv", folder.command("trace s.json --format csv").output().unwrap().stdout);
     let rows = folder.table("t.csv").into_iter();
@@ -114,7 +114,7 @@ fn operations(file: &Json) -> Vec<(f64, f64, bool)> {
 /// Messages are lost throughout the run, and the fault starts after several timeouts.
 #[test]
 #[ignore = "slow"]
-fn both_windows_have_the_operations_that_the_rule_gives_them() {
+fn window_counts_match_operations_in_trace() {
     let mut stayed = 0;
     for seed in 1..=8 {
         let file = json!({ "version": 2, "seed": seed, "duration": "2s", "settle": "1s",
@@ -122,7 +122,7 @@ fn both_windows_have_the_operations_that_the_rule_gives_them() {
             "network": { "loss": 0.01, "within_region": { "exponential": { "mean": "3ms" } } },
             "clients": [{ "count": 10, "rate": "1000/s", "keys": 50, "timeout": "300ms", "mix": { "get": 3, "put": 1 } }],
             "script": [{ "at": "1s", "for": "300ms", "crash": "n2" }] });
-        let (ops, windows) = (operations(&file), summary(&file)["windows"].clone());
+        let (ops, windows) = (traced_operations(&file), summary(&file)["windows"].clone());
         let slowest = ops.iter().filter(|op| op.2 && op.1 < 1e3).map(|op| op.1 - op.0).fold(0.0, f64::max);
         let open = ops.iter().filter(|op| op.0 < 1e3 && op.1 >= 1e3);
         let end = open.clone().map(|op| op.0).filter(|at| 1e3 - at <= slowest).fold(1e3, f64::min);

@@ -14,7 +14,7 @@ fn cluster(nodes: u32, duration: &str, script: Json) -> Json {
 }
 
 /// Returns the mean of a metric over seeds 1 to `seeds`.
-fn mean(scenario: &Json, metric: &str, seeds: u64) -> f64 {
+fn mean_metric(scenario: &Json, metric: &str, seeds: u64) -> f64 {
     let scenario = Scenario::from_text(&scenario.to_string()).expect("it is a scenario");
     let value = |seed| scenario.clone().seed(seed).run().expect("it runs").metric(metric).expect("it is measured");
     (1..=seeds).map(value).sum::<f64>() / seeds as f64
@@ -25,47 +25,47 @@ fn assert_near(label: &str, actual: f64, expected: f64, tolerance: f64) {
     assert!((actual / expected - 1.0).abs() <= tolerance, "{label}: {actual} is not within {tolerance} of {expected}");
 }
 
-fn failed(scenario: &Json) -> f64 {
-    mean(scenario, "ops.count", 2) * (1.0 - mean(scenario, "ops.success", 2))
+fn mean_failed_operations(scenario: &Json) -> f64 {
+    mean_metric(scenario, "ops.count", 2) * (1.0 - mean_metric(scenario, "ops.success", 2))
 }
 
 /// A driver picks either of the two replicas, so 25 requests per second time out until it abandons the node.
 #[test]
 #[ignore = "slow"]
-fn each_driver_gives_up_on_a_paused_node_after_its_own_delay() {
+fn each_driver_abandons_paused_node_after_its_own_delay() {
     let mut scenario = cluster(2, "90s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]));
     for (driver, expected) in
         [("ideal", 25.0 * 2.0), ("java-4", 257.0 + 25.0 * 2.0), ("java-3", 25.0 * 32.0), ("python", 25.0 * 75.0)]
     {
         scenario["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": driver } });
-        assert_near(driver, failed(&scenario), expected, if driver == "ideal" { 0.3 } else { 0.08 });
+        assert_near(driver, mean_failed_operations(&scenario), expected, if driver == "ideal" { 0.3 } else { 0.08 });
     }
     // Ten abandoned requests a second never reach the limit of 256 within 35 s.
     scenario["clients"][0]["failures_known"] = json!("by_effects");
     scenario["clients"][0]["arrival"]["open"]["rate"] = json!("10/s");
-    assert_near("few requests", failed(&scenario), 5.0 * 35.0, 0.15);
+    assert_near("few requests", mean_failed_operations(&scenario), 5.0 * 35.0, 0.15);
 }
 
 /// A request that has timed out still counts as in flight, so the node loses every comparison with an idle one.
 #[test]
-fn the_java_driver_avoids_the_silent_one_of_three_replicas() {
-    assert!(failed(&cluster(3, "30s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]))) < 4.0);
+fn java_driver_avoids_one_paused_replica_of_three() {
+    assert!(mean_failed_operations(&cluster(3, "30s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]))) < 4.0);
 }
 
 #[test]
-fn a_machine_without_power_is_as_silent_as_a_pause_and_a_killed_process_is_not() {
+fn power_loss_causes_timeouts_but_killed_process_does_not() {
     let crash = |silent: bool| {
         cluster(2, "30s", json!([{ "at": "1s", "for": "20s", "crash": { "nodes": "n1", "silent": silent } }]))
     };
-    assert_near("without power", failed(&crash(true)), 257.0 + 25.0 * 2.0, 0.08);
-    assert!(failed(&crash(false)) < 1.0);
+    assert_near("without power", mean_failed_operations(&crash(true)), 257.0 + 25.0 * 2.0, 0.08);
+    assert!(mean_failed_operations(&crash(false)) < 1.0);
 }
 
 #[test]
-fn the_only_node_serves_no_client_for_10_s_after_its_restart() {
+fn restarted_node_rejects_clients_for_ten_seconds() {
     let mut scenario = cluster(1, "40s", json!([{ "at": "1s", "for": "2s", "crash": { "nodes": "n1" } }]));
     scenario["expect"] = json!([{ "property": "failures_are_explained" }, { "property": "available_when_reachable" }]);
-    assert_near("failed", failed(&scenario), 50.0 * (2.0 + 10.0), 0.08);
+    assert_near("failed", mean_failed_operations(&scenario), 50.0 * (2.0 + 10.0), 0.08);
     assert_eq!(Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().status(), dynamo_sim::Status::Passed);
 }
 
@@ -74,50 +74,50 @@ fn the_only_node_serves_no_client_for_10_s_after_its_restart() {
 /// average, or 16.7 s without the buffer.
 #[test]
 #[ignore = "slow"]
-fn hint_delivery_after_a_restart_waits_for_a_hint_flush_and_up_to_two_scans() {
+fn hint_delivery_waits_for_flush_and_up_to_two_scans() {
     let mut scenario =
         cluster(3, "1s", json!([{ "at": "1s", "for": "1s", "crash": { "nodes": "n1", "announced": true } }]));
     scenario["duration"] = json!({ "after_recovery": "1s", "at_most": "60s" });
-    assert_near("with the buffer", mean(&scenario, "recovered.after", 30), 21_300.0, 0.1);
+    assert_near("with the buffer", mean_metric(&scenario, "recovered.after", 30), 21_300.0, 0.1);
     scenario["cluster"]["hints"] = json!({ "flush_every": "0s" });
-    assert_near("without", mean(&scenario, "recovered.after", 30), 16_700.0, 0.1);
+    assert_near("without", mean_metric(&scenario, "recovered.after", 30), 16_700.0, 0.1);
 }
 
 /// A kill is detected after 18 s, so earlier scans have already closed hint files. All hints are therefore sent at the
 /// first scan after the return, which for the later of two holders comes after 6.7 s on average.
 #[test]
-fn after_a_kill_hints_go_at_the_first_scan() {
+fn hints_are_delivered_at_first_scan_after_kill() {
     let mut scenario = cluster(3, "1s", json!([{ "at": "1s", "for": "40s", "crash": { "nodes": "n1" } }]));
     scenario["duration"] = json!({ "after_recovery": "1s", "at_most": "90s" });
     scenario["clients"][0]["arrival"]["open"]["rate"] = json!("10/s");
     (scenario["cluster"]["hints"], scenario["cluster"]["membership"]) =
         (json!({ "flush_every": "0s" }), json!({ "admits_clients_after": "0s" }));
-    assert_near("recovery", mean(&scenario, "recovered.after", 30), 7_200.0, 0.2);
+    assert_near("recovery", mean_metric(&scenario, "recovered.after", 30), 7_200.0, 0.2);
 }
 
 /// C holds the ranges of the lists ABC, BCD and CDA, each a quarter of 40 MB. Their first live owners A, B and D each
 /// stream 1 MB/s in parallel, after the 60 s sleep and the 30 s ring delay.
 #[test]
-fn a_replacement_takes_each_range_from_the_first_live_owner() {
+fn replacement_streams_each_range_from_first_live_owner() {
     let script = json!([{ "at": "1s", "crash": { "nodes": "C", "disk": "lost" } }, { "at": "40s", "replace": { "node": "C", "with": "E" } }]);
     let mut scenario = cluster(4, "150s", script);
     scenario["sample"] = json!(2);
     scenario["cluster"] = json!({ "nodes": ["A", "B", "C", "D", { "name": "E", "member": false }], "ring": { "owners": ["A", "B", "C", "D"] },
         "data": "40MB", "transfer": { "throttle": "1MB/s" } });
-    assert_near("time", mean(&scenario, "movement.time", 1), 90_000.0 + 10_000.0, 0.04);
+    assert_near("time", mean_metric(&scenario, "movement.time", 1), 90_000.0 + 10_000.0, 0.04);
 }
 
 /// Cassandra's allocator leaves the fullest of 12 nodes with 1.02 to 1.03 times the mean, and random tokens with 1.24 to 1.43.
 #[test]
-fn allocated_tokens_are_even_with_any_racks_and_in_each_region() {
+fn allocated_tokens_are_balanced_across_rack_and_region_layouts() {
     for (racks, regions) in
         [(1, json!(["east"])), (3, json!(["east"])), (6, json!(["east"])), (6, json!(["east", "west"]))]
     {
         let mut scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 12, "racks": racks, "regions": regions } });
         scenario["network"] = json!({ "between_regions": "30ms" });
-        let allocated = mean(&scenario, "ring.max_over_mean", 6);
+        let allocated = mean_metric(&scenario, "ring.max_over_mean", 6);
         scenario["cluster"]["placement"] = json!({ "tokens": "random" });
-        let random = mean(&scenario, "ring.max_over_mean", 6);
+        let random = mean_metric(&scenario, "ring.max_over_mean", 6);
         assert!(allocated < 1.07 && random > 1.1, "{racks} racks in {regions}: {allocated} and {random}");
     }
 }

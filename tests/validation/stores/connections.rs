@@ -4,7 +4,7 @@
 use super::*;
 
 /// Returns a scenario whose only traffic is the script's requests, which have no client timeout.
-fn quiet(connections: Json) -> Json {
+fn quiet_scenario(connections: Json) -> Json {
     let mut scenario = with(with(one_region(), "store", Json::Null), "network.connections", connections);
     scenario["cluster"]["coordination"] = json!({ "timeout": "10min", "peer_timeout": "never" });
     scenario["cluster"]["membership"] = json!({ "gossip_every": "never" });
@@ -18,8 +18,10 @@ fn cut(at: &str, duration: &str) -> Json {
 const TIMED_OUT: (&str, u64) = ("timeout", 600_000);
 
 #[test]
-fn a_message_arrives_with_the_first_retransmission_after_the_heal() {
-    let write = |connections, duration| story(quiet(json!(connections)), &[cut("1s", duration), put("A", 3)]).last();
+fn message_arrives_with_first_retransmission_after_heal() {
+    let write = |connections, duration| {
+        simulate(quiet_scenario(json!(connections)), &[cut("1s", duration), put("A", 3)]).last_outcome()
+    };
     // From 204.8 s on, the retransmission interval is 120 s.
     for (duration, waits) in [("100ms", 200), ("3s", 3_200), ("4s", 6_400), ("210s", 324_800)] {
         assert_eq!(write("on", duration), ("ok", waits + 2), "{duration}");
@@ -30,48 +32,52 @@ fn a_message_arrives_with_the_first_retransmission_after_the_heal() {
 #[test]
 fn later_messages_wait_behind_held_ones() {
     let read = with(with(get("A", 3), "at", "6s"), "client", "bob");
-    let execution = story(quiet(json!("on")), &[cut("1s", "4s"), put("A", 2), read]);
+    let execution = simulate(quiet_scenario(json!("on")), &[cut("1s", "4s"), put("A", 2), read]);
     // The write arrives first, so the read finds nothing to repair.
-    assert_eq!((execution.last(), execution.stats("A").repairs_sent), (("ok", 1_402), 0));
+    assert_eq!((execution.last_outcome(), execution.stats("A").repairs_sent), (("ok", 1_402), 0));
 }
 
 #[test]
-fn a_connection_that_is_given_up_loses_what_it_holds_and_opens_anew() {
-    let soon = || quiet(json!({ "give_up_after": "2s" }));
-    assert_eq!(story(soon(), &[cut("1s", "3s"), put("A", 3)]).last(), TIMED_OUT);
+fn abandoned_connection_drops_held_messages_and_reopens() {
+    let soon = || quiet_scenario(json!({ "give_up_after": "2s" }));
+    assert_eq!(simulate(soon(), &[cut("1s", "3s"), put("A", 3)]).last_outcome(), TIMED_OUT);
     let again = [cut("1s", "3s"), put("A", 2), cut("5s", "1s"), with(put("A", 3), "at", "5s")];
-    assert_eq!(story(soon(), &again).last(), ("ok", 1_602));
+    assert_eq!(simulate(soon(), &again).last_outcome(), ("ok", 1_602));
     let restart = json!({ "at": "2s", "for": "100ms", "crash": { "nodes": "C" } });
-    assert_eq!(story(quiet(json!("on")), &[cut("1s", "3s"), put("A", 3), restart]).last(), TIMED_OUT);
+    assert_eq!(
+        simulate(quiet_scenario(json!("on")), &[cut("1s", "3s"), put("A", 3), restart]).last_outcome(),
+        TIMED_OUT
+    );
 }
 
 #[test]
-fn suspecting_a_peer_closes_its_connection_only_with_give_up_suspects() {
+fn suspicion_closes_connection_only_with_give_up_suspects() {
     let outcome = |gives_up: bool| {
-        let scenario = with(quiet(json!({ "give_up_suspects": gives_up })), "cluster.coordination.peer_timeout", "1s");
-        story(scenario, &[cut("1s", "3s"), put("A", 3)]).last()
+        let scenario =
+            with(quiet_scenario(json!({ "give_up_suspects": gives_up })), "cluster.coordination.peer_timeout", "1s");
+        simulate(scenario, &[cut("1s", "3s"), put("A", 3)]).last_outcome()
     };
     assert_eq!((outcome(false), outcome(true)), (("ok", 3_202), TIMED_OUT));
 }
 
 #[test]
-fn cassandra_drops_a_held_write_that_is_past_its_timeout() {
+fn cassandra_drops_held_write_past_its_timeout() {
     let writes = |duration| {
-        story(with(one_region(), "cluster.hints", "off"), &[cut("1s", duration), put("A", 2)]).stats("C").writes
+        simulate(with(one_region(), "cluster.hints", "off"), &[cut("1s", duration), put("A", 2)]).stats("C").writes
     };
     assert_eq!((writes("1s"), writes("3s")), (1, 0));
 }
 
 /// Linux stalled for 19.8 and 39.5 s. Here, retransmissions occur after 280 ms times a power of two.
 #[test]
-fn the_initial_retransmission_timeout_can_include_the_round_trip_time() {
-    let far = with(quiet(json!({ "adds_round_trip": true })), "network.within_region", "40ms");
-    let write = |duration| story(far.clone(), &[cut("1s", duration), put("A", 3)]).last();
+fn initial_retransmission_timeout_can_include_round_trip() {
+    let far = with(quiet_scenario(json!({ "adds_round_trip": true })), "network.within_region", "40ms");
+    let write = |duration| simulate(far.clone(), &[cut("1s", duration), put("A", 3)]).last_outcome();
     assert_eq!([write("15s"), write("20s")], [("ok", 64 * 280 + 80), ("ok", 128 * 280 + 80)]);
 }
 
-fn recovering() -> Json {
-    quiet(json!({ "recovers_losses": true, "give_up_after": "5s" }))
+fn loss_recovery_scenario() -> Json {
+    quiet_scenario(json!({ "recovers_losses": true, "give_up_after": "5s" }))
 }
 
 fn total_loss(duration: &str) -> Json {
@@ -79,17 +85,17 @@ fn total_loss(duration: &str) -> Json {
 }
 
 #[test]
-fn a_loss_on_an_idle_connection_waits_for_the_retransmission_timeout() {
-    let write = |duration| story(recovering(), &[total_loss(duration), put("A", 3)]).last();
+fn loss_on_idle_connection_waits_for_retransmission_timeout() {
+    let write = |duration| simulate(loss_recovery_scenario(), &[total_loss(duration), put("A", 3)]).last_outcome();
     assert_eq!(["10ms", "1s", "6s"].map(write), [("ok", 202), ("ok", 1_602), TIMED_OUT]);
-    assert_eq!(story(quiet(json!("on")), &[total_loss("10ms"), put("A", 3)]).last(), TIMED_OUT);
+    assert_eq!(simulate(quiet_scenario(json!("on")), &[total_loss("10ms"), put("A", 3)]).last_outcome(), TIMED_OUT);
 }
 
 #[test]
-fn a_later_message_reveals_a_loss_and_waits_behind_it() {
+fn later_message_triggers_retransmission_and_waits_for_it() {
     let latencies = |duration, at: &str| {
         let later = with(with(put("A", 3), "at", at), "client", "bob");
-        let steps = story(recovering(), &[total_loss(duration), put("A", 3), later]).end.steps;
+        let steps = simulate(loss_recovery_scenario(), &[total_loss(duration), put("A", 3), later]).end.steps;
         steps.iter().filter_map(|step| Some(step.latency?.0 / 1_000_000)).collect::<Vec<_>>()
     };
     // The second write arrives at 1,051 ms, the retransmission a round trip later, and both acknowledgements at 1,054 ms.
@@ -99,15 +105,15 @@ fn a_later_message_reveals_a_loss_and_waits_behind_it() {
 }
 
 #[test]
-fn a_lost_packet_survives_a_cut_but_no_crash() {
-    let write = |fault| story(recovering(), &[total_loss("10ms"), put("A", 3), fault]).last();
+fn retransmission_survives_partition_but_not_crash() {
+    let write = |fault| simulate(loss_recovery_scenario(), &[total_loss("10ms"), put("A", 3), fault]).last_outcome();
     assert_eq!(write(cut("1100ms", "200ms")), ("ok", 402));
     assert_eq!(write(json!({ "at": "1100ms", "for": "10ms", "crash": { "nodes": "C" } })), TIMED_OUT);
 }
 
 /// 1 - 0.9² = 19 % of the requests lose a packet, and 2.8 % lose more than one.
 #[test]
-fn packet_loss_costs_clients_a_retransmission_timeout_unless_they_share_a_busy_connection() {
+fn packet_loss_costs_timeout_except_on_busy_shared_connection() {
     let p90 = |failures_known: &str, arrival: Json| {
         let scenario = json!({ "version": 1, "duration": "60s",
             "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },

@@ -6,30 +6,30 @@ use dynamo_sim::scenario::spec::Store;
 use super::*;
 use crate::common::{DID_YOU_MEAN, assert_golden, assert_terms, folder};
 
-fn small(store: Json) -> Json {
+fn small_scenario(store: Json) -> Json {
     json!({ "version": 1, "store": store, "duration": "30s", "cluster": { "nodes": 5 },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "50/s" } }, "mix": { "get": 3, "put": 1, "delete": 1 } }],
         "script": [{ "at": "1s", "for": "5s", "crash": { "nodes": "n2" } }] })
 }
 
-fn open(scenario: &Json) -> Scenario {
+fn parse_scenario(scenario: &Json) -> Scenario {
     Scenario::from_text(&scenario.to_string()).unwrap()
 }
 
-fn expanded(scenario: &Json) -> Json {
-    serde_json::from_str(&open(scenario).expanded().unwrap()).unwrap()
+fn expand(scenario: &Json) -> Json {
+    serde_json::from_str(&parse_scenario(scenario).expanded().unwrap()).unwrap()
 }
 
 #[test]
-fn defaults_are_pinned_and_written_out_give_the_same_run() {
+fn defaults_match_golden_and_expansion_gives_same_run() {
     use dynamo_sim::scenario::decode::Decode;
     let mut pinned = String::new();
     for store in Store::ALL {
-        let scenario = small(store.encode());
+        let scenario = small_scenario(store.encode());
         let folder = folder(&[("s.json", &scenario.to_string())]);
         let written = crate::common::text(&folder.run("validate s.json --expand").stdout);
         assert!(!written.contains("\"store\""));
-        let run = open(&scenario).run().unwrap();
+        let run = parse_scenario(&scenario).run().unwrap();
         let (digest, metrics) = (run.digest(), xxhash_rust::xxh3::xxh3_64(&run.csv().unwrap()));
         assert_eq!(Scenario::from_text(&written).unwrap().run().unwrap().digest(), digest);
         pinned += &format!("{} {digest:032x}, metrics {metrics:016x}\n{written}", store.encode());
@@ -42,9 +42,9 @@ fn defaults_are_pinned_and_written_out_give_the_same_run() {
 }
 
 #[test]
-fn overrides_merge_into_store_defaults_by_field_and_other_variants_replace_them() {
+fn overrides_merge_by_field_and_other_variants_replace_defaults() {
     let field = |store: &str, path: &str, replacement: Json| {
-        let scenario = expanded(&with(small(json!(store)), path, replacement));
+        let scenario = expand(&with(small_scenario(json!(store)), path, replacement));
         path.split('.').fold(&scenario, |value, field| &value[field]).clone()
     };
     let cassandra = |path, replacement| field("cassandra-4.1", path, replacement);
@@ -60,15 +60,19 @@ fn overrides_merge_into_store_defaults_by_field_and_other_variants_replace_them(
 }
 
 #[test]
-fn an_axis_can_vary_the_store() {
-    let sweep = open(&small(Json::Null)).axis("store", "store", ["cassandra-4.1", "riak-3"]).unwrap().sweep().unwrap();
-    let alone =
-        ["cassandra-4.1", "riak-3"].map(|store| format!("{:032x}", open(&small(json!(store))).run().unwrap().digest()));
+fn sweep_axis_can_vary_store() {
+    let sweep = parse_scenario(&small_scenario(Json::Null))
+        .axis("store", "store", ["cassandra-4.1", "riak-3"])
+        .unwrap()
+        .sweep()
+        .unwrap();
+    let alone = ["cassandra-4.1", "riak-3"]
+        .map(|store| format!("{:032x}", parse_scenario(&small_scenario(json!(store))).run().unwrap().digest()));
     assert_eq!(sweep.digests(), alone);
 }
 
 #[test]
-fn invalid_store_settings_are_refused_with_their_field() {
+fn invalid_store_settings_are_rejected_with_field_path() {
     for (path, value, terms) in [
         ("store", json!("cassandra"), &["store:", r#""cassandra""#, r#""cassandra-4.1""#][..]),
         ("cluster.replication.n.per_region", json!({ "eest": 3 }), &["region", r#""eest""#, "`east`"]),
@@ -84,27 +88,30 @@ fn invalid_store_settings_are_refused_with_their_field() {
         ("cluster.reads.hedge.every", json!("0s"), &["cluster.reads.hedge.every:", "longer", "0s"]),
         ("script", json!([with(get("E1", 1), "get.n", 2)]), &["get.n:", "`cluster.replication.n.per_region`"]),
     ] {
-        let error =
-            open(&with(two_regions(), path, value)).validate().err().unwrap_or_else(|| panic!("{terms:?}")).to_string();
+        let error = parse_scenario(&with(two_regions(), path, value))
+            .validate()
+            .err()
+            .unwrap_or_else(|| panic!("{terms:?}"))
+            .to_string();
         assert_terms(&error, terms);
     }
 }
 
 #[test]
-fn predict_says_when_its_model_does_not_apply() {
-    let error = open(&small(json!("cassandra-4.1"))).predict().err().unwrap().to_string();
+fn predict_reports_inapplicable_model() {
+    let error = parse_scenario(&small_scenario(json!("cassandra-4.1"))).predict().err().unwrap().to_string();
     assert_terms(&error, &["model", "cluster.reads.ask"]);
 }
 
 #[test]
 fn traces_and_diagrams_show_digests_relays_and_speculative_retries() {
-    let steps = [silent("E2"), put("E1", "quorum"), with(get("E1", "local_quorum"), "at", "1000.5ms")];
+    let steps = [unannounced_crash("E2"), put("E1", "quorum"), with(get("E1", "local_quorum"), "at", "1000.5ms")];
     let scenario = with(with(two_regions(), "cluster.reads.hedge", "10ms"), "script", steps);
     let folder = folder(&[("s.json", &scenario.to_string())]);
-    folder.exits(
+    folder.assert_exit(
         "trace s.json",
         0,
         &["digest request K", "speculative retry: also asks E3", "for W1, W2, W3", "stores a hint for E2"],
     );
-    folder.exits("trace s.json --format mermaid", 0, &["read, digest", "to relay"]);
+    folder.assert_exit("trace s.json --format mermaid", 0, &["read, digest", "to relay"]);
 }

@@ -12,32 +12,32 @@ fn idle_cluster(nodes: u32, steps: &[Json]) -> Json {
 }
 
 /// Returns the rows of `runs.csv` for seeds 1 to 30.
-fn thirty_runs(scenario: &Json) -> Table {
+fn run_thirty_seeds(scenario: &Json) -> Table {
     let folder = folder(&[("s.json", &scenario.to_string())]);
-    folder.ok("sweep s.json --seeds 30 --out out");
+    folder.run_ok("sweep s.json --seeds 30 --out out");
     folder.table("out/runs.csv")
 }
 
 fn convictions_by_n1(scenario: &Json) -> Vec<f64> {
     let is_conviction = |event: &&Json| event["event"] == "suspected" && event["node"] == "n1";
-    traced_events(scenario, "detector").iter().filter(is_conviction).map(seconds).collect()
+    traced_events(scenario, "detector").iter().filter(is_conviction).map(event_seconds).collect()
 }
 
 /// In a real cluster the node was never marked down (`tests/data/cassandra/measured/flapping.jsonl`).
 #[test]
 fn short_partitions_do_not_mark_a_node_down() {
     let scenario = with(read_json("tests/data/cassandra/scenarios/flapping.json"), "clients", json!([]));
-    let runs = thirty_runs(&scenario);
+    let runs = run_thirty_seeds(&scenario);
     let is_conviction = |(column, count): (&String, &String)| column.starts_with("suspicions.") && count != "0";
     let convicting_runs = runs.iter().filter(|run| run.iter().any(is_conviction)).count();
     assert!(convicting_runs <= 3, "{convicting_runs} of 30");
 }
 
 #[test]
-fn an_earlier_short_fault_does_not_change_the_detection_time() {
+fn earlier_short_fault_does_not_change_detection_time() {
     let median = |earlier: &[Json]| {
         let crash = json!({ "at": "45s", "crash": "n3" });
-        let runs = thirty_runs(&idle_cluster(3, &[earlier, &[crash]].concat()));
+        let runs = run_thirty_seeds(&idle_cluster(3, &[earlier, &[crash]].concat()));
         let mut times: Vec<f64> = runs.iter().map(|run| run["detection.latency.mean_ms"].parse().unwrap()).collect();
         times.sort_by(f64::total_cmp);
         times[times.len() / 2]
@@ -52,7 +52,7 @@ fn an_earlier_short_fault_does_not_change_the_detection_time() {
 /// The restarted process lives for one round, so the window holds only the initial interval of 2 s. Its heartbeat comes
 /// up to 1 s before the second crash, and the check that convicts it up to 1 s after the threshold.
 #[test]
-fn a_restart_clears_the_window_of_a_convicted_node() {
+fn restart_clears_arrival_window_of_convicted_node() {
     let steps = [json!({ "at": "20s", "for": "30s", "crash": "n2" }), json!({ "at": "51s", "crash": "n2" })];
     let convictions = convictions_by_n1(&idle_cluster(2, &steps));
     assert_eq!(convictions.len(), 2, "{convictions:?}");
@@ -62,7 +62,7 @@ fn a_restart_clears_the_window_of_a_convicted_node() {
 
 /// n2 is overdue when n1 resumes at 50 s. Requests that time out in the meantime must not convict it either.
 #[test]
-fn a_node_convicts_nobody_for_five_seconds_after_its_own_pause() {
+fn no_convictions_for_five_seconds_after_local_pause() {
     let steps = [json!({ "at": "20s", "crash": "n2" }), json!({ "at": "21s", "for": "29s", "pause": "n1" })];
     let idle = idle_cluster(2, &steps);
     assert_eq!(convictions_by_n1(&idle), [55.0]);

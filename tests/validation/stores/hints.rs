@@ -3,17 +3,17 @@
 use super::*;
 
 /// Takes C down for `hours` while a new key is written every minute.
-fn outage(hours: u32, scenario: Json) -> Story {
+fn simulate_outage(hours: u32, scenario: Json) -> Execution {
     let duration = format!("{hours}h");
     let writer = json!({ "name": "app", "arrival": { "open": { "rate": "1/min", "spacing": "even" } }, "keys": "new", "mix": { "put": 1 },
         "routing": { "load_balancer": { "among": "X" } } });
     let scenario = with(with(with(scenario, "clients", [writer]), "duration", &duration[..]), "settle", "1min");
-    story(with(scenario, "keys", json!({})), &[with(down(&["C"]), "for", duration)])
+    simulate(with(scenario, "keys", json!({})), &[with(announced_crash(&["C"]), "for", duration)])
 }
 
 #[test]
-fn the_first_three_hours_of_an_outage_arrive_as_hints() {
-    let execution = outage(4, one_region());
+fn only_first_three_hours_of_outage_are_hinted() {
+    let execution = simulate_outage(4, one_region());
     assert!(
         execution.stored_keys("A").abs_diff(240) <= 1 && execution.stored_keys("C").abs_diff(180) <= 1,
         "{:?}",
@@ -23,43 +23,49 @@ fn the_first_three_hours_of_an_outage_arrive_as_hints() {
 }
 
 #[test]
-fn hints_older_than_their_lifetime_do_nothing() {
-    let execution = outage(2, with(one_region(), "cluster.hints.ttl", "1h"));
+fn expired_hints_are_not_applied() {
+    let execution = simulate_outage(2, with(one_region(), "cluster.hints.ttl", "1h"));
     assert!(execution.stored_keys("C").abs_diff(60) <= 1, "{:?}", execution.end.stored_keys);
 }
 
 #[test]
-fn the_hint_window_is_not_reset_by_a_restart_of_the_coordinator() {
+fn coordinator_restart_does_not_reset_hint_window() {
     let restart = json!({ "at": "40s", "for": "1s", "crash": { "nodes": "X" } });
     let late = with(with(put("X", "one"), "at", "42s"), "put.key", "L");
-    let execution =
-        story(with(one_region(), "cluster.hints.window", "30s"), &[down(&["C"]), put("X", "one"), restart, late]);
+    let execution = simulate(
+        with(one_region(), "cluster.hints.window", "30s"),
+        &[announced_crash(&["C"]), put("X", "one"), restart, late],
+    );
     assert_eq!((execution.stats("X").hints_created, execution.stats("X").hints_past_window), (1, 1));
 }
 
 #[test]
-fn a_silent_replica_is_hinted_at_the_timeout_although_the_client_has_its_answer() {
-    let hints_after =
-        |settle| story(with(one_region(), "settle", settle), &[silent("C"), put("X", "quorum")]).end.hints_pending;
+fn unresponsive_replica_is_hinted_at_timeout_after_client_ack() {
+    let hints_after = |settle| {
+        simulate(with(one_region(), "settle", settle), &[unannounced_crash("C"), put("X", "quorum")]).end.hints_pending
+    };
     assert_eq!((hints_after("1.9s"), hints_after("2.1s")), (0, 1));
 }
 
 #[test]
-fn no_read_is_answered_with_a_coordinators_hint() {
+fn reads_ignore_coordinator_hints() {
     let lost_at_home = with(put("A", "any"), "put.reaches", json!([]));
     let failing = json!({ "at": "0s", "for": "2s", "disk_error": { "nodes": "A", "on": "write" } });
-    let execution = story(one_region(), &[down(&["B", "C"]), failing, lost_at_home, with(get("A", "one"), "at", "3s")]);
-    assert_eq!((execution.stats("A").hints_held, execution.read()), (2, &["old".to_string()][..]));
+    let execution = simulate(
+        one_region(),
+        &[announced_crash(&["B", "C"]), failing, lost_at_home, with(get("A", "one"), "at", "3s")],
+    );
+    assert_eq!((execution.stats("A").hints_held, execution.last_read_values()), (2, &["old".to_string()][..]));
 }
 
 /// Returns the seconds from a node's return until the first and the last hint are sent to it.
-fn drain(holders: usize) -> (f64, f64) {
+fn hint_replay_interval(holders: usize) -> (f64, f64) {
     let among: Vec<String> = (2..2 + holders).map(|node| format!("n{node}")).collect();
     let writer = json!({ "name": "app", "start": "1s", "operations": 1024 * holders, "arrival": { "closed": {} }, "keys": "new",
         "mix": { "put": 1 }, "value_size": "100KiB", "routing": { "load_balancer": { "among": among, "pick": "in_turn" } } });
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "20s", "settle": "1100s", "clients": [writer],
         "cluster": { "nodes": 11, "ring": { "random_tokens": { "per_node": 1 } }, "replication": { "n": 11 } } });
-    let execution = story(scenario, &[with(down(&["n1"]), "for", "20s")]);
+    let execution = simulate(scenario, &[with(announced_crash(&["n1"]), "for", "20s")]);
     assert_eq!(execution.stored_keys("n1"), 1024 * holders as u64);
     let times: Vec<f64> =
         execution.sent.iter().filter(|sent| sent.leg == Leg::Hint).map(|sent| sent.at.0 as f64 / 1e9 - 20.0).collect();
@@ -67,9 +73,9 @@ fn drain(holders: usize) -> (f64, f64) {
 }
 
 #[test]
-fn each_node_replays_hints_at_its_share_of_the_throttle_from_its_second_scan() {
+fn hint_replay_starts_at_second_scan_and_splits_throttle() {
     for holders in [1, 10] {
-        let (first, last) = drain(holders);
+        let (first, last) = hint_replay_interval(holders);
         // Gossip needs up to four rounds to spread the return to eleven nodes.
         assert!(
             (10.0..24.0).contains(&first) && (1_009.0..1_024.0).contains(&last),
@@ -79,23 +85,23 @@ fn each_node_replays_hints_at_its_share_of_the_throttle_from_its_second_scan() {
 }
 
 /// Returns the times at which X sends hint batches, in seconds.
-fn hint_batches_of_x(scenario: Json, steps: &[Json]) -> Vec<f64> {
+fn hint_batch_times(scenario: Json, steps: &[Json]) -> Vec<f64> {
     let is_batch = |event: &&Json| event["event"] == "sent" && event["leg"] == "hint" && event["from"] == "X";
-    traced_events(&with(scenario, "script", steps), "hints").iter().filter(is_batch).map(seconds).collect()
+    traced_events(&with(scenario, "script", steps), "hints").iter().filter(is_batch).map(event_seconds).collect()
 }
 
 /// Sources: `HintsCatalog.load` and `HintsService.startDispatch`.
 #[test]
-fn a_restarted_node_sends_its_hint_files_at_its_first_scan_after_ten_seconds() {
+fn restarted_node_sends_hint_files_after_ten_seconds() {
     let restart = json!({ "at": "20s", "for": "10s", "crash": "X" });
-    let steps = [with(down(&["C"]), "for", "25s"), put("X", "one"), restart];
-    assert_eq!(hint_batches_of_x(with(one_region(), "settle", "40s"), &steps), [40.0]);
+    let steps = [with(announced_crash(&["C"]), "for", "25s"), put("X", "one"), restart];
+    assert_eq!(hint_batch_times(with(one_region(), "settle", "40s"), &steps), [40.0]);
 }
 
 /// Source: `HintsDispatchTrigger.run`. K's batch is in flight from 10 s to 10.8 s, and L's hint is stored at its timeout,
 /// 10.2 s. So the scan at 10.5 s is skipped, the next one closes L's file, and the one after that sends it.
 #[test]
-fn a_scan_closes_no_hint_file_while_an_older_one_is_being_sent() {
+fn scan_closes_no_hint_file_during_dispatch() {
     let scenario = with(one_region(), "cluster.hints", json!({ "scan_every": "never", "flush_every": "0s" }));
     let missing_c = |at: &str, key: &str| {
         with(with(with(put("X", "one"), "at", at), "put.key", key), "put.reaches", json!(["A", "B"]))
@@ -103,5 +109,5 @@ fn a_scan_closes_no_hint_file_while_an_older_one_is_being_sent() {
     let scans =
         ["5s", "10s", "10500ms", "15s", "20s"].map(|at| json!({ "at": at, "run": { "task": "hints", "node": "X" } }));
     let steps = [&[missing_c("1s", "K"), missing_c("8200ms", "L")], &scans[..]].concat();
-    assert_eq!(hint_batches_of_x(with(scenario, "network.within_region", "400ms"), &steps), [10.0, 20.0]);
+    assert_eq!(hint_batch_times(with(scenario, "network.within_region", "400ms"), &steps), [10.0, 20.0]);
 }

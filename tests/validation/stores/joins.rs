@@ -21,26 +21,30 @@ fn fault(kind: &str, at: &str, duration: &str) -> Json {
 }
 
 /// Returns whether each join completed. The first starts at 1 s and streams for over a minute, in Cassandra from 31 s.
-fn completed(store: Json, steps: &[Json]) -> Vec<bool> {
+fn join_completions(store: Json, steps: &[Json]) -> Vec<bool> {
     let scenario = with(fixture("source-dies-during-a-join"), "store", store);
-    story(scenario, &[&[join("1s")], steps].concat()).end.moves.iter().map(|moved| moved.to.is_some()).collect()
+    simulate(scenario, &[&[join("1s")], steps].concat()).end.moves.iter().map(|moved| moved.to.is_some()).collect()
 }
 
 #[test]
-fn a_join_whose_source_crashes_fails_until_it_is_repeated() {
+fn join_fails_on_source_crash_and_succeeds_on_retry() {
     for store in ["cassandra-4.1", "scylladb-6"] {
-        assert_eq!(completed(json!(store), &[fault("crash", "45s", "1s"), join("90s")]), [false, true], "{store}");
+        assert_eq!(
+            join_completions(json!(store), &[fault("crash", "45s", "1s"), join("90s")]),
+            [false, true],
+            "{store}"
+        );
     }
-    assert_eq!(completed(Json::Null, &[fault("crash", "45s", "1s")]), [true]);
+    assert_eq!(join_completions(Json::Null, &[fault("crash", "45s", "1s")]), [true]);
 }
 
 #[test]
-fn a_join_fails_only_if_a_source_is_down_when_it_is_needed() {
+fn join_fails_only_if_source_is_down_when_needed() {
     for (kind, at, duration, is_completed) in
         [("crash", "5s", "5s", true), ("crash", "5s", "60s", false), ("pause", "45s", "10s", true)]
     {
         assert_eq!(
-            completed(json!("cassandra-4.1"), &[fault(kind, at, duration)]),
+            join_completions(json!("cassandra-4.1"), &[fault(kind, at, duration)]),
             [is_completed],
             "{kind} {at} {duration}"
         );
@@ -48,25 +52,25 @@ fn a_join_fails_only_if_a_source_is_down_when_it_is_needed() {
 }
 
 #[test]
-fn a_crash_during_a_leave_gets_a_notice() {
+fn crash_during_leave_gets_notice() {
     let steps = [json!({ "at": "1s", "leave": { "node": "n4" } }), fault("crash", "45s", "1s")];
     let scenario = with(fixture("source-dies-during-a-join"), "cluster.transfer.throttle", "20kB/s");
     assert!(has_notice(&with(scenario, "script", steps), "either end"));
 }
 
 #[test]
-fn a_deleted_value_returns_after_a_leave_in_cassandra_but_not_in_scylladb() {
+fn leave_resurrects_deleted_value_in_cassandra_but_not_scylladb() {
     let values = |store: &str| {
         let scenario = with(fixture("scylla-cleans-before-a-leave"), "store", store);
         let mut steps = scenario["script"].as_array().unwrap().clone();
         steps[3]["expect"] = Json::Null;
-        story(scenario, &steps).read().len()
+        simulate(scenario, &steps).last_read_values().len()
     };
     assert_eq!(["cassandra-4.1", "scylladb-6"].map(values), [1, 0]);
 }
 
 #[test]
-fn a_seed_that_joins_and_a_join_in_two_racks_get_notices() {
+fn joining_seed_and_two_rack_join_get_notices() {
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
     let seeds = |seeds: [&str; 2]| with(scenario.clone(), "cluster.membership.seeds", seeds);
     assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|names| has_notice(&seeds(names), "a seed joins")), [true, false]);

@@ -6,18 +6,18 @@ use dynamo_sim::scenario::spec::Store;
 use super::*;
 use crate::common::{assert_golden, assert_terms, count_with_terms, read, read_json};
 
-fn open(scenario: &Json) -> Scenario {
+fn parse_scenario(scenario: &Json) -> Scenario {
     Scenario::from_text(&scenario.to_string()).unwrap_or_else(|error| panic!("{}: {error}", scenario["about"]))
 }
 
 /// Returns an error message unless the scenario passes or, if `gap` is given, fails with a notice about that gap.
-fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
+fn find_failure(scenario: &Json, gap: Option<&str>) -> Option<String> {
     let Some(gap) = gap else {
-        let sweep = open(scenario).sweep().unwrap();
+        let sweep = parse_scenario(scenario).sweep().unwrap();
         return (sweep.status() != Status::Passed).then(|| sweep.text(120).unwrap());
     };
-    let run = open(scenario).run().unwrap();
-    let row = Store::table_of_gaps().lines().find(|row| row.contains(gap)).map(String::from);
+    let run = parse_scenario(scenario).run().unwrap();
+    let row = Store::gaps_table().lines().find(|row| row.contains(gap)).map(String::from);
     let is_reported =
         row.is_some_and(|row| row.ends_with("|  |") || run.notices().iter().any(|notice| notice.contains(gap)));
     (run.status() != Status::Violated || !is_reported).then(|| format!("no gap {gap:?}: {}", run.text(120)))
@@ -25,7 +25,7 @@ fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
 
 #[test]
 #[ignore = "slow"]
-fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
+fn known_mismatches_are_fixed_or_get_notice() {
     let gaps = [
         ("hint-not-yet-flushed", "hints of its last 10 s"),
         ("each-quorum-read", "reads at `each_quorum`"),
@@ -41,7 +41,7 @@ fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
             // Its membership changes finish within 100 s.
             (scenario["duration"], scenario["sweep"]) = (json!("110s"), Json::Null);
         }
-        fault_of(&scenario, gaps.iter().find(|(gap_name, _)| *gap_name == name).map(|(_, gap)| *gap))
+        find_failure(&scenario, gaps.iter().find(|(gap_name, _)| *gap_name == name).map(|(_, gap)| *gap))
     };
     let failures: Vec<String> = files.iter().filter_map(failure).collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
@@ -50,14 +50,14 @@ fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
 /// The node goes down at hour 73. After a one-day outage it is repaired on day 7. After four days it misses that repair
 /// by an hour, and by day 14 the tombstones of days 3 and 4 are gone.
 #[test]
-fn a_weekly_repair_keeps_deletes_unless_a_node_misses_it() {
+fn weekly_repair_prevents_resurrection_unless_node_misses_it() {
     let mut scenario = with(read_json("tests/data/stores/operations/weekly-repair.json"), "sweep", Json::Null);
     scenario["cluster"]["anti_entropy"] = Json::Null;
     let repair = json!({ "at": "7d", "repeat": { "every": "7d", "times": 3 }, "repair": { "nodes": "all" } });
     scenario["script"].as_array_mut().unwrap().push(repair);
     for (down, is_missed) in [("12h", false), ("1d", false), ("4d", true)] {
         scenario["script"][0]["for"] = json!(down);
-        let run = open(&scenario).run().unwrap();
+        let run = parse_scenario(&scenario).run().unwrap();
         assert_eq!(run.metric("resurrected.items").unwrap() > 0.0, is_missed, "{down}");
         let has_notice = count_with_terms(run.notices(), &["repair", "failed", "from n2"]) > 0;
         assert_eq!(has_notice, is_missed, "{down}");
@@ -68,22 +68,22 @@ fn a_weekly_repair_keeps_deletes_unless_a_node_misses_it() {
 /// reject requests, its port has a `disk_error` that does not stop the node.
 #[test]
 #[ignore = "slow"]
-fn ported_cassandra_dtests_and_riak_tests_pass_or_are_listed_as_modelling_gaps() {
+fn ported_store_tests_pass_or_are_known_gaps() {
     let files = json_files("tests/data/stores/suites");
     let tests: Vec<Json> = files.iter().flat_map(|file| read_json(file).as_array().unwrap().clone()).collect();
     assert!(tests.len() >= 40);
     let failure =
-        |test: &Json| Some(format!("{}: {}", test["test"], fault_of(&test["scenario"], test["gap"].as_str())?));
+        |test: &Json| Some(format!("{}: {}", test["test"], find_failure(&test["scenario"], test["gap"].as_str())?));
     let failures: Vec<String> = tests.iter().filter_map(failure).collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
-fn the_table_of_modelling_gaps_in_the_manual_is_current() {
+fn modelling_gaps_table_is_up_to_date() {
     let page = read("docs/reference/gaps.md");
     let (before, rest) = page.split_once("<!-- gaps -->\n").unwrap();
     let after = &rest[rest.find("<!-- end -->").unwrap()..];
-    let page = format!("{before}<!-- gaps -->\n{}{after}", Store::table_of_gaps());
+    let page = format!("{before}<!-- gaps -->\n{}{after}", Store::gaps_table());
     assert_golden(
         "docs/reference/gaps.md",
         &page,
@@ -92,11 +92,17 @@ fn the_table_of_modelling_gaps_in_the_manual_is_current() {
 }
 
 #[test]
-fn a_modelling_gap_gets_a_notice_only_for_its_store_and_in_runs_that_reach_it() {
+fn gap_notice_requires_matching_store_and_affected_run() {
     let notices = |store: Json, r: &str| {
         let scenario = with(with(two_regions(), "store", store), "script", [get("E4", r)]);
         let scenario = with(scenario, "cluster.replication.n.per_region", 3);
-        open(&scenario).run().unwrap().notices().iter().filter(|notice| notice.starts_with("differs from")).count()
+        parse_scenario(&scenario)
+            .run()
+            .unwrap()
+            .notices()
+            .iter()
+            .filter(|notice| notice.starts_with("differs from"))
+            .count()
     };
     // ScyllaDB always gets one notice, about tablets.
     assert_eq!(notices(json!("scylladb-6"), "each_quorum"), 2);
@@ -107,7 +113,7 @@ fn a_modelling_gap_gets_a_notice_only_for_its_store_and_in_runs_that_reach_it() 
 
 #[test]
 #[ignore = "slow"]
-fn a_run_that_reaches_a_known_cassandra_modelling_gap_gets_a_notice() {
+fn runs_affected_by_cassandra_gaps_get_notices() {
     let gaps = ["takes 128 at a time", "half the real one", "after a loss"];
     for (name, reached) in [
         ("queue-50", &gaps[..0]),
@@ -116,49 +122,49 @@ fn a_run_that_reaches_a_known_cassandra_modelling_gap_gets_a_notice() {
         ("slow", &gaps[..0]),
         ("loss", &gaps[2..]),
     ] {
-        let run = open(&read_json(format!("tests/data/cassandra/scenarios/{name}.json"))).run().unwrap();
+        let run = parse_scenario(&read_json(format!("tests/data/cassandra/scenarios/{name}.json"))).run().unwrap();
         let is_named = |gap: &&str| run.notices().iter().any(|notice| notice.contains(gap));
         assert!(reached.iter().all(is_named) && (!reached.is_empty() || !gaps.iter().any(is_named)), "{name}");
     }
 }
 
 #[test]
-fn lightweight_transactions_ttls_and_batches_are_refused_as_not_modelled() {
+fn lightweight_transactions_ttls_and_batches_are_rejected() {
     for (step, terms) in [
         (get("X", "SERIAL"), &["get.r:", "lightweight transactions"][..]),
         (put("X", "local_serial"), &["put.w:", "lightweight transactions"]),
         (with(put("X", "one"), "put.ttl", "60s"), &["put.ttl:", "expire"]),
         (json!({ "at": "1s", "batch": [] }), &["batch:", "batches"]),
     ] {
-        let error = open(&with(one_region(), "script", [step])).run().unwrap_err().to_string();
+        let error = parse_scenario(&with(one_region(), "script", [step])).run().unwrap_err().to_string();
         assert_terms(&error, terms);
         assert!(error.contains("not modelled") && !error.contains("unknown"), "{error}");
     }
 }
 
 #[test]
-fn a_fault_before_the_speculative_retry_threshold_is_first_computed_gets_a_warm_up_notice() {
+fn fault_before_speculative_retry_warm_up_gets_notice() {
     let warns = |store: &str, is_warm: bool, at: &str| {
         let scenario = json!({ "version": 1, "store": store, "duration": "8s",
             "cluster": { "nodes": 3, "reads": { "hedge": { "warm": is_warm } } },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/s" } }, "mix": { "get": 1 } }],
             "script": [{ "at": at, "crash": { "nodes": "n1" } }] });
-        open(&scenario).run().unwrap().notices().iter().any(|notice| notice.contains("first compute"))
+        parse_scenario(&scenario).run().unwrap().notices().iter().any(|notice| notice.contains("first compute"))
     };
     assert!(warns("cassandra-4.1", false, "4s") && !warns("cassandra-4.1", false, "5s"));
     assert!(!warns("cassandra-4.1", true, "4s") && !warns("scylladb-6", false, "0s"));
 }
 
 #[test]
-fn requests_in_flight_follow_a_lowered_replication_factor() {
+fn in_flight_requests_follow_lowered_replication_factor() {
     for name in ["redirects", "stand-ins", "paused"] {
         let scenario = read_json(crate::common::root().join(format!("tests/data/stores/fewer_copies/{name}.json")));
-        assert_eq!(fault_of(&scenario, None), None, "{name}");
+        assert_eq!(find_failure(&scenario, None), None, "{name}");
     }
 }
 
 #[test]
-fn the_scylladb_preset_says_that_it_has_no_tablets_and_that_its_tombstones_expire() {
+fn scylladb_preset_warns_about_tablets_and_tombstone_expiry() {
     let text = r#"{ "version": 2, "store": "scylladb-6", "duration": "2s", "cluster": { "nodes": 3 },
         "clients": [{ "rate": "9/s", "mix": { "delete": 1 } }] }"#;
     let notices = |keep| crate::common::load_text(text, &[("cluster.deletes.tombstone.keep", keep)]).notices.join("");

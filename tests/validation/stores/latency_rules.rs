@@ -4,14 +4,14 @@ use crate::common::measurement_files;
 
 fn metric(run: &str, name: &str) -> f64 {
     let folder = measurement_files();
-    folder.ok(&format!("run {run} -o out"));
+    folder.run_ok(&format!("run {run} -o out"));
     folder.json("out/summary.json")["metrics"][name].as_f64().unwrap()
 }
 
 /// Expects a hedge after 2 or 3 ms, 0.5 ms round trips for the hedge and the client, and a read of up to 2 ms.
 #[test]
 #[ignore = "slow"]
-fn scylladb_keeps_hedging_early_beside_a_slow_disk() {
+fn scylladb_keeps_hedging_early_with_slow_disk() {
     for factor in [30, 100] {
         let p99 = metric(&format!("scylla-slow.json --set script.slow.slow.storage={factor}"), "get.latency.p99_ms");
         assert!((3.5..6.5).contains(&p99), "{p99} ms with a disk {factor} times slower");
@@ -19,8 +19,8 @@ fn scylladb_keeps_hedging_early_beside_a_slow_disk() {
 }
 
 #[test]
-fn each_driver_waits_as_long_as_it_does_by_default() {
-    measurement_files().ok("run java-3.json");
+fn each_driver_uses_its_default_timeout() {
+    measurement_files().run_ok("run java-3.json");
     for store in ["cassandra-4.1", "scylladb-6"] {
         let run = format!("java-3.json --set store={store} --set expect=[] --set script.gc.for=15s --set duration=20s");
         for (driver, timeout_ms) in [("java-4", 2e3), ("java-3", 12e3), ("python", 10e3)] {
@@ -32,31 +32,31 @@ fn each_driver_waits_as_long_as_it_does_by_default() {
 }
 
 #[test]
-fn import_names_the_timeout_that_it_assumes_for_clients() {
+fn import_reports_assumed_client_timeout() {
     let command = "import raised-timeouts.yaml -o x.json";
-    measurement_files().exits(command, 0, &["client timeout 2s", "--set clients.app.timeout="]);
+    measurement_files().assert_exit(command, 0, &["client timeout 2s", "--set clients.app.timeout="]);
     assert!(
         !measurement_files()
-            .exits(&format!("{command} --set clients.app.timeout=12s"), 0, &[])
+            .assert_exit(&format!("{command} --set clients.app.timeout=12s"), 0, &[])
             .contains("client timeout")
     );
 }
 
 #[test]
-fn a_disk_error_stops_the_node_with_best_effort_too() {
+fn disk_error_stops_node_under_best_effort_policy() {
     let folder = measurement_files();
     folder.write("c.yaml", "num_tokens: 16\ndisk_failure_policy: best_effort\n");
-    folder.exits("import c.yaml --rate 100/s -o x.json", 0, &["best_effort"]);
+    folder.assert_exit("import c.yaml --rate 100/s -o x.json", 0, &["best_effort"]);
     let fault =
         r#"--set script=[{"at":"6s","disk_error":{"nodes":"n1","on":"read"}}] --set expect=["get.success>99%"]"#;
     for store in ["cassandra-4.1", "scylladb-6"] {
-        folder.ok(&format!("run x.json {fault} --set store={store} -o {store}"));
+        folder.run_ok(&format!("run x.json {fault} --set store={store} -o {store}"));
     }
 }
 
 /// The coordinator stores its copy first, so a put waits for two vnodes in sequence. A read takes 5 ms, a write 1 ms.
 #[test]
-fn riak_reads_the_old_object_before_it_writes() {
+fn riak_reads_old_object_before_writing() {
     for (set, ms) in [
         ("seed=1", 12.0),
         ("cluster.versioning=newest_sibling", 12.0),
@@ -69,5 +69,5 @@ fn riak_reads_the_old_object_before_it_writes() {
         let median = metric(&run, "put.latency.p50_ms");
         assert!((median - ms).abs() < 0.1, "{median} ms with {set}");
     }
-    measurement_files().ok("check riak-put.json --seeds 3");
+    measurement_files().run_ok("check riak-put.json --seeds 3");
 }

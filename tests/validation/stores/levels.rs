@@ -8,7 +8,7 @@ use crate::common::load_text;
 
 #[test]
 fn local_levels_are_unavailable_without_local_replicas() {
-    let outcome = |operation| story(two_regions(), &[down(&["E2", "E3"]), operation]).last();
+    let outcome = |operation| simulate(two_regions(), &[announced_crash(&["E2", "E3"]), operation]).last_outcome();
     for operation in [get, put] as [fn(&str, &'static str) -> Json; 2] {
         assert_eq!(outcome(operation("E1", "local_quorum")), UNAVAILABLE);
         assert_eq!(outcome(operation("E1", "each_quorum")), UNAVAILABLE);
@@ -18,46 +18,54 @@ fn local_levels_are_unavailable_without_local_replicas() {
 }
 
 #[test]
-fn an_unavailable_write_leaves_no_hint_and_a_local_one_hints_the_other_region() {
-    let west = down(&["W1", "W2", "W3"]);
-    let refused = story(two_regions(), &[west.clone(), put("E1", "quorum")]);
-    assert_eq!((refused.last(), refused.end.hints_pending, refused.between_nodes().count()), (UNAVAILABLE, 0, 0));
-    let local = story(two_regions(), &[west, put("E1", "local_quorum")]);
-    assert_eq!((local.last(), local.stats("E1").hints_held, local.end.hints_pending), (("ok", 2), 3, 3));
+fn unavailable_write_stores_no_hint_but_local_quorum_does() {
+    let west = announced_crash(&["W1", "W2", "W3"]);
+    let refused = simulate(two_regions(), &[west.clone(), put("E1", "quorum")]);
+    assert_eq!(
+        (refused.last_outcome(), refused.end.hints_pending, refused.internode_messages().count()),
+        (UNAVAILABLE, 0, 0)
+    );
+    let local = simulate(two_regions(), &[west, put("E1", "local_quorum")]);
+    assert_eq!((local.last_outcome(), local.stats("E1").hints_held, local.end.hints_pending), (("ok", 2), 3, 3));
     assert_eq!(local.receivers(Leg::WriteRequest), ["E2", "E3"]);
 }
 
 #[test]
 fn each_quorum_tolerates_one_failure_in_each_region() {
-    let outcome = |level| story(two_regions(), &[down(&["E3", "W3"]), put("E1", level)]).last();
+    let outcome = |level| simulate(two_regions(), &[announced_crash(&["E3", "W3"]), put("E1", level)]).last_outcome();
     assert_eq!((outcome("each_quorum"), outcome("all")), (("ok", 81), UNAVAILABLE));
 }
 
 #[test]
-fn level_one_crosses_to_another_region_and_local_one_does_not() {
-    let outcome = |level| story(two_regions(), &[down(&["E1", "E2", "E3"]), get("E4", level)]).last();
+fn level_one_crosses_regions_but_local_one_does_not() {
+    let outcome =
+        |level| simulate(two_regions(), &[announced_crash(&["E1", "E2", "E3"]), get("E4", level)]).last_outcome();
     assert_eq!((outcome("local_one"), outcome("ONE")), (UNAVAILABLE, ("ok", 80)));
 }
 
 #[test]
-fn a_write_is_sent_to_a_remote_region_once_and_acknowledged_by_each_replica() {
+fn write_crosses_regions_once_and_each_replica_acks() {
     for (level, latency) in [("local_quorum", 2), ("quorum", 80), ("each_quorum", 81), ("all", 81)] {
-        let execution = story(two_regions(), &[put("E1", level)]);
+        let execution = simulate(two_regions(), &[put("E1", level)]);
         let crossings = |from, to| {
             execution.sent.iter().filter(|sent| sent.from.starts_with(from) && sent.to.starts_with(to)).count()
         };
-        assert_eq!((execution.last(), crossings('E', 'W'), crossings('W', 'E')), (("ok", latency), 1, 3), "{level}");
+        assert_eq!(
+            (execution.last_outcome(), crossings('E', 'W'), crossings('W', 'E')),
+            (("ok", latency), 1, 3),
+            "{level}"
+        );
     }
     let direct = with(two_regions(), "cluster.coordination.remote_writes", "direct");
-    assert_eq!(story(direct, &[put("E1", "all")]).last(), ("ok", 80));
+    assert_eq!(simulate(direct, &[put("E1", "all")]).last_outcome(), ("ok", 80));
 }
 
 #[test]
-fn an_unresponsive_forwarding_replica_makes_its_whole_region_miss_the_write() {
+fn unresponsive_relay_makes_its_region_miss_write() {
     let write = |key: u32| with(put("E1", "quorum"), "put.key", format!("k{key}"));
-    let execution = story(
+    let execution = simulate(
         with(with(two_regions(), "cluster.cpu", "0s"), "cluster.coordination.admission.limit", "unlimited"),
-        &[silent("W1")].into_iter().chain((0..300).map(write)).collect::<Vec<_>>(),
+        &[unannounced_crash("W1")].into_iter().chain((0..300).map(write)).collect::<Vec<_>>(),
     );
     let ended = |outcome: &str, ms: u64| {
         let steps = execution.end.steps.iter();
@@ -72,7 +80,7 @@ fn an_unresponsive_forwarding_replica_makes_its_whole_region_miss_the_write() {
 
 /// Runs `operation` while P is joining. P is alone in its rack, so it gains every range. It is partitioned from the
 /// owners, so it stays pending.
-fn with_pending(faults: &[Json], operation: Json) -> Story {
+fn simulate_with_pending_replica(faults: &[Json], operation: Json) -> Execution {
     let in_rack = |name| json!({ "name": name, "rack": "a" });
     let (pending, coordinator) =
         (json!({ "name": "P", "rack": "b", "member": false }), json!({ "name": "X", "capacity": 0 }));
@@ -82,15 +90,15 @@ fn with_pending(faults: &[Json], operation: Json) -> Story {
         json!({ "nodes": nodes, "ring": tokens, "detector": "perfect", "replication": { "n": { "per_region": 3 } } });
     let cut = json!({ "at": "0s", "cut": { "between": ["P", ["A", "B", "C"]] } });
     let join = json!({ "at": "0s", "join": { "node": "P", "via": "X" } });
-    story(with(one_region(), "cluster", cluster), &[&[cut, join], faults, &[operation]].concat())
+    simulate(with(one_region(), "cluster", cluster), &[&[cut, join], faults, &[operation]].concat())
 }
 
 #[test]
-fn a_pending_replica_raises_every_level_but_any_by_one() {
+fn pending_replica_raises_write_levels_except_any() {
     let acks = json!({ "write_ack": { "P": "1ms", "A": "2ms", "B": "3ms", "C": "4ms" } });
     for (level, count) in [("any", 1), ("one", 2), ("quorum", 3), ("all", 4)] {
         assert_eq!(
-            with_pending(&[], with(put("X", level), "put.legs", acks.clone())).last(),
+            simulate_with_pending_replica(&[], with(put("X", level), "put.legs", acks.clone())).last_outcome(),
             ("ok", 1 + count),
             "{level}"
         );
@@ -98,27 +106,27 @@ fn a_pending_replica_raises_every_level_but_any_by_one() {
 }
 
 #[test]
-fn a_pending_replica_that_is_down_makes_writes_unavailable_and_not_reads() {
+fn crashed_pending_replica_fails_writes_but_not_reads() {
     let crash = [json!({ "at": "500ms", "crash": { "nodes": ["P", "C"] } })];
-    assert_eq!(with_pending(&crash, put("X", "quorum")).last(), UNAVAILABLE);
-    assert_eq!(with_pending(&crash, get("X", "quorum")).last(), ("ok", 2));
-    assert!(!with_pending(&[], get("X", "all")).receivers(Leg::ReadRequest).contains(&"P"));
+    assert_eq!(simulate_with_pending_replica(&crash, put("X", "quorum")).last_outcome(), UNAVAILABLE);
+    assert_eq!(simulate_with_pending_replica(&crash, get("X", "quorum")).last_outcome(), ("ok", 2));
+    assert!(!simulate_with_pending_replica(&[], get("X", "all")).receivers(Leg::ReadRequest).contains(&"P"));
 }
 
 #[test]
-fn level_any_succeeds_with_only_hints_and_even_without_them() {
-    let steps = [down(&["A", "B", "C"]), put("X", "any")];
-    let hinted = story(one_region(), &steps);
-    assert_eq!((hinted.last(), hinted.stats("X").hints_held), (("ok", 0), 3));
+fn level_any_succeeds_without_live_replicas() {
+    let steps = [announced_crash(&["A", "B", "C"]), put("X", "any")];
+    let hinted = simulate(one_region(), &steps);
+    assert_eq!((hinted.last_outcome(), hinted.stats("X").hints_held), (("ok", 0), 3));
     let without = with(one_region(), "cluster.hints", "off");
-    assert_eq!(story(without.clone(), &steps).last(), ("ok", 2_000));
+    assert_eq!(simulate(without.clone(), &steps).last_outcome(), ("ok", 2_000));
     let run = Scenario::from_text(&with(without, "script", &steps[..]).to_string()).unwrap().run().unwrap();
     assert_eq!(["lost.writes", "lost.never_stored"].map(|metric| run.metric(metric)), [Some(1.0); 2]);
 }
 
 #[test]
-fn reads_and_writes_time_out_after_their_own_times() {
-    let outcome = |operation| story(one_region(), &[silent("A"), operation]).last();
+fn reads_and_writes_have_separate_timeouts() {
+    let outcome = |operation| simulate(one_region(), &[unannounced_crash("A"), operation]).last_outcome();
     assert_eq!((outcome(get("X", "all")), outcome(put("X", "all"))), (("timeout", 5_000), ("timeout", 2_000)));
 }
 
@@ -139,11 +147,11 @@ fn local_quorums_guarantee_fresh_reads_only_within_a_region() {
 }
 
 #[test]
-fn an_unknown_level_is_refused_with_the_levels_and_the_count() {
+fn unknown_level_error_lists_allowed_values() {
     let folder = crate::common::folder(&[]);
     for (r, allowed) in
         [("many", r#"allowed a count, "one", "#), (r#"{"count":"many"}"#, r#"allowed a count, "quorum", "#)]
     {
-        folder.refused(&format!("validate smallest --set cluster.replication.r={r}"), 2, allowed);
+        folder.assert_refused(&format!("validate smallest --set cluster.replication.r={r}"), 2, allowed);
     }
 }

@@ -59,12 +59,12 @@ fn one_region() -> Json {
 }
 
 /// Returns a step that crashes `nodes` at time zero and notifies all other nodes.
-fn down(nodes: &[&str]) -> Json {
+fn announced_crash(nodes: &[&str]) -> Json {
     json!({ "at": "0s", "crash": { "nodes": nodes, "announced": true } })
 }
 
 /// Returns a step that crashes `node` at time zero, leaving the others to detect it.
-fn silent(node: &str) -> Json {
+fn unannounced_crash(node: &str) -> Json {
     json!({ "at": "0s", "crash": { "nodes": node } })
 }
 
@@ -85,16 +85,16 @@ fn with(mut value: Json, path: &str, new: impl Into<Json>) -> Json {
 /// Returns the events of one kind that `trace` prints for a scenario.
 fn traced_events(scenario: &Json, kind: &str) -> Vec<Json> {
     let trace =
-        folder(&[("s.json", &scenario.to_string())]).ok(&format!("trace s.json --format json --all --kind {kind}"));
+        folder(&[("s.json", &scenario.to_string())]).run_ok(&format!("trace s.json --format json --all --kind {kind}"));
     trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 /// Returns the time of a traced event, in seconds.
-fn seconds(event: &Json) -> f64 {
+fn event_seconds(event: &Json) -> f64 {
     event["at_ms"].as_f64().unwrap() / 1e3
 }
 
-struct Sent {
+struct SentMessage {
     at: SimTime,
     from: String,
     to: String,
@@ -102,12 +102,12 @@ struct Sent {
     message: Message,
 }
 
-struct Wire<'a> {
+struct MessageRecorder<'a> {
     names: &'a [String],
-    sent: Vec<Sent>,
+    sent: Vec<SentMessage>,
 }
 
-impl Observer for Wire<'_> {
+impl Observer for MessageRecorder<'_> {
     fn interest(&self) -> Interest {
         Interest { messages: true, ..Interest::default() }
     }
@@ -118,36 +118,36 @@ impl Observer for Wire<'_> {
             && !matches!(header.leg, Leg::Gossip | Leg::Probe)
         {
             let (from, to, message) = (name(header.from), name(header.to), (*message).clone());
-            self.sent.push(Sent { at, from, to, leg: header.leg, message });
+            self.sent.push(SentMessage { at, from, to, leg: header.leg, message });
         }
     }
 }
 
 /// A finished run and the messages it sent, excluding gossip and heartbeats.
-struct Story {
+struct Execution {
     end: RunEnd,
     names: Vec<String>,
-    sent: Vec<Sent>,
+    sent: Vec<SentMessage>,
 }
 
-fn story(scenario: Json, steps: &[Json]) -> Story {
+fn simulate(scenario: Json, steps: &[Json]) -> Execution {
     let config = config(&with(scenario, "script", steps).to_string(), &[], 1);
-    let mut wire = Wire { names: &config.node_names, sent: Vec::new() };
+    let mut wire = MessageRecorder { names: &config.node_names, sent: Vec::new() };
     let end = cluster::run(&config, &mut [&mut wire]);
     let broken: Vec<&String> = end.steps.iter().flat_map(|step| step.broken.iter().flatten()).collect();
     assert!(broken.is_empty(), "{broken:?}");
-    Story { end, sent: wire.sent, names: config.node_names }
+    Execution { end, sent: wire.sent, names: config.node_names }
 }
 
-impl Story {
+impl Execution {
     /// Returns the outcome of the last operation and its latency in whole milliseconds.
-    fn last(&self) -> (&'static str, u64) {
+    fn last_outcome(&self) -> (&'static str, u64) {
         let last = self.end.steps.iter().rfind(|step| step.outcome.is_some()).expect("an operation has ended");
         (last.outcome.unwrap().word(), last.latency.unwrap().0 / 1_000_000)
     }
 
     /// Returns the values read by the last operation.
-    fn read(&self) -> &[String] {
+    fn last_read_values(&self) -> &[String] {
         &self.end.steps.iter().rfind(|step| step.outcome.is_some()).expect("an operation has ended").values
     }
 
@@ -159,7 +159,7 @@ impl Story {
         self.end.stored_keys[self.names.iter().position(|name| name == node).unwrap()]
     }
 
-    fn between_nodes(&self) -> impl Iterator<Item = &Sent> {
+    fn internode_messages(&self) -> impl Iterator<Item = &SentMessage> {
         self.sent.iter().filter(|sent| sent.from != "client" && sent.to != "client")
     }
 
@@ -172,7 +172,7 @@ const UNAVAILABLE: (&str, u64) = ("too_few_replicas", 0);
 
 #[test]
 #[ignore = "slow"]
-fn behaviour_reported_by_users_of_real_stores_is_reproduced() {
+fn reproduces_behaviour_reported_by_store_users() {
     let files = json_files("tests/data/stores/user_reports");
     assert_eq!(files.len(), 28);
     let fails = |file| {

@@ -6,7 +6,7 @@ use dynamo_sim::ring::shares_any;
 use super::*;
 
 /// Returns a scenario with nodes A, B, … in ring order and one range each. Each letter of `racks` is one node's rack.
-fn ring(racks: &str, copies: u32) -> Json {
+fn ring_scenario(racks: &str, copies: u32) -> Json {
     let names: Vec<String> = ('A'..).take(racks.len()).map(String::from).collect();
     let nodes = names.iter().zip(racks.chars()).map(|(name, rack)| json!({ "name": name, "rack": rack.to_string() }));
     let cluster = json!({ "nodes": nodes.collect::<Json>(), "ring": { "owners": names }, "replication": { "n": { "per_region": copies } } });
@@ -14,7 +14,7 @@ fn ring(racks: &str, copies: u32) -> Json {
 }
 
 fn replicas(racks: &str, copies: u32) -> String {
-    let config = config(&ring(racks, copies).to_string(), &[], 1);
+    let config = config(&ring_scenario(racks, copies).to_string(), &[], 1);
     let ring = config.layout().initial_ring(&config.ring.initial_members);
     ring.replicas_of(SegmentId(0), copies).iter().map(|node| &config.node_names[node.index()][..]).collect()
 }
@@ -25,13 +25,13 @@ fn each_rack_is_used_once_before_any_twice() {
 }
 
 #[test]
-fn replicas_beyond_the_number_of_racks_go_to_the_first_skipped_nodes() {
+fn replicas_beyond_rack_count_go_to_first_skipped_nodes() {
     assert_eq!((&replicas("aaabb", 3)[..], &replicas("aaabb", 4)[..]), ("ABD", "ABCD"));
 }
 
 #[test]
-fn a_node_alone_in_its_rack_owns_everything() {
-    let config = config(&ring("aaaaab", 3).to_string(), &[], 1);
+fn sole_node_in_rack_owns_all_ranges() {
+    let config = config(&ring_scenario("aaaaab", 3).to_string(), &[], 1);
     let layout = config.layout();
     let shares = shares_any(&layout, &layout.initial_ring(&config.ring.initial_members), 3);
     let whole: f64 = shares.iter().sum::<f64>() / 3.0;
@@ -42,15 +42,15 @@ fn a_node_alone_in_its_rack_owns_everything() {
 }
 
 #[test]
-fn levels_use_the_configured_replication_factor_even_with_fewer_nodes() {
-    assert_eq!(story(ring("aa", 3), &[put("A", "quorum")]).last(), ("ok", 2));
-    assert_eq!(story(ring("aa", 3), &[put("A", "all")]).last(), UNAVAILABLE);
+fn levels_use_configured_replication_factor_with_fewer_nodes() {
+    assert_eq!(simulate(ring_scenario("aa", 3), &[put("A", "quorum")]).last_outcome(), ("ok", 2));
+    assert_eq!(simulate(ring_scenario("aa", 3), &[put("A", "all")]).last_outcome(), UNAVAILABLE);
 }
 
 #[test]
-fn a_region_with_few_nodes_does_not_borrow_those_of_another() {
+fn small_region_does_not_place_replicas_elsewhere() {
     let uneven = with(two_regions(), "cluster.replication.n.per_region", json!({ "east": 1, "west": 4 }));
-    let execution = story(uneven, &[put("E1", "quorum")]);
+    let execution = simulate(uneven, &[put("E1", "quorum")]);
     assert_eq!(execution.end.stored_keys, [1, 0, 0, 0, 1, 1, 1]);
     assert!(["E2", "E3"].iter().all(|node| execution.stats(node).writes == 0));
 }

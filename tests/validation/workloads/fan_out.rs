@@ -9,8 +9,8 @@ const DISK_ERRORS: (&str, &str) =
     ("script", r#"[{ "at": "0s", "disk_error": { "nodes": "all", "on": "read", "chance": 0.01 } }]"#);
 
 #[test]
-fn a_multi_get_of_ten_keys_takes_the_longest_of_ten_reads() {
-    let run = passed(ideal(&[(FAN_OUT, "10"), EXPONENTIAL]));
+fn multi_get_latency_is_max_of_its_reads() {
+    let run = run_passing(ideal_scenario(&[(FAN_OUT, "10"), EXPONENTIAL]));
     // The tenth harmonic number, and −ln(1 − 0.99^0.1).
     assert_close(&run, "multi_get.latency.mean", 2.929, 0.013);
     assert_close(&run, "multi_get.latency.p99", 6.903, 0.045);
@@ -19,44 +19,58 @@ fn a_multi_get_of_ten_keys_takes_the_longest_of_ten_reads() {
 }
 
 #[test]
-fn a_rare_slow_read_dominates_a_multi_get_of_a_hundred_keys() {
+fn rare_slow_read_dominates_100_key_multi_get() {
     let read = r#"{ "mixture": [{ "weight": 0.99, "of": "10ms" }, { "weight": 0.01, "of": "1s" }] }"#;
-    let run = passed(ideal(&[(FAN_OUT, "100"), (READ, read), (RATE, "150/s")]));
+    let run = run_passing(ideal_scenario(&[(FAN_OUT, "100"), (READ, read), (RATE, "150/s")]));
     assert_close(&run, "multi_get.latency.mean", 637.6, 0.06);
 }
 
 #[test]
-fn the_gets_of_a_multi_get_queue_as_one_job() {
+fn multi_get_reads_queue_as_one_job() {
     // M/G/1 with Erlang service time: 4 + 0.125 × 20 / (2 × 0.5).
-    let run = passed(ideal(&[(FAN_OUT, "4"), EXPONENTIAL, (WORKERS, "1"), (RATE, "125/s"), ("duration", "250s")]));
+    let run = run_passing(ideal_scenario(&[
+        (FAN_OUT, "4"),
+        EXPONENTIAL,
+        (WORKERS, "1"),
+        (RATE, "125/s"),
+        ("duration", "250s"),
+    ]));
     assert_close(&run, "multi_get.latency.mean", 6.5, 0.035);
 }
 
 #[test]
-fn one_failed_get_fails_the_multi_get_and_counts_as_slowest() {
-    let failing = ideal(&[(FAN_OUT, "10"), DISK_ERRORS]);
-    assert_close(&passed(failing.clone()), "multi_get.success", 0.90438, 0.01);
+fn failed_get_fails_multi_get_and_counts_as_slowest() {
+    let failing = ideal_scenario(&[(FAN_OUT, "10"), DISK_ERRORS]);
+    assert_close(&run_passing(failing.clone()), "multi_get.success", 0.90438, 0.01);
     for (percentile, status) in [("p50", Status::Passed), ("p99", Status::Violated)] {
         let bound = format!(r#"[{{ "metric": "multi_get.latency.{percentile}", "below": "1s" }}]"#);
-        assert_eq!(with(failing.clone(), &[("duration", "2s"), ("expect", &bound)]).run().unwrap().status(), status);
+        assert_eq!(
+            with_overrides(failing.clone(), &[("duration", "2s"), ("expect", &bound)]).run().unwrap().status(),
+            status
+        );
     }
 }
 
 #[test]
-fn closed_loop_sessions_and_locks_wait_for_the_whole_multi_get() {
-    let five = with(ideal(&[(FAN_OUT, "5"), (READ, "1ms"), (WORKERS, "1"), ("duration", "1s")]), &CHECKED);
-    let closed = passed(with(five.clone(), &[("clients.u.arrival", r#"{ "closed": { "think": "5ms" } }"#)]));
+fn closed_loop_sessions_and_locks_wait_for_whole_multi_get() {
+    let five =
+        with_overrides(ideal_scenario(&[(FAN_OUT, "5"), (READ, "1ms"), (WORKERS, "1"), ("duration", "1s")]), &CHECKED);
+    let closed =
+        run_passing(with_overrides(five.clone(), &[("clients.u.arrival", r#"{ "closed": { "think": "5ms" } }"#)]));
     assert_close(&closed, "multi_get.count", 100.0, 0.0);
     assert_close(&closed, "multi_get.latency.max", 5.0, 0.0);
     let three = [("clients.u.arrival", "closed"), ("clients.u.count", "3"), ("clients.u.one_at_a_time", "true")];
-    let locked = passed(with(with(five, &three), &[(WORKERS, "unlimited"), ("clients.u.operations", "1")]));
+    let locked = run_passing(with_overrides(
+        with_overrides(five, &three),
+        &[(WORKERS, "unlimited"), ("clients.u.operations", "1")],
+    ));
     assert_close(&locked, "multi_get.latency.mean", 2.0, 0.0);
 }
 
 #[test]
-fn multi_gets_that_never_end_are_no_successes() {
+fn unfinished_multi_gets_are_not_successes() {
     for lock in ["false", "true"] {
-        let run = passed(ideal(&[
+        let run = run_passing(ideal_scenario(&[
             (FAN_OUT, "3"),
             ("clients.u.operations", "4"),
             ("clients.u.one_at_a_time", lock),
@@ -68,9 +82,9 @@ fn multi_gets_that_never_end_are_no_successes() {
 }
 
 #[test]
-fn a_fan_out_of_one_only_adds_metrics() {
-    let mixed = ideal(&[EXPONENTIAL, ("duration", "1s"), ("clients.u.mix", r#"{ "get": 1, "put": 1 }"#)]);
-    let (plain, one) = (passed(mixed.clone()), passed(with(mixed.clone(), &[(FAN_OUT, "1")])));
+fn fan_out_of_one_only_adds_metrics() {
+    let mixed = ideal_scenario(&[EXPONENTIAL, ("duration", "1s"), ("clients.u.mix", r#"{ "get": 1, "put": 1 }"#)]);
+    let (plain, one) = (run_passing(mixed.clone()), run_passing(with_overrides(mixed.clone(), &[(FAN_OUT, "1")])));
     assert_eq!(plain.digest(), one.digest());
     assert_eq!(one.metric("multi_get.latency.mean"), plain.metric("get.latency.mean"));
     let sweep = mixed.seeds(2).sweep().unwrap();
@@ -78,13 +92,13 @@ fn a_fan_out_of_one_only_adds_metrics() {
         assert!(!String::from_utf8(sweep.file(name).unwrap()).unwrap().contains("multi_get"), "{name}");
     }
     for keys in ["0", "10001"] {
-        assert!(ideal(&[(FAN_OUT, keys)]).run().unwrap_err().to_string().contains(FAN_OUT));
+        assert!(ideal_scenario(&[(FAN_OUT, keys)]).run().unwrap_err().to_string().contains(FAN_OUT));
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn choose_and_plot_pool_the_multi_gets_of_stored_runs() {
+fn choose_and_plot_pool_stored_multi_gets() {
     // Four gets of 1 ms take 4, 2 and 1 ms on 1, 2 and 4 workers.
     let scenario = r#"{ "version": 1, "duration": "2s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "1ms" } },
@@ -93,18 +107,18 @@ fn choose_and_plot_pool_the_multi_gets_of_stored_runs() {
       "expect": [{ "metric": "multi_get.latency.p50", "window": "late", "below": "3ms" }, { "metric": "multi_get.success", "above": 0.5 }],
       "sweep": { "axes": [{ "name": "workers", "path": "cluster.storage.workers", "values": [1, 2, 4] }] } }"#;
     let folder = folder(&[("s.json", scenario)]);
-    folder.exits("choose s.json --by workers -o out", 0, &["2 workers are the fewest"]);
+    folder.assert_exit("choose s.json --by workers -o out", 0, &["2 workers are the fewest"]);
     let results = dynamo_sim::Results::open(folder.join("out")).unwrap();
     let pooled = results.settings().iter().map(|setting| setting.pooled("multi_get.latency.p50").unwrap());
     assert_eq!(Vec::from_iter(pooled), [4.0, 2.0, 1.0]);
-    folder.ok("plot out -o figures");
+    folder.run_ok("plot out -o figures");
     assert!(folder.read("figures/latency-multi-get.svg").contains("multi-gets"));
 }
 
 #[test]
-fn operations_of_several_requests_are_not_mistaken_for_a_growing_queue() {
+fn multi_request_operations_are_not_mistaken_for_growing_queue() {
     for (mix, keys) in [(r#"{ "get": 1, "update": 1 }"#, "5"), (r#"{ "write_then_read": 1 }"#, "null")] {
-        let idle = ideal(&[("clients.u.mix", mix), (FAN_OUT, keys), (RATE, "200/s"), ("duration", "3s")]);
+        let idle = ideal_scenario(&[("clients.u.mix", mix), (FAN_OUT, keys), (RATE, "200/s"), ("duration", "3s")]);
         let choice = idle.axis("workers", WORKERS, [1]).unwrap().require("get.latency.p50<1ms").unwrap().seeds(5);
         let sweep = choice.choose().unwrap();
         assert_eq!(sweep.status(), Status::Passed, "{}", sweep.text(120).unwrap());

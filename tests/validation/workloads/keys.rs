@@ -21,7 +21,7 @@ impl Observer for KeyCounts {
 }
 
 #[test]
-fn the_hottest_keys_have_the_numbers_and_shares_of_ycsb() {
+fn hottest_keys_and_their_frequencies_match_ycsb() {
     // YCSB's hashes of 0 and 1, known from its first keys: user6284781860667377211 and user8517097267634966620.
     let hashes = [6_284_781_860_667_377_211_u64, 8_517_097_267_634_966_620];
     // The total weight is YCSB's ZETAN, or with the exponent 1 a harmonic number.
@@ -40,8 +40,11 @@ fn the_hottest_keys_have_the_numbers_and_shares_of_ycsb() {
 }
 
 #[test]
-fn no_node_is_as_hot_as_under_plain_zipf() {
-    let scenario = file("tests/data/workloads/ycsb-zipfian.json");
-    assert_eq!(with(scenario.clone(), &[("clients.app.scrambled", "false")]).run().unwrap().status(), Status::Violated);
-    passed(scenario);
+fn scrambled_zipf_is_more_balanced_than_plain_zipf() {
+    let scenario = load_scenario("tests/data/workloads/ycsb-zipfian.json");
+    assert_eq!(
+        with_overrides(scenario.clone(), &[("clients.app.scrambled", "false")]).run().unwrap().status(),
+        Status::Violated
+    );
+    run_passing(scenario);
 }

@@ -9,7 +9,7 @@ mod sizes;
 
 use dynamo_sim::{Run, Scenario, Status};
 
-use crate::common::{Set, root};
+use crate::common::{OverrideList, root};
 
 /// A scenario of gets from a single node, with no delays and no timeouts.
 const IDEAL: &str = r#"{ "version": 1, "duration": "10s", "measure": { "judge": false },
@@ -24,20 +24,20 @@ const WORKERS: &str = "cluster.storage.workers";
 /// Overrides that enable the checker and the auditor.
 const CHECKED: [(&str, &str); 2] = [("measure.judge", "true"), ("expect", r#"[{ "property": "all" }]"#)];
 
-fn with(scenario: Scenario, set: Set<'_>) -> Scenario {
+fn with_overrides(scenario: Scenario, set: OverrideList<'_>) -> Scenario {
     scenario.overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
 }
 
-fn ideal(set: Set<'_>) -> Scenario {
-    with(Scenario::from_text(IDEAL).unwrap(), set)
+fn ideal_scenario(set: OverrideList<'_>) -> Scenario {
+    with_overrides(Scenario::from_text(IDEAL).unwrap(), set)
 }
 
-fn file(path: &str) -> Scenario {
+fn load_scenario(path: &str) -> Scenario {
     Scenario::load(root().join(path)).unwrap()
 }
 
 #[track_caller]
-fn passed(scenario: Scenario) -> Run {
+fn run_passing(scenario: Scenario) -> Run {
     let run = scenario.run().unwrap();
     assert_eq!(run.status(), Status::Passed, "{}", run.text(120));
     run

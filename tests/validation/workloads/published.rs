@@ -3,25 +3,25 @@
 use super::*;
 use crate::common::load_text;
 
-fn assert_repeats(name: &str) {
-    let sweep = file(&format!("scenarios/published/{name}.json")).sweep().unwrap();
+fn assert_reproduces(name: &str) {
+    let sweep = load_scenario(&format!("scenarios/published/{name}.json")).sweep().unwrap();
     assert_eq!(sweep.status(), Status::Passed, "{}", sweep.text(120).unwrap());
 }
 
 #[test]
 #[ignore = "slow"]
-fn retries_and_random_quorums_have_the_published_values() {
-    ["jitter", "retry-budget", "random-quorums"].into_iter().for_each(assert_repeats);
+fn retries_and_random_quorums_match_published_values() {
+    ["jitter", "retry-budget", "random-quorums"].into_iter().for_each(assert_reproduces);
 }
 
 #[test]
 #[ignore = "too slow for CI: three million reads"]
-fn queues_have_the_published_values() {
-    ["supermarket", "fork-join", "two-copies", "changing-servers"].into_iter().for_each(assert_repeats);
+fn queues_match_published_values() {
+    ["supermarket", "fork-join", "two-copies", "changing-servers"].into_iter().for_each(assert_reproduces);
 }
 
 #[test]
-fn sessions_that_share_what_a_coordinator_learns_get_a_notice() {
+fn sessions_sharing_coordinator_state_get_notice() {
     for (count, order, is_noticed) in
         [("150", "two_choices", true), ("1", "two_choices", false), ("150", "random", false)]
     {

@@ -3,7 +3,7 @@
 use super::*;
 
 /// Returns a scenario in which four sessions update one key in lockstep. Each round takes 4 ms and has one winner.
-fn four(retries: &str) -> Scenario {
+fn contended_updates(retries: &str) -> Scenario {
     let set = [
         ("cluster.coordination.conflicts", "refused"),
         ("network.client", "1ms"),
@@ -14,11 +14,11 @@ fn four(retries: &str) -> Scenario {
         ("clients.u.mix", r#"{ "update": 1 }"#),
         ("clients.u.retries", &format!(r#"{{ "on": ["refused"], {retries} }}"#)),
     ];
-    with(ideal(&set), &CHECKED)
+    with_overrides(ideal_scenario(&set), &CHECKED)
 }
 
 #[test]
-fn a_retried_update_reads_again_and_counts_as_one_operation() {
+fn retried_update_reads_again_and_counts_once() {
     let metrics = ["update.count", "update.success", "get.count", "put.count", "update.tries", "update.latency.max"];
     for (retries, expected) in [
         (r#""times": 3"#, [4.0, 1.0, 10.0, 10.0, 2.5, 16.0]),
@@ -27,16 +27,16 @@ fn a_retried_update_reads_again_and_counts_as_one_operation() {
         // The requests of a restarted update earn no retry budget tokens.
         (r#""times": 3, "budget": { "ratio": 1, "burst": 2 }"#, [4.0, 0.5, 6.0, 6.0, 1.5, 8.0]),
     ] {
-        let run = passed(four(retries));
+        let run = run_passing(contended_updates(retries));
         assert_eq!(metrics.map(|name| run.metric(name).unwrap()), expected, "{retries}");
     }
 }
 
 #[test]
-fn a_counter_is_incremented_once_however_often_its_update_is_retried() {
+fn retried_update_increments_counter_once() {
     let read = r#"[{ "at": "1s", "client": "ann", "get": { "key": "K" }, "expect": { "values": ["4"] } }]"#;
-    passed(with(
-        four(r#""times": 3"#),
+    run_passing(with_overrides(
+        contended_updates(r#""times": 3"#),
         &[("clients.u.data", "counter"), ("clients.u.preload", "false"), ("script", read)],
     ));
 }

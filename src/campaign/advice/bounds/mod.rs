@@ -12,8 +12,8 @@ mod verdict;
 use crate::check::expectation::BoundKind;
 use crate::encoding::{keyed, record};
 pub use reading::Reading;
-pub(super) use reading::are_guaranteed_zeros;
-pub use requirement::{Requirement, requirements, subject};
+pub(super) use reading::is_guaranteed_zero;
+pub use requirement::{Requirement, format_query, requirements};
 pub use verdict::InterimAnalysis;
 
 /// The verdict on whether a setting meets one bound, or all bounds.
@@ -82,8 +82,8 @@ pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
 impl Bound {
     /// Returns the comparison symbol. `is_mirrored` flips it, to state a bound on a fraction in terms of its
     /// complement.
-    pub(crate) fn sign(&self, is_mirrored: bool) -> Option<&'static str> {
-        sign(match (is_mirrored, self.comparison?) {
+    pub(crate) fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
+        comparison_symbol(match (is_mirrored, self.comparison?) {
             (true, BoundKind::Below) => BoundKind::Above,
             (true, BoundKind::Above) => BoundKind::Below,
             (true, BoundKind::AtMost) => BoundKind::AtLeast,
@@ -93,7 +93,7 @@ impl Bound {
     }
 }
 
-fn sign(comparison: BoundKind) -> Option<&'static str> {
+fn comparison_symbol(comparison: BoundKind) -> Option<&'static str> {
     COMPARISONS.into_iter().find(|(kind, _)| *kind == comparison).map(|(_, symbol)| symbol)
 }
 

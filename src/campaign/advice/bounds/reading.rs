@@ -6,13 +6,13 @@ use super::requirement::{Requirement, Target};
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::refutation::is_refuted;
-use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::estimate::Events;
-use crate::campaign::statistics::reduction::RunPart;
+use crate::campaign::statistics::estimate::EventCount;
+use crate::campaign::statistics::reduction::RunContribution;
 use crate::campaign::verdicts::bound_rule;
-use crate::campaign::verdicts::sampled::Basis;
-use crate::campaign::verdicts::unsettled::may_be_mended;
+use crate::campaign::verdicts::sampled::SampleBasis;
+use crate::campaign::verdicts::unsettled::may_still_converge;
 use crate::check::Finding;
 use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::{Kind, MetricOp};
@@ -22,13 +22,13 @@ use crate::measure::{Metric, MetricValue};
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Reading {
     /// The counts behind a fraction. For a success rate, the events are the failures.
-    Events(Events),
+    Events(EventCount),
     /// The counts for a bound on a percentile. `over_limit` counts the operations that failed or exceeded the limit,
     /// and
     /// `near_limit` those slower than halfway between the median and the limit.
-    Slow {
-        beyond: Events,
-        near: u64,
+    Percentile {
+        over_limit: EventCount,
+        near_limit: u64,
         /// The percentile itself, unless failures reach it.
         time_ns: Option<u64>,
     },
@@ -53,39 +53,43 @@ pub enum Reading {
     /// behind it.
     Sampled {
         value: Option<f64>,
-        events: Option<Events>,
-        basis: Basis,
+        events: Option<EventCount>,
+        basis: SampleBasis,
     },
     /// The bound does not apply to this case, which lacks the bound's window or cannot measure its metric.
     Exempt,
 }
 
 impl Reading {
-    pub(super) fn events(self) -> Option<Events> {
+    pub(super) fn events(self) -> Option<EventCount> {
         match self {
-            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events),
+            Reading::Events(events) | Reading::Percentile { over_limit: events, .. } => Some(events),
             Reading::Sampled { events, .. } => events,
             _ => None,
         }
     }
 
-    pub(super) fn basis(self) -> Option<Basis> {
+    pub(super) fn basis(self) -> Option<SampleBasis> {
         if let Reading::Sampled { basis, .. } = self { Some(basis) } else { None }
     }
 
-    pub(super) fn near(self) -> Option<Events> {
-        if let Reading::Slow { beyond, near, .. } = self { Some(Events { count: near, ..beyond }) } else { None }
+    pub(super) fn near_limit_events(self) -> Option<EventCount> {
+        if let Reading::Percentile { over_limit: beyond, near_limit: near, .. } = self {
+            Some(EventCount { count: near, ..beyond })
+        } else {
+            None
+        }
     }
 }
 
 /// Returns whether a guarantee meets the bound and no run contradicts it, in which case any number of seeds suffices.
-pub(in crate::campaign::advice) fn are_guaranteed_zeros(readings: &[Reading]) -> bool {
+pub(in crate::campaign::advice) fn is_guaranteed_zero(readings: &[Reading]) -> bool {
     readings.contains(&Reading::GuaranteedZero)
         && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
 }
 
 /// Returns a reading from the failures of a sampled run, if they alone reach a latency percentile.
-fn failures_in_sample(
+fn sampled_failures_reading(
     metric: &Metric,
     row: &Row,
     for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
@@ -94,22 +98,26 @@ fn failures_in_sample(
     if for_bound(metric) != Some(MetricValue::Never) {
         return None;
     }
-    let operations = for_bound(&op.count_metric())?.number()? / row.sample() as f64;
+    let operations = for_bound(&op.count_metric())?.number()? / row.sample_factor() as f64;
     let count = (operations * (1.0 - for_bound(&op.success_metric())?.number()?)).round() as u64;
-    Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
+    Some(Reading::Percentile {
+        over_limit: EventCount { count, operations: operations as u64 },
+        near_limit: count,
+        time_ns: None,
+    })
 }
 
 /// Recovers the event and operation counts behind a fraction, if the run has them. `row` only has counts for all
 /// clients together.
-fn counts(
+fn event_counts(
     query: &Query,
     fraction: f64,
     row: &Row,
     for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
-) -> Option<Events> {
+) -> Option<EventCount> {
     let number = |metric: Metric| match query.narrow.client {
         Some(_) => for_bound(&metric)?.number(),
-        None => row.number_during(query.narrow.window.as_deref(), &metric),
+        None => row.number_in_window(query.narrow.window.as_deref(), &metric),
     };
     let (fraction, operations) = match query.metric {
         Metric::LostFraction => return row.events(HarmKind::LostWrites),
@@ -120,23 +128,23 @@ fn counts(
         Metric::MultiGetSuccess => (1.0 - fraction, number(Metric::MultiGetCount)?),
         _ => return None,
     };
-    Some(Events { count: (fraction * operations).round() as u64, operations: operations.round() as u64 })
+    Some(EventCount { count: (fraction * operations).round() as u64, operations: operations.round() as u64 })
 }
 
 impl Requirement {
     /// Returns whether a guarantee rules the harm out and this run does not refute it. One refuting run voids it for
     /// all.
     fn is_ruled_out(&self, run: &RunSummary, row: &Row) -> bool {
-        let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
-        self.guarantees_of_zero().into_iter().all(|property| {
+        let Some(Some(clients)) = self.guaranteed_clients.get(run.setting as usize) else { return false };
+        self.zero_guarantees().into_iter().all(|property| {
             !is_refuted(property, &|metric| row.value(metric, clients)?.number())
-                && (clients.client.is_some() || run.violated().all(|violated| violated != property))
+                && (clients.client.is_some() || run.violated_properties().all(|violated| violated != property))
         })
     }
 
     /// Counts the operations of a run that failed or were slower than the percentile's limit. Operations in the
     /// histogram bucket that contains the limit count against the bound.
-    pub fn beyond(&self, latencies: &Distributions) -> Option<Events> {
+    pub fn count_over_limit(&self, latencies: &Distributions) -> Option<EventCount> {
         self.read_latencies(latencies)?.events()
     }
 
@@ -145,12 +153,14 @@ impl Requirement {
         let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };
         let threshold_ns = ((limit * 1e6).round() as u64)
             .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
-        let times = latencies.times(percentile)?;
-        let over_limit =
-            Events { count: times.count_at_least(threshold_ns, self.bound.is_upper), operations: times.total_count() };
-        Some(Reading::Slow {
-            beyond: over_limit,
-            near: times.count_above_midpoint(threshold_ns),
+        let times = latencies.ranked_latencies(percentile)?;
+        let over_limit = EventCount {
+            count: times.count_at_least(threshold_ns, self.bound.is_upper),
+            operations: times.total_count(),
+        };
+        Some(Reading::Percentile {
+            over_limit,
+            near_limit: times.count_above_midpoint(threshold_ns),
             time_ns: times.quantile(percentile.q),
         })
     }
@@ -161,20 +171,24 @@ impl Requirement {
             _ if self.settings.as_ref().is_some_and(|settings| settings.binary_search(&run.setting).is_err()) => {
                 Reading::Exempt
             }
-            _ if self.is_about_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
+            _ if self.is_nines_bound() => {
+                self.computed_nines.get(run.setting as usize).copied().unwrap_or(Reading::Unknown)
+            }
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, sampled, .. } => {
                 let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
                 let basis = sampled.and_then(|query| query.basis(run));
                 let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
-                let for_bound = |metric: &Metric| run.for_bound(metric, &query.narrow);
+                let for_bound = |metric: &Metric| run.value_for_bound(metric, &query.narrow);
                 match run.value(query).or_else(|| for_bound(&query.metric)) {
-                    _ if row.sample() > 1 && query.metric.needs_full_load() => {
+                    _ if row.sample_factor() > 1 && query.metric.needs_full_load() => {
                         let unmeasured =
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
-                        failures_in_sample(&query.metric, row, &for_bound).or(unmeasured).unwrap_or(Reading::Absent)
+                        sampled_failures_reading(&query.metric, row, &for_bound)
+                            .or(unmeasured)
+                            .unwrap_or(Reading::Absent)
                     }
-                    Some(MetricValue::NothingToMeasure) => match row.absence(query) {
+                    Some(MetricValue::NothingToMeasure) => match row.absence_reason(query) {
                         // A sampled run may have missed the events.
                         Some(_) if self.bound.is_upper && basis.is_none() => {
                             if self.is_ruled_out(run, row) {
@@ -188,7 +202,8 @@ impl Requirement {
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row) => Reading::GuaranteedZero,
                     Some(MetricValue::Number(value)) => {
-                        let events = counts(query, value, row, &for_bound).map(|events| events.simulated(row.sample()));
+                        let events = event_counts(query, value, row, &for_bound)
+                            .map(|events| events.to_simulated(row.sample_factor()));
                         sampled_reading(Some(value), events)
                             .unwrap_or(events.map_or(Reading::Value(value), Reading::Events))
                     }
@@ -198,23 +213,23 @@ impl Requirement {
                     Some(MetricValue::NotJudged) | None => Reading::Unknown,
                 }
             }
-            Target::Properties { asserted, is_all, in_doubt: has_sampling_caveat } => {
+            Target::Properties { asserted, is_all, has_sampling_caveat } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings =
                     run.checks.properties.iter().zip(&run.findings).filter(|(property, _)| asserted.contains(property));
                 let late_write = run.late_write();
-                let findings = findings.filter(|(property, _)| !(*is_all && late_write.excuses(**property)));
+                let findings = findings.filter(|(property, _)| !(*is_all && late_write.exempts(**property)));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 if asserted.is_empty() && !is_all {
                     Reading::Impossible
-                } else if !is_all && asserted.iter().any(|property| may_be_mended(*property, run)) {
+                } else if !is_all && asserted.iter().any(|property| may_still_converge(*property, run)) {
                     Reading::Unknown
                 } else if findings.iter().any(|finding| matches!(finding, Finding::Violated { .. })) {
                     Reading::Value(1.0)
                 } else if findings.iter().any(|finding| **finding != Finding::Held) {
                     Reading::Unknown
                 } else if has_sampling_caveat.get(run.setting as usize) == Some(&true) {
-                    Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
+                    Reading::Sampled { value: Some(0.0), events: None, basis: SampleBasis::NoEvent }
                 } else {
                     Reading::Value(0.0)
                 }
@@ -229,17 +244,20 @@ impl Requirement {
     }
 
     /// Returns a run's contribution to the pooled value, if its reading is not enough.
-    pub(in crate::campaign::advice) fn part_of(
+    pub(in crate::campaign::advice) fn pooling_input(
         &self,
         reading: Reading,
         seed: u64,
         row: &Row,
         latencies: &Distributions,
-    ) -> Option<RunPart> {
+    ) -> Option<RunContribution> {
         let query = self.query()?;
         if !self.needs_whole_row() || reading.events().is_some() {
             return None;
         }
-        Some(RunPart { value: self.as_metric(reading), ..RunPart::of_row(query, seed, row, latencies) })
+        Some(RunContribution {
+            value: self.metric_value(reading),
+            ..RunContribution::from_row(query, seed, row, latencies)
+        })
     }
 }

@@ -1,13 +1,13 @@
 //! Collects the expectations that apply to every setting as bounds.
 
 use super::reading::Reading;
-use super::{Bound, sign};
-use crate::campaign::harms::guarantees_of_zero;
+use super::{Bound, comparison_symbol};
+use crate::campaign::harms::zero_guarantees;
 use crate::campaign::nines::Risks;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::bound_rule::ClientSubset;
-use crate::campaign::verdicts::sampled::{Doubt, SampledQuery, doubts_affect_verdict};
+use crate::campaign::verdicts::sampled::{SampledQuery, SamplingCaveat, caveats_affect_verdict};
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::measure::metrics::Unit;
@@ -21,17 +21,17 @@ pub struct Requirement {
     pub bound: Bound,
     pub(super) target: Target,
     /// For a bound on nines: the computed value of each setting, which needs no run. Empty for other bounds.
-    pub(super) known: Vec<Reading>,
+    pub(super) computed_nines: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     pub(super) settings: Option<Vec<u32>>,
     /// By setting: the clients whose guarantees rule out the harm that this bound limits. Empty for any other bound.
-    pub(super) ruled_out: Vec<Option<Narrow>>,
+    pub(super) guaranteed_clients: Vec<Option<Narrow>>,
     /// The statistic over runs that the expectation names.
     pub(super) over: Option<Over>,
     /// Whether each run needs enough samples for a sweep to pass. For `--require`, the pooled samples suffice.
     pub(super) needs_samples_per_run: bool,
     /// This bound, narrowed to each region and each group of clients.
-    pub(in crate::campaign::advice) parts: Vec<(ClientSubset, Requirement)>,
+    pub(in crate::campaign::advice) subsets: Vec<(ClientSubset, Requirement)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -49,7 +49,7 @@ pub(super) enum Target {
         asserted: Vec<Vec<Property>>,
         is_all: bool,
         /// By setting: whether the setting is sampled, so that the absence of a violation proves nothing.
-        in_doubt: Vec<bool>,
+        has_sampling_caveat: Vec<bool>,
     },
 }
 
@@ -77,8 +77,12 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                     comparison: None,
                     scope: None,
                 };
-                let target = Target::Properties { asserted: properties.clone(), is_all: *is_all, in_doubt: Vec::new() };
-                requirements.push(Requirement::in_all_settings(bound, target));
+                let target = Target::Properties {
+                    asserted: properties.clone(),
+                    is_all: *is_all,
+                    has_sampling_caveat: Vec::new(),
+                };
+                requirements.push(Requirement::for_all_settings(bound, target));
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
@@ -88,39 +92,39 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                         let base = Requirement::new(index, query, kind, limit)?.over(expectation.over);
                         Some(Requirement {
                             settings: settings.clone(),
-                            ruled_out: base.ruled_out_in(loaded),
+                            guaranteed_clients: base.find_guaranteed_clients(loaded),
                             needs_samples_per_run: !loaded.has_required_bounds(),
                             ..base
                         })
                     };
-                    let subsets = bound_rule::parts(loaded, expectation).into_iter();
+                    let subsets = bound_rule::client_subsets(loaded, expectation).into_iter();
                     let subsets = subsets
                         .filter_map(|subset| requirement_for(&subset.query).map(|requirement| (subset, requirement)));
-                    Some(Requirement { parts: subsets.collect(), ..requirement_for(query)? })
+                    Some(Requirement { subsets: subsets.collect(), ..requirement_for(query)? })
                 }));
             }
         }
     }
-    if doubts_affect_verdict(loaded) {
+    if caveats_affect_verdict(loaded) {
         for requirement in &mut requirements {
-            requirement.mark_samples(loaded);
+            requirement.mark_sampled_settings(loaded);
         }
     }
     requirements
 }
 
 impl Requirement {
-    fn in_all_settings(bound: Bound, target: Target) -> Requirement {
+    fn for_all_settings(bound: Bound, target: Target) -> Requirement {
         let (computed_nines, guaranteed_clients, subsets) = Default::default();
         Requirement {
             bound,
             target,
-            known: computed_nines,
+            computed_nines,
             settings: None,
-            ruled_out: guaranteed_clients,
+            guaranteed_clients,
             over: None,
             needs_samples_per_run: false,
-            parts: subsets,
+            subsets,
         }
     }
 
@@ -128,7 +132,7 @@ impl Requirement {
     pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
         let unit = query.metric.unit();
         let comparison = Some(kind);
-        let sign = sign(kind)?;
+        let sign = comparison_symbol(kind)?;
         let kind = match kind {
             BoundKind::Below | BoundKind::AtMost | BoundKind::Above | BoundKind::AtLeast => kind,
             BoundKind::Equals if limit == 0.0 => BoundKind::AtMost,
@@ -136,19 +140,19 @@ impl Requirement {
             BoundKind::Equals | BoundKind::CloseTo => return None,
         };
         let bound = Bound {
-            text: format!("{} {sign} {}", subject(query), humanize::exact_with_unit(limit, unit)),
+            text: format!("{} {sign} {}", format_query(query), humanize::exact_with_unit(limit, unit)),
             expectation,
             metric: Some(query.metric.column()),
             window: query.narrow.window.clone(),
             limit: Some(limit),
             is_upper: matches!(kind, BoundKind::Below | BoundKind::AtMost),
             comparison,
-            scope: scope(query),
+            scope: format_scope(query),
         };
         // A lower bound on the maximum requires only one slow operation per run, so it is no bound on a fraction.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
-        Some(Requirement::in_all_settings(bound, target))
+        Some(Requirement::for_all_settings(bound, target))
     }
 
     /// Applies the bound to the mean or median of the runs, if it would otherwise apply to each run.
@@ -158,50 +162,53 @@ impl Requirement {
             Some(Over::Median) => " (median)",
             _ => return self,
         };
-        if self.judges_each_run() && !self.forbids_any() {
+        if self.applies_to_each_run() && !self.forbids_any_event() {
             self.bound.text += suffix;
             self.over = over;
         }
         self
     }
 
-    pub(super) fn guarantees_of_zero(&self) -> Vec<Property> {
+    pub(super) fn zero_guarantees(&self) -> Vec<Property> {
         self.query().map_or_else(Vec::new, |query| {
-            guarantees_of_zero(&query.metric.events().unwrap_or_else(|| query.metric.clone()))
+            zero_guarantees(&query.metric.events().unwrap_or_else(|| query.metric.clone()))
         })
     }
 
-    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {
-        let properties = self.guarantees_of_zero();
+    fn find_guaranteed_clients(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {
+        let properties = self.zero_guarantees();
         if properties.is_empty() || !self.bound.is_upper || !self.allows(0.0) {
             return Vec::new();
         }
         let group = self.query().and_then(|query| query.narrow.client.as_deref());
         let clients = loaded.settings.iter().map(|setting| {
-            let has_all =
-                |group: &Option<&str>| properties.iter().all(|property| setting.spec.guarantees_to(*group, *property));
+            let has_all = |group: &Option<&str>| {
+                properties.iter().all(|property| setting.spec.is_guaranteed_for(*group, *property))
+            };
             [None].into_iter().chain(group.map(Some)).find(has_all)
         });
         clients.map(|group| Some(Narrow { client: group?.map(String::from), ..Narrow::default() })).collect()
     }
 
-    fn mark_samples(&mut self, loaded: &Loaded) {
+    fn mark_sampled_settings(&mut self, loaded: &Loaded) {
         let specs = loaded.settings.iter().map(|setting| &setting.spec);
         match &mut self.target {
             Target::Metric { query, sampled, .. } => {
                 sampled.extend(specs.map(|spec| SampledQuery::new(loaded, spec, query)))
             }
             Target::Properties { is_all: true, .. } => {}
-            Target::Properties { asserted, in_doubt: has_sampling_caveat, .. } => {
+            Target::Properties { asserted, has_sampling_caveat, .. } => {
                 has_sampling_caveat.extend(
-                    specs.zip(asserted).map(|(spec, properties)| Doubt::of_properties(spec, properties).is_some()),
+                    specs
+                        .zip(asserted)
+                        .map(|(spec, properties)| SamplingCaveat::for_properties(spec, properties).is_some()),
                 );
             }
         }
     }
 
     /// Returns whether this is a bound on nines, which no run measures.
-    pub(crate) fn is_about_nines(&self) -> bool {
+    pub(crate) fn is_nines_bound(&self) -> bool {
         self.query().is_some_and(|query| matches!(query.metric, Metric::Nines(_)))
     }
 
@@ -213,7 +220,7 @@ impl Requirement {
             Some((value, false)) => Reading::Value(value),
             None => Reading::Unknown,
         };
-        self.known = (0..settings as u32).map(reading).collect();
+        self.computed_nines = (0..settings as u32).map(reading).collect();
     }
 
     /// Returns the latency percentile that the bound limits, if any.
@@ -255,12 +262,12 @@ impl Requirement {
 }
 
 /// Formats a metric with the window, client group, nodes or fault that it is narrowed to.
-pub fn subject(query: &Query) -> String {
+pub fn format_query(query: &Query) -> String {
     query.to_string()
 }
 
 /// Formats the clients, nodes or step that a query is narrowed to.
-pub(super) fn scope(query: &Query) -> Option<String> {
+pub(super) fn format_scope(query: &Query) -> Option<String> {
     let narrow = crate::check::expectation::Narrow { window: None, ..query.narrow.clone() };
     narrow.to_string().strip_prefix(' ').map(String::from)
 }

@@ -9,40 +9,40 @@
 //! The first two are not checked per run, because with enough seeds some run would violate any bound on a varying
 //! quantity.
 
-use super::reading::{Reading, are_guaranteed_zeros};
+use super::reading::{Reading, is_guaranteed_zero};
 use super::requirement::{Requirement, Target};
 use super::{BoundFit, Fit};
-use crate::campaign::advice::latency::Latency;
+use crate::campaign::advice::latency::PooledLatency;
 use crate::campaign::harms::total::missed_problem_note;
-use crate::campaign::nines::{TOO_CLOSE, margin};
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
+use crate::campaign::nines::{NEAR_LIMIT_MESSAGE, safety_factor};
+use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::campaign::statistics::estimate::{
-    Estimate, Events, SEEDS_MIN, mean, median, pooled, slow_share_upper_limit,
+    Estimate, EventCount, MIN_SEEDS, mean, median, pooled_fraction, slow_fraction_upper_limit,
 };
-use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
-use crate::campaign::verdicts::sampled::Doubt;
+use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use crate::campaign::verdicts::sampled::SamplingCaveat;
 use crate::check::expectation::{BoundKind, Over, Query};
 use crate::measure::metrics::{Kind, LevelStat, Unit};
 use crate::measure::{Metric, MetricValue, humanize};
 
 /// The estimate that is compared with a bound's limit.
 #[derive(Clone, Copy, Default)]
-struct Judged {
+struct BoundEstimate {
     value: Option<f64>,
     interval: Option<(f64, f64)>,
     /// A lower bound that replaces `value` if that depends on durations which had not ended.
-    least: Option<f64>,
+    lower_bound: Option<f64>,
     /// The failure rate, which replaces `value` if failed operations invalidate a mean latency.
-    failed: Option<f64>,
+    failure_rate: Option<f64>,
     /// The number of runs behind the estimate.
     runs: usize,
     /// Whether the samples of all runs are pooled, so that a single run need not have enough.
     pools_samples: bool,
 }
 
-fn scatter(readings: &[Reading]) -> Option<(f64, f64)> {
+fn percentile_range(readings: &[Reading]) -> Option<(f64, f64)> {
     let times = readings.iter().filter_map(|reading| match reading {
-        Reading::Slow { time_ns, .. } => Some(time_ns.map_or(f64::INFINITY, |ns| ns as f64 / 1e6)),
+        Reading::Percentile { time_ns, .. } => Some(time_ns.map_or(f64::INFINITY, |ns| ns as f64 / 1e6)),
         _ => None,
     });
     times.clone().reduce(f64::min).zip(times.reduce(f64::max))
@@ -53,22 +53,22 @@ impl Requirement {
     /// met only at the last analysis, because stopping after the first uneventful runs would nearly always miss the bad
     /// ones.
     pub fn analyze(&self, readings: &[Reading], tail: f64, is_last: bool) -> InterimAnalysis {
-        self.analyze_with(readings, &[], tail, is_last, true)
+        self.analyze_pooled(readings, &[], tail, is_last, true)
     }
 
     /// Like [`Requirement::analyze`], with the runs' weights and samples in the order of `readings`.
-    pub(in crate::campaign::advice) fn analyze_with(
+    pub(in crate::campaign::advice) fn analyze_pooled(
         &self,
         readings: &[Reading],
-        parts: &[Option<&RunPart>],
+        parts: &[Option<&RunContribution>],
         tail: f64,
         is_last: bool,
         is_choice: bool,
     ) -> InterimAnalysis {
         if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
-            return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
+            return self.analyze_nines(safety_factor(kind), readings.first().copied().unwrap_or(Reading::Unknown));
         }
-        let is_guaranteed = are_guaranteed_zeros(readings);
+        let is_guaranteed = is_guaranteed_zero(readings);
         if is_guaranteed || !readings.is_empty() && readings.iter().all(|reading| *reading == Reading::Exempt) {
             let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
             let verdict = BoundFit {
@@ -82,40 +82,42 @@ impl Requirement {
             };
             return InterimAnalysis {
                 verdict,
-                is_stuck: false,
-                is_open: false,
+                is_undecidable: false,
+                straddles_limit: false,
                 lacks_pooled_samples: false,
-                part: None,
-                scatter: None,
+                subset: None,
+                percentile_range: None,
             };
         }
         // A run without events counts as zero on its own, and contributes no samples when pooled with other runs.
         if readings.contains(&Reading::NoEvent)
-            && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
+            && (self.applies_to_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
             let zero = |reading: &Reading| if *reading == Reading::NoEvent { Reading::Value(0.0) } else { *reading };
-            return self.analyze_with(&readings.iter().map(zero).collect::<Vec<_>>(), &[], tail, is_last, is_choice);
+            return self.analyze_pooled(&readings.iter().map(zero).collect::<Vec<_>>(), &[], tail, is_last, is_choice);
         }
 
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
-        let estimate = self.judged(readings, parts, tail);
-        let is_per_run = self.judges_each_run();
+        let estimate = self.estimate(readings, parts, tail);
+        let is_per_run = self.applies_to_each_run();
         // Whether the bound allows each end of the interval.
         let allowed_ends = match estimate.interval {
             Some((low, high)) if !is_per_run => Some([low, high].map(|end| self.allows_reading(end))),
             _ => None,
         };
-        let has_enough_seeds = estimate.runs >= SEEDS_MIN;
+        let has_enough_seeds = estimate.runs >= MIN_SEEDS;
         let is_clearly_met = has_enough_seeds && (is_per_run || allowed_ends == Some([true; 2]));
         let is_clearly_violated = has_enough_seeds && allowed_ends == Some([false; 2]);
         let is_refuted = readings.contains(&Reading::Impossible) || is_per_run && violated_runs > 0;
         let fails = is_refuted || is_clearly_violated;
 
-        let caveat = self.doubt(readings, is_last);
-        let mut undecidable_reason = caveat.map(Doubt::with_advice).or_else(|| self.gap(readings, &estimate, fails));
+        let caveat = self.sampling_caveat(readings, is_last);
+        let mut undecidable_reason = caveat
+            .map(SamplingCaveat::message_with_advice)
+            .or_else(|| self.undecidable_reason(readings, &estimate, fails));
         let mut lacks_pooled_samples = false;
         if undecidable_reason.is_none() && is_last && !fails {
-            undecidable_reason = self.too_few_samples(readings, is_choice);
+            undecidable_reason = self.too_few_samples_note(readings, is_choice);
             lacks_pooled_samples = undecidable_reason.is_some();
         }
         let is_within = estimate.value.is_none_or(|value| self.allows_reading(value));
@@ -134,14 +136,22 @@ impl Requirement {
         } else {
             undecidable_reason.clone().unwrap_or_default()
         };
-        let (low, high) = if self.forbids_any() { (None, None) } else { estimate.interval.unzip() };
+        let (low, high) = if self.forbids_any_event() { (None, None) } else { estimate.interval.unzip() };
         InterimAnalysis {
-            verdict: BoundFit { fit, value: estimate.value, low, high, violated_runs, note, failed: estimate.failed },
-            is_stuck: undecidable_reason.is_some(),
+            verdict: BoundFit {
+                fit,
+                value: estimate.value,
+                low,
+                high,
+                violated_runs,
+                note,
+                failed: estimate.failure_rate,
+            },
+            is_undecidable: undecidable_reason.is_some(),
             lacks_pooled_samples,
-            is_open: allowed_ends.is_some_and(|[low, high]| low != high),
-            part: None,
-            scatter: scatter(readings),
+            straddles_limit: allowed_ends.is_some_and(|[low, high]| low != high),
+            subset: None,
+            percentile_range: percentile_range(readings),
         }
     }
 
@@ -160,17 +170,17 @@ impl Requirement {
             [Some(true), Some(true)] => (Fit::Meets, ""),
             [Some(false), Some(false)] => (Fit::Fails, ""),
             [None, _] => (Fit::Undecided, "the nines are inconclusive"),
-            _ => (Fit::Undecided, TOO_CLOSE),
+            _ => (Fit::Undecided, NEAR_LIMIT_MESSAGE),
         };
         let verdict =
             BoundFit { fit, value, low: value, high: worst_case, violated_runs: 0, note: note.into(), failed: None };
         InterimAnalysis {
             verdict,
-            is_stuck: fit == Fit::Undecided,
-            is_open: false,
+            is_undecidable: fit == Fit::Undecided,
+            straddles_limit: false,
             lacks_pooled_samples: false,
-            part: None,
-            scatter: None,
+            subset: None,
+            percentile_range: None,
         }
     }
 
@@ -179,13 +189,13 @@ impl Requirement {
     pub(in crate::campaign::advice) fn convert_to_latency(
         &self,
         analysis: &mut InterimAnalysis,
-        latencies: &[Latency],
+        latencies: &[PooledLatency],
     ) {
         let (Some(percentile), Some(limit)) = (self.percentile(), self.bound.limit) else { return };
         let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
         let interval = latency.and_then(|latency| {
             let (low, high) = latency.joint_interval?;
-            Some(if analysis.is_open {
+            Some(if analysis.straddles_limit {
                 (low.min(limit), high.max(limit))
             } else if latency.value < limit {
                 (low, high.min(limit))
@@ -208,10 +218,10 @@ impl Requirement {
     }
 
     /// Returns whether a single event violates the bound, so that no interval can lie within the limit.
-    pub fn forbids_any(&self) -> bool {
+    pub fn forbids_any_event(&self) -> bool {
         match &self.target {
             Target::Properties { .. } => true,
-            _ if self.is_about_nines() => false,
+            _ if self.is_nines_bound() => false,
             Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
             Target::Metric { query, kind, limit, .. } => match kind {
                 BoundKind::AtMost => *limit == 0.0,
@@ -222,14 +232,14 @@ impl Requirement {
     }
 
     /// Returns whether a single run beyond the limit violates the bound.
-    pub(in crate::campaign::advice) fn judges_each_run(&self) -> bool {
-        self.forbids_any()
+    pub(in crate::campaign::advice) fn applies_to_each_run(&self) -> bool {
+        self.forbids_any_event()
             || self.over.is_none()
-                && !self.is_about_nines()
-                && self.query().is_some_and(|query| describes_one_run(&query.metric))
+                && !self.is_nines_bound()
+                && self.query().is_some_and(|query| is_per_run_metric(&query.metric))
     }
 
-    pub(super) fn as_metric(&self, reading: Reading) -> MetricValue {
+    pub(super) fn metric_value(&self, reading: Reading) -> MetricValue {
         match reading {
             Reading::AtLeast(least) => MetricValue::AtLeast(least),
             Reading::TooFewSamples => MetricValue::TooFewSamples,
@@ -245,7 +255,7 @@ impl Requirement {
     fn value(&self, reading: Reading) -> Option<f64> {
         match reading {
             Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
-            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
+            Reading::Events(events) | Reading::Percentile { over_limit: events, .. } => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
             Reading::Absent | Reading::NoEvent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
             Reading::GuaranteedZero => Some(0.0),
@@ -254,19 +264,19 @@ impl Requirement {
         }
     }
 
-    fn judged(&self, readings: &[Reading], parts: &[Option<&RunPart>], tail: f64) -> Judged {
+    fn estimate(&self, readings: &[Reading], parts: &[Option<&RunContribution>], tail: f64) -> BoundEstimate {
         let values: Vec<_> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let events: Vec<_> = readings.iter().filter_map(|reading| reading.events()).collect();
-        let from_estimate = |Estimate { value, interval }| Judged {
+        let from_estimate = |Estimate { value, interval }| BoundEstimate {
             value: Some(value),
             interval,
             runs: values.len(),
-            ..Judged::default()
+            ..BoundEstimate::default()
         };
         let is_unfinished = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
         let across_runs = |estimate: Estimate| {
             if is_unfinished {
-                Judged::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len())
+                BoundEstimate::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len())
             } else {
                 from_estimate(estimate)
             }
@@ -276,29 +286,34 @@ impl Requirement {
                 let mut runs = Vec::new();
                 for (index, reading) in readings.iter().enumerate() {
                     let part = parts.get(index).copied().flatten().cloned();
-                    runs.push(part.unwrap_or(RunPart::new(0, self.as_metric(*reading))));
+                    runs.push(part.unwrap_or(RunContribution::new(0, self.metric_value(*reading))));
                 }
-                self.of_cell(&reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }), &runs, tail)
+                self.estimate_from_cell(
+                    &reduce(&query.metric, &runs, ReduceOptions { tail: Some(tail), ..ReduceOptions::default() }),
+                    &runs,
+                    tail,
+                )
             }
-            _ if values.is_empty() => Judged::default(),
+            _ if values.is_empty() => BoundEstimate::default(),
             (_, Some(Over::Median)) => across_runs(median(&values, tail)),
             (None, _) | (_, Some(_)) => across_runs(mean(&values, tail)),
-            (Some(_), None) => from_estimate(self.of_events(readings, &events, tail)),
+            (Some(_), None) => from_estimate(self.estimate_from_events(readings, &events, tail)),
         };
         let max_value =
             if self.query().is_some_and(|query| query.metric.unit() == Unit::Fraction) { 1.0 } else { f64::INFINITY };
-        Judged {
+        BoundEstimate {
             interval: bound_estimate.interval.map(|(low, high)| (low.max(0.0), high.min(max_value))),
             ..bound_estimate
         }
     }
 
-    fn of_cell(&self, cell: &Cell, runs: &[RunPart], tail: f64) -> Judged {
+    fn estimate_from_cell(&self, cell: &Cell, runs: &[RunContribution], tail: f64) -> BoundEstimate {
         let values: Vec<_> = runs.iter().filter_map(|run| run.value.or_infinite()).collect();
-        let pools_samples = !self.judges_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
+        let pools_samples =
+            !self.applies_to_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
         let count = if pools_samples { runs.iter().filter(|run| run.has_data()).count() } else { values.len() };
         let infinite_interval = Some((f64::INFINITY, f64::INFINITY));
-        let estimate = match (cell.value, cell.least) {
+        let estimate = match (cell.value, cell.lower_bound) {
             (Ok(value), _) => {
                 // If pooling gives no interval, derive one from the spread of the runs.
                 let spread = || {
@@ -309,26 +324,43 @@ impl Requirement {
                 };
                 let interval = if cell.statistic != Statistic::Median { cell.interval } else { None };
                 let pools_samples = pools_samples && interval.is_some();
-                Judged { value: Some(value), interval: interval.or_else(spread), pools_samples, ..Judged::default() }
+                BoundEstimate {
+                    value: Some(value),
+                    interval: interval.or_else(spread),
+                    pools_samples,
+                    ..BoundEstimate::default()
+                }
             }
-            (Err(Gap::Never), Some(minimum)) => Judged { pools_samples, ..Judged::at_least(minimum, minimum, count) },
-            (Err(Gap::Never), None) => {
-                Judged { value: Some(f64::INFINITY), interval: infinite_interval, ..Judged::default() }
+            (Err(MissingReason::NeverEnded), Some(minimum)) => {
+                BoundEstimate { pools_samples, ..BoundEstimate::at_least(minimum, minimum, count) }
             }
-            (Err(Gap::Failures), _) => {
-                Judged { failed: Some(cell.failed), interval: infinite_interval, ..Judged::default() }
+            (Err(MissingReason::NeverEnded), None) => {
+                BoundEstimate { value: Some(f64::INFINITY), interval: infinite_interval, ..BoundEstimate::default() }
             }
-            (Err(Gap::Off | Gap::NoEvent | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
+            (Err(MissingReason::TooManyFailures), _) => BoundEstimate {
+                failure_rate: Some(cell.failure_rate),
+                interval: infinite_interval,
+                ..BoundEstimate::default()
+            },
+            (
+                Err(MissingReason::Off | MissingReason::NoEvent | MissingReason::NoData | MissingReason::TooFewSamples),
+                _,
+            ) => BoundEstimate::default(),
         };
         let range = || Some((values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?));
-        Judged { runs: count, interval: if self.judges_each_run() { range() } else { estimate.interval }, ..estimate }
+        BoundEstimate {
+            runs: count,
+            interval: if self.applies_to_each_run() { range() } else { estimate.interval },
+            ..estimate
+        }
     }
 
     /// Estimates the pooled fraction of operations that failed, were stale or were too slow.
-    fn of_events(&self, readings: &[Reading], events: &[Events], tail: f64) -> Estimate {
-        let Estimate { value, interval } = pooled(events, tail);
-        let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
-        let upper_limit = if self.bound.is_upper { slow_share_upper_limit(value, events, &near, tail) } else { None };
+    fn estimate_from_events(&self, readings: &[Reading], events: &[EventCount], tail: f64) -> Estimate {
+        let Estimate { value, interval } = pooled_fraction(events, tail);
+        let near: Vec<EventCount> = readings.iter().filter_map(|reading| reading.near_limit_events()).collect();
+        let upper_limit =
+            if self.bound.is_upper { slow_fraction_upper_limit(value, events, &near, tail) } else { None };
         let interval = interval.map(|(low, high)| (low, upper_limit.unwrap_or(high)));
         if self.counts_failures() {
             Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) }
@@ -338,18 +370,22 @@ impl Requirement {
     }
 
     /// Returns why sampled runs cannot show that the bound is met, if they cannot.
-    fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
+    fn sampling_caveat(&self, readings: &[Reading], is_last: bool) -> Option<SamplingCaveat> {
         let bases: Vec<_> = readings.iter().filter_map(|reading| reading.basis()).collect();
         let caveat = match &self.target {
-            Target::Metric { query, kind, limit, .. } => Doubt::about_bound(&query.metric, (*kind, *limit), &bases),
-            Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),
+            Target::Metric { query, kind, limit, .. } => {
+                SamplingCaveat::for_bound(&query.metric, (*kind, *limit), &bases)
+            }
+            Target::Properties { .. } => bases.first().map(|_| SamplingCaveat::NoneSeen),
         };
         // More seeds may still yield enough operations without a failure.
-        caveat.filter(|caveat| *caveat != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
+        caveat.filter(|caveat| {
+            *caveat != SamplingCaveat::NoneSeen || is_last || self.forbids_any_event() || !self.counts_failures()
+        })
     }
 
     /// Returns why these runs cannot show that the bound holds, however many more follow.
-    fn gap(&self, readings: &[Reading], estimate: &Judged, fails: bool) -> Option<String> {
+    fn undecidable_reason(&self, readings: &[Reading], estimate: &BoundEstimate, fails: bool) -> Option<String> {
         let needed = self.query().map_or(1, |query| query.metric.samples_needed());
         let is_undecided = |minimum: f64| !fails && (self.bound.is_upper || !self.allows(minimum));
         let reason = readings.iter().find_map(|reading| match *reading {
@@ -357,7 +393,7 @@ impl Requirement {
             Reading::TooFewSamples if !estimate.pools_samples => {
                 Some(format!("too few samples: a run needs {}", humanize::with_commas(needed)))
             }
-            Reading::AtLeast(minimum) if self.judges_each_run() && is_undecided(minimum) => {
+            Reading::AtLeast(minimum) if self.applies_to_each_run() && is_undecided(minimum) => {
                 Some(self.unfinished_note())
             }
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
@@ -368,7 +404,7 @@ impl Requirement {
             return reason;
         }
 
-        if let Some(minimum) = estimate.least {
+        if let Some(minimum) = estimate.lower_bound {
             // If the lower bound exceeds an upper limit, more seeds may still show that the bound fails.
             let may_fail_later = self.bound.is_upper && !self.allows(minimum);
             if is_undecided(minimum) && !may_fail_later {
@@ -379,10 +415,10 @@ impl Requirement {
     }
 
     /// Returns a note if a percentile has too few samples. Tables withhold such a percentile, so it meets no bound.
-    fn too_few_samples(&self, readings: &[Reading], is_choice: bool) -> Option<String> {
+    fn too_few_samples_note(&self, readings: &[Reading], is_choice: bool) -> Option<String> {
         let needed = self.percentile()?.metric.samples_needed();
         let operations: u64 =
-            readings.iter().filter_map(|reading| reading.near()).map(|events| events.operations).sum();
+            readings.iter().filter_map(|reading| reading.near_limit_events()).map(|events| events.operations).sum();
         if !(1..needed).contains(&operations) {
             return None;
         }
@@ -409,15 +445,20 @@ impl Requirement {
     }
 }
 
-fn describes_one_run(metric: &Metric) -> bool {
+fn is_per_run_metric(metric: &Metric) -> bool {
     matches!(metric.kind(), Kind::PerRun | Kind::Level(LevelStat::Max | LevelStat::Min))
         || metric.quantile() == Some(1.0)
 }
 
-impl Judged {
+impl BoundEstimate {
     /// Creates an estimate with only a lower bound. `low` is the lower end of that bound's interval.
-    fn at_least(lower_bound: f64, low: f64, runs: usize) -> Judged {
-        Judged { least: Some(lower_bound), interval: Some((low, f64::INFINITY)), runs, ..Judged::default() }
+    fn at_least(lower_bound: f64, low: f64, runs: usize) -> BoundEstimate {
+        BoundEstimate {
+            lower_bound: Some(lower_bound),
+            interval: Some((low, f64::INFINITY)),
+            runs,
+            ..BoundEstimate::default()
+        }
     }
 }
 
@@ -427,15 +468,15 @@ pub struct InterimAnalysis {
     /// The verdict as stored in results.
     pub verdict: BoundFit,
     /// Whether more seeds cannot make the bound hold.
-    pub is_stuck: bool,
+    pub is_undecidable: bool,
     /// Whether the interval has values on both sides of the limit.
-    pub is_open: bool,
+    pub straddles_limit: bool,
     /// Whether it is undecidable only because the pooled runs have too few samples, which more seeds would add.
     pub(in crate::campaign::advice) lacks_pooled_samples: bool,
     /// The index in `Requirement::subsets` of the evaluated region or client group; `None` for all clients.
-    pub(in crate::campaign::advice) part: Option<usize>,
+    pub(in crate::campaign::advice) subset: Option<usize>,
     /// For a percentile, its minimum and maximum over the individual runs, in milliseconds.
-    pub(in crate::campaign::advice) scatter: Option<(f64, f64)>,
+    pub(in crate::campaign::advice) percentile_range: Option<(f64, f64)>,
 }
 
 fn has_no_event(reading: &Reading) -> bool {
@@ -445,78 +486,92 @@ fn has_no_event(reading: &Reading) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::statistics::estimate::TAIL;
+    use crate::campaign::statistics::estimate::TAIL_95;
 
-    fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
+    fn new_requirement(path: &str, kind: BoundKind, limit: f64) -> Requirement {
         let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };
         Requirement::new(0, &query, kind, limit).expect("it has a good side")
     }
 
-    fn fit(requirement: &Requirement, readings: &[Reading]) -> [Fit; 2] {
-        [false, true].map(|is_last| requirement.analyze(readings, TAIL, is_last).verdict.fit)
+    fn interim_and_final_fit(requirement: &Requirement, readings: &[Reading]) -> [Fit; 2] {
+        [false, true].map(|is_last| requirement.analyze(readings, TAIL_95, is_last).verdict.fit)
     }
 
-    fn runs(counts: &[u64]) -> Vec<Reading> {
-        counts.iter().map(|count| Reading::Events(Events { count: *count, operations: 10_000 })).collect()
+    fn event_readings(counts: &[u64]) -> Vec<Reading> {
+        counts.iter().map(|count| Reading::Events(EventCount { count: *count, operations: 10_000 })).collect()
     }
 
     #[test]
-    fn a_percentile_is_judged_by_the_share_of_operations_beyond_its_limit() {
-        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
-        let (good, bad) = (runs(&[50, 55, 45, 60, 40, 52]), runs(&[200, 210, 190, 220, 180, 205]));
-        assert_eq!([fit(&bound, &good), fit(&bound, &bad)], [[Fit::Undecided, Fit::Meets], [Fit::Fails; 2]]);
-        let slower = required("get.latency.p99", BoundKind::Above, 20.0);
-        assert_eq!([fit(&slower, &good), fit(&slower, &bad)], [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]);
-        assert_eq!(fit(&bound, &good[..4]), [Fit::Undecided; 2]);
+    fn percentile_bound_uses_fraction_over_limit() {
+        let bound = new_requirement("get.latency.p99", BoundKind::Below, 20.0);
+        let (good, bad) = (event_readings(&[50, 55, 45, 60, 40, 52]), event_readings(&[200, 210, 190, 220, 180, 205]));
+        assert_eq!(
+            [interim_and_final_fit(&bound, &good), interim_and_final_fit(&bound, &bad)],
+            [[Fit::Undecided, Fit::Meets], [Fit::Fails; 2]]
+        );
+        let slower = new_requirement("get.latency.p99", BoundKind::Above, 20.0);
+        assert_eq!(
+            [interim_and_final_fit(&slower, &good), interim_and_final_fit(&slower, &bad)],
+            [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]
+        );
+        assert_eq!(interim_and_final_fit(&bound, &good[..4]), [Fit::Undecided; 2]);
         // One very bad run in 40 makes 2.5 % of all operations slow, yet any average of percentiles would pass.
-        let analysis = bound.analyze(&[runs(&[0; 39]), runs(&[10_000])].concat(), TAIL, true);
+        let analysis = bound.analyze(&[event_readings(&[0; 39]), event_readings(&[10_000])].concat(), TAIL_95, true);
         assert_eq!(
             (analysis.verdict.fit, analysis.verdict.value, analysis.verdict.violated_runs),
             (Fit::Undecided, Some(0.025), 1)
         );
         for missing in [Reading::NotStored, Reading::Unknown] {
-            let analysis = bound.analyze(&[&good[..], &[missing]].concat(), TAIL, true);
-            assert!(analysis.is_stuck && analysis.verdict.fit == Fit::Undecided, "{missing:?}");
+            let analysis = bound.analyze(&[&good[..], &[missing]].concat(), TAIL_95, true);
+            assert!(analysis.is_undecidable && analysis.verdict.fit == Fit::Undecided, "{missing:?}");
         }
-        assert_eq!(fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
+        assert_eq!(interim_and_final_fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
     }
 
     #[test]
-    fn a_share_is_met_only_at_the_last_analysis_however_many_runs_have_events() {
-        let bounds =
-            [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
+    fn fraction_bound_is_met_only_at_last_analysis() {
+        let bounds = [
+            new_requirement("stale.fraction", BoundKind::Below, 0.001),
+            new_requirement("ops.success", BoundKind::AtLeast, 0.999),
+        ];
         for bound in bounds {
-            assert_eq!(fit(&bound, &runs(&[1; 20])), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(interim_and_final_fit(&bound, &event_readings(&[1; 20])), [Fit::Undecided, Fit::Meets]);
             // 1 − 0.025^(1/20) = 1 / 5.94
-            let note = bound.analyze(&runs(&[1; 20]), TAIL, true).verdict.note;
+            let note = bound.analyze(&event_readings(&[1; 20]), TAIL_95, true).verdict.note;
             assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
         }
     }
 
     #[test]
-    fn a_maximum_or_a_time_of_a_run_is_judged_in_every_run_unless_over_names_a_statistic() {
+    fn per_run_metric_is_checked_in_each_run_unless_over_is_set() {
         let ending_with = |last: Reading| [&[Reading::Value(1.0); 39][..], &[last]].concat();
         for name in ["vulnerability.max", "convergence.time", "hints.held_max"] {
-            let bound = required(name, BoundKind::Below, 5.0);
-            assert_eq!(fit(&bound, &ending_with(Reading::Value(4.0))), [Fit::Undecided, Fit::Meets]);
-            assert_eq!(fit(&bound, &ending_with(Reading::AtLeast(4.0))), [Fit::Undecided; 2]);
+            let bound = new_requirement(name, BoundKind::Below, 5.0);
+            assert_eq!(interim_and_final_fit(&bound, &ending_with(Reading::Value(4.0))), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(interim_and_final_fit(&bound, &ending_with(Reading::AtLeast(4.0))), [Fit::Undecided; 2]);
             for beyond in [Reading::Value(6.0), Reading::AtLeast(6.0), Reading::Value(f64::INFINITY)] {
-                assert_eq!(fit(&bound, &ending_with(beyond)), [Fit::Fails; 2]);
+                assert_eq!(interim_and_final_fit(&bound, &ending_with(beyond)), [Fit::Fails; 2]);
             }
             let [mean_bound, median_bound] = [Over::Mean, Over::Median].map(|over| bound.clone().over(Some(over)));
-            assert_eq!(fit(&mean_bound, &ending_with(Reading::Value(6.0)))[1], Fit::Meets);
-            assert_eq!(fit(&mean_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
-            assert_eq!(fit(&median_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Meets);
+            assert_eq!(interim_and_final_fit(&mean_bound, &ending_with(Reading::Value(6.0)))[1], Fit::Meets);
+            assert_eq!(interim_and_final_fit(&mean_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
+            assert_eq!(
+                interim_and_final_fit(&median_bound, &ending_with(Reading::Value(f64::INFINITY)))[1],
+                Fit::Meets
+            );
         }
     }
 
     #[test]
-    fn one_event_breaks_a_bound_that_allows_none() {
+    fn single_event_violates_zero_bound() {
         let none = [Reading::Value(0.0); 40];
-        for bound in [required("lost.writes", BoundKind::Equals, 0.0), required("lost.writes", BoundKind::Below, 1.0)] {
-            assert_eq!(fit(&bound, &none), [Fit::Undecided, Fit::Meets]);
-            assert_eq!(fit(&bound, &[&none[..], &[Reading::Value(1.0)]].concat()), [Fit::Fails; 2]);
-            assert_eq!(fit(&bound, &[Reading::Value(1.0)]), [Fit::Fails; 2]);
+        for bound in [
+            new_requirement("lost.writes", BoundKind::Equals, 0.0),
+            new_requirement("lost.writes", BoundKind::Below, 1.0),
+        ] {
+            assert_eq!(interim_and_final_fit(&bound, &none), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(interim_and_final_fit(&bound, &[&none[..], &[Reading::Value(1.0)]].concat()), [Fit::Fails; 2]);
+            assert_eq!(interim_and_final_fit(&bound, &[Reading::Value(1.0)]), [Fit::Fails; 2]);
         }
     }
 }

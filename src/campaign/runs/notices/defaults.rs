@@ -6,12 +6,15 @@ use crate::measure::{Measured, Metric, Scope};
 use crate::workload::config::OperationKind;
 
 /// Returns one notice for each default that caused a harm.
-pub(super) fn causes(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
-    [unrecovered_losses, overlapping_updates, killed_in_turn].map(|check| check(config, measured)).into_iter().flatten()
+pub(super) fn harmful_default_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+    [packet_loss_notice, default_mix_notice, rolling_crash_notice]
+        .map(|check| check(config, measured))
+        .into_iter()
+        .flatten()
 }
 
 /// Warns about unrecovered packet loss. Real stores use TCP, so users do not expect a lost packet to fail an operation.
-fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn packet_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     let network = &config.network;
     let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
     if !is_lossy || network.recovers_losses() || !times_out_without_fault(measured) {
@@ -34,7 +37,7 @@ fn times_out_without_fault(measured: &Measured) -> bool {
 
 /// Warns about updates in the default mix. Users who compare consistency levels expect plain writes, which last write
 /// wins does not lose.
-fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn default_mix_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     const DEFAULT_MIX: [(OperationKind, f64); 2] = [(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)];
     let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
     let has = |metric| measured.value(&metric, &Scope::default()).number() > Some(0.0);
@@ -47,7 +50,7 @@ fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String
 
 /// Warns about unannounced rolling crashes. An operator drains each node of a rolling restart, so clients notice
 /// nothing.
-fn killed_in_turn(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn rolling_crash_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     // An operation that needs every replica also fails while a node is drained, and draining keeps it away for longer.
     let mut profiles = config.groups.iter().map(|group| &config.node.profiles[usize::from(group.profile.0)]);
     if profiles.any(|profile| profile.r.max(profile.w) >= profile.n) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use super::kind::NoticeKind;
-use crate::campaign::runs::names::{step_name, step_words};
+use crate::campaign::runs::names::{describe_step, step_name};
 use crate::cluster::config::{Action, Fault, RunConfig, When, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RunEnd};
@@ -13,9 +13,9 @@ use crate::protocol::config::StampClock;
 use crate::scenario::Setting;
 use crate::version::Scheme;
 
-const NAMED_MAX: usize = 5;
+const MAX_LISTED_FAULTS: usize = 5;
 
-pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
+pub(crate) fn step_names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
     let ineffective = end.faults.iter().filter(|fault| fault.hits == 0);
     let mut names: Vec<_> = ineffective.map(|fault| step_name(config, fault.step)).collect();
     names.dedup();
@@ -23,14 +23,14 @@ pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
 }
 
 /// Returns whether a fault waited for an earlier step until after the load had ended.
-fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> bool {
+fn started_after_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> bool {
     let has_waited = !matches!(config.steps[fault.step as usize].when, When::At(_));
     has_waited && !config.groups.is_empty() && end.load_ended_at.is_some_and(|ended| fault.from >= ended)
 }
 
-pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
-    let late: Vec<_> = end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)).collect();
-    let first = step_words(config, late.first()?.step);
+pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
+    let late: Vec<_> = end.faults.iter().filter(|fault| started_after_load(config, end, fault)).collect();
+    let first = describe_step(config, late.first()?.step);
     let total = pluralize(end.faults.len(), "fault");
     let remedy = match config.after_recovery {
         Some(_) => "raise `duration.at_most`",
@@ -44,7 +44,7 @@ pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<No
 }
 
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
-    let ineffective = || end.faults.iter().filter(|fault| fault.hits == 0 && !is_after_the_load(config, end, fault));
+    let ineffective = || end.faults.iter().filter(|fault| fault.hits == 0 && !started_after_load(config, end, fault));
     let are_few =
         2 * ineffective().count() < end.faults.len() && !ineffective().any(|fault| is_named(config, fault.step));
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
@@ -63,10 +63,10 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
         // Taking the counts names each step only once.
         match std::mem::take(&mut counts[step_of(fault)]) {
             (0, _) => {}
-            (ineffective, total) if ineffective == total => names.push(step_words(config, fault.step)),
+            (ineffective, total) if ineffective == total => names.push(describe_step(config, fault.step)),
             (ineffective, total) => names.push(format!(
                 "{} ({} of {} times)",
-                step_words(config, fault.step),
+                describe_step(config, fault.step),
                 with_commas(ineffective),
                 with_commas(total)
             )),
@@ -77,8 +77,8 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
         return None;
     }
     let mut text =
-        format!("faults that had no effect: {}", truncated_list(names.iter().map(String::as_str), NAMED_MAX));
-    if let Some(reason) = ineffective().find_map(|fault| reason_for_idle_skew(config, fault)) {
+        format!("faults that had no effect: {}", truncated_list(names.iter().map(String::as_str), MAX_LISTED_FAULTS));
+    if let Some(reason) = ineffective().find_map(|fault| explain_ineffective_skew(config, fault)) {
         text += &format!("; {reason}");
     }
     Some(Notice::new(kind, text))
@@ -91,7 +91,7 @@ fn is_named(config: &RunConfig, step: u32) -> bool {
 }
 
 /// Explains which clocks order the writes, if the fault skews only other clocks.
-fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'static str> {
+fn explain_ineffective_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'static str> {
     let Action::Fault(Fault::Skew { nodes, clients, .. }) = &config.steps[fault.step as usize].action else {
         return None;
     };
@@ -113,9 +113,9 @@ fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'sta
 pub(crate) fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<String>]) -> bool {
     for (setting, steps) in settings.iter().zip(ineffective) {
         for name in steps {
-            let Some(kind) = kind_of(setting, name) else { return false };
+            let Some(kind) = action_kind(setting, name) else { return false };
             let mut others = settings.iter().zip(ineffective).filter(|(_, other_steps)| !other_steps.contains(name));
-            if !others.any(|(other, _)| kind_of(other, name) == Some(kind)) {
+            if !others.any(|(other, _)| action_kind(other, name) == Some(kind)) {
                 return false;
             }
         }
@@ -123,7 +123,7 @@ pub(crate) fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSe
     true
 }
 
-fn kind_of(setting: &Setting, name: &str) -> Option<Discriminant<crate::scenario::spec::Action>> {
+fn action_kind(setting: &Setting, name: &str) -> Option<Discriminant<crate::scenario::spec::Action>> {
     let mut steps = setting.spec.script.iter().enumerate();
     let found =
         steps.find(|(index, step)| step.name.as_ref().map_or(format!("step-{index}"), ToString::to_string) == name);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSeverity, NoticeSubject};
-use crate::encoding::{Encoded, Json, Mismatch, Named};
+use crate::encoding::{Encoded, Json, Named, SchemaMismatch};
 
 /// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
 /// list.
-pub(crate) fn topic(notice: &Notice) -> String {
+pub(crate) fn dedup_key(notice: &Notice) -> String {
     if let Some(resource) = busy_resource(notice) {
         let is_overall = notice.kind == NoticeKind::Saturated;
         return format!("{resource}:{is_overall}");
@@ -107,7 +107,7 @@ impl Encoded for NoticeKinds {
         by_kind.chain(by_subject).collect()
     }
 
-    fn decode(json: &Json) -> Result<NoticeKinds, Mismatch> {
+    fn decode(json: &Json) -> Result<NoticeKinds, SchemaMismatch> {
         let stored = Named::<Vec<String>>::decode(json)?;
         let mut kinds = NoticeKinds::default();
         for (kind, key) in KEYS {
@@ -140,8 +140,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topic_ignores_numbers_and_the_names_of_faults() {
-        let key = |kind, text: &str| topic(&Notice::new(kind, text.into()));
+    fn dedup_key_ignores_numbers_and_fault_names() {
+        let key = |kind, text: &str| dedup_key(&Notice::new(kind, text.into()));
         assert_eq!(key(NoticeKind::IneffectiveFaults, "a crash"), key(NoticeKind::IneffectiveFaults, "two cuts"));
         assert_eq!(key(NoticeKind::Other, "web waited 1,200.5 ms"), key(NoticeKind::Other, "web waited 7 ms"));
         assert_ne!(key(NoticeKind::Other, "web waited 7 ms"), key(NoticeKind::Other, "batch waited 7 ms"));

@@ -3,7 +3,7 @@
 use crate::campaign::runs::names::is_unnamed;
 
 use super::kind::{Notice, NoticeKind, NoticeSubject};
-use super::phases::{Phase, phases};
+use super::phases::{Phase, predict_phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
@@ -15,11 +15,11 @@ use crate::scenario::spec::Store;
 use crate::workload::config::{Arrival, GroupConfig, KeyChoice, OperationKind};
 
 /// The utilization at which a disk or a link starts to cause long waits.
-pub(crate) const STRAINED: f64 = 0.8;
+pub(crate) const HIGH_UTILIZATION: f64 = 0.8;
 
 /// The utilization at which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
 /// times to reach its steady state: 1/(1 − √ρ)².
-pub(crate) const SATURATED: f64 = 0.95;
+pub(crate) const SATURATED_UTILIZATION: f64 = 0.95;
 
 /// The resources that can be overloaded, each with the metric for the utilization of its busiest instance.
 pub(crate) const RESOURCES: [(Metric, &str); 4] = [
@@ -31,13 +31,13 @@ pub(crate) const RESOURCES: [(Metric, &str); 4] = [
 
 /// Describes one of the [`RESOURCES`] with a utilization of at least [`HIGH_UTILIZATION`]. Suggests no remedy, as that
 /// depends on the cause: more nodes do not help with a hot key, nor more workers with a disk's throughput.
-pub(crate) fn saturation(resource: &str, utilization: f64) -> String {
-    format!("the {resource} is {}saturated", if utilization < SATURATED { "nearly " } else { "" })
+pub(crate) fn describe_saturation(resource: &str, utilization: f64) -> String {
+    format!("the {resource} is {}saturated", if utilization < SATURATED_UTILIZATION { "nearly " } else { "" })
 }
 
 /// Returns the subject of a notice about a resource with this utilization.
 pub(crate) fn utilization_subject(resource: &str, utilization: f64, windows: Vec<String>) -> NoticeSubject {
-    if utilization < SATURATED {
+    if utilization < SATURATED_UTILIZATION {
         NoticeSubject::BusyResource(resource.into())
     } else {
         NoticeSubject::SaturatedResource { resource: resource.into(), windows }
@@ -45,7 +45,7 @@ pub(crate) fn utilization_subject(resource: &str, utilization: f64, windows: Vec
 }
 
 /// Formats windows for a message, such as `in windows backup, power`. The window `during` represents unnamed faults.
-pub(crate) fn in_windows(windows: &[String]) -> String {
+pub(crate) fn format_windows(windows: &[String]) -> String {
     let named: Vec<_> = windows.iter().map(String::as_str).filter(|name| *name != DURING).collect();
     let mut phrases = Vec::new();
     if named.len() < windows.len() {
@@ -62,51 +62,57 @@ pub(crate) fn in_windows(windows: &[String]) -> String {
 const DURING: &str = "during";
 
 /// An overload shorter than this is absorbed by queues.
-const BRIEF: Span = Span::from_secs(1);
+const MIN_OVERLOAD_DURATION: Span = Span::from_secs(1);
 
 /// A latency counts as a stall if it exceeds this many typical cycles of a closed-loop session.
 const STALL_CYCLES: f64 = 10.0;
 
 /// Returns the notices for a finished run, such as overloaded resources, stalls that closed-loop clients hide, and idle
 /// client groups.
-pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
-    let disk = strained(config, measured, "disk", |scope| {
+pub(crate) fn post_run_notices(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
+    let disk = utilization_notice(config, measured, "disk", |scope| {
         let (node, utilization) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), utilization))
     });
-    let cpu = strained(config, measured, "CPU", |scope| {
+    let cpu = utilization_notice(config, measured, "CPU", |scope| {
         let (node, utilization) = measured.busiest_cpu(scope)?;
         Some((format!("the CPU of {}", config.node_names[node.index()]), utilization))
     });
-    let link = strained(config, measured, "link", |scope| {
+    let link = utilization_notice(config, measured, "link", |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
-    let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
-    let waits = config.groups.iter().zip(0..).filter_map(|(group, id)| waiting_rows(group, GroupId(id), measured));
-    let idle: Vec<_> = idle_groups(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)).collect();
-    let others = full_coordinators(config, measured)
+    let stalls = config
+        .groups
+        .iter()
+        .zip(0..)
+        .filter_map(|(group, id)| coordinated_omission_notice(group, GroupId(id), measured));
+    let waits =
+        config.groups.iter().zip(0..).filter_map(|(group, id)| trace_queueing_notice(group, GroupId(id), measured));
+    let idle: Vec<_> =
+        idle_group_notices(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)).collect();
+    let others = admission_limit_notice(config, measured)
         .into_iter()
-        .chain(stand_in_load(config, measured))
-        .chain(super::defaults::causes(config, measured));
+        .chain(stand_in_load_notice(config, measured))
+        .chain(super::defaults::harmful_default_notices(config, measured));
     [disk, cpu, link]
         .into_iter()
         .flatten()
         .chain(others.chain(stalls).chain(waits).map(Notice::from))
         .chain(idle)
-        .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| Notice::new(NoticeKind::Gap, text)))
+        .chain(Store::run_gap_notices(config, measured).into_iter().map(|text| Notice::new(NoticeKind::Gap, text)))
         .collect()
 }
 
 /// The busiest instance of a resource in a window, and its utilization.
-struct Strain {
+struct ResourceUsage {
     window: u32,
     instance: String,
-    share: f64,
+    utilization: f64,
 }
 
 /// Returns a notice if a resource was too busy over the whole run, or in its worst window if that is more informative.
 /// In that case the notice also names the other windows in which the resource was too busy.
-fn strained(
+fn utilization_notice(
     config: &RunConfig,
     measured: &Measured,
     resource: &str,
@@ -114,44 +120,49 @@ fn strained(
 ) -> Option<Notice> {
     let usage_in = |window| {
         let (instance, utilization) = busiest(&Scope { window, ..Scope::default() })?;
-        (utilization >= STRAINED).then_some(Strain { window, instance, share: utilization })
+        (utilization >= HIGH_UTILIZATION).then_some(ResourceUsage { window, instance, utilization })
     };
     let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
-    let long_windows = windows.filter(|(_, index)| measured.length_of(*index) >= BRIEF);
+    let long_windows = windows.filter(|(_, index)| measured.length_of(*index) >= MIN_OVERLOAD_DURATION);
     let mut usages: Vec<_> = long_windows.filter_map(|(_, index)| usage_in(index)).collect();
     let overall = usage_in(0);
     let is_busy_overall = overall.is_some();
     // If the resource is busy throughout, only saturated windows stand out.
-    let threshold = if is_busy_overall { SATURATED } else { STRAINED };
+    let threshold = if is_busy_overall { SATURATED_UTILIZATION } else { HIGH_UTILIZATION };
     let busy_windows = busy_window_names(config, &usages, threshold);
 
     // A window in which clients noticed nothing must not hide one in which they did.
-    let hurts_clients = |usage: &Strain| usage.share >= threshold && !is_unnoticed(config, measured, usage.window);
+    let hurts_clients =
+        |usage: &ResourceUsage| usage.utilization >= threshold && !clients_unaffected(config, measured, usage.window);
     if usages.iter().any(hurts_clients) {
         usages.retain(hurts_clients);
     }
-    let worst = usages.into_iter().max_by(|a, b| a.share.total_cmp(&b.share));
-    let Strain { window, instance, share: utilization } = match (overall, worst) {
-        (Some(overall), Some(worst)) if overall.share < SATURATED && worst.share >= SATURATED => worst,
+    let worst = usages.into_iter().max_by(|a, b| a.utilization.total_cmp(&b.utilization));
+    let ResourceUsage { window, instance, utilization } = match (overall, worst) {
+        (Some(overall), Some(worst))
+            if overall.utilization < SATURATED_UTILIZATION && worst.utilization >= SATURATED_UTILIZATION =>
+        {
+            worst
+        }
         (Some(overall), _) => overall,
         (None, worst) => worst?,
     };
 
-    let mut text = format!("{instance} was in use {} of the time", whole_percent(utilization));
+    let mut text = format!("{instance} was in use {} of the time", format_whole_percent(utilization));
     let mut windows = Vec::new();
     if window != 0 {
         let name = window_name(config, window);
         windows.push(name.to_string());
-        text += &format!(" {}", in_windows(&windows));
+        text += &format!(" {}", format_windows(&windows));
         windows.extend(busy_windows.into_iter().filter(|other| other != name));
     }
-    if !is_busy_overall && is_unnoticed(config, measured, window) {
+    if !is_busy_overall && clients_unaffected(config, measured, window) {
         return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}: clients were not slower then")));
     }
 
-    text += &format!(": {}", saturation(resource, utilization));
+    text += &format!(": {}", describe_saturation(resource, utilization));
     if windows.len() > 1 {
-        text += &format!("; also over {} {}", whole_percent(threshold), in_windows(&windows[1..]));
+        text += &format!("; also over {} {}", format_whole_percent(threshold), format_windows(&windows[1..]));
     }
     let kind = if is_busy_overall { NoticeKind::Saturated } else { NoticeKind::Other };
     Some(Notice::new(kind, text).with_subject(utilization_subject(resource, utilization, windows)))
@@ -164,8 +175,8 @@ fn window_name(config: &RunConfig, window: u32) -> &str {
 
 /// Returns the distinct names of the windows with a utilization of at least `threshold`. Omits `during` if a fault's
 /// own window is more specific, and `recovery` if `after` includes it.
-fn busy_window_names(config: &RunConfig, usages: &[Strain], threshold: f64) -> Vec<String> {
-    let busy: Vec<_> = usages.iter().filter(|usage| usage.share >= threshold).map(|usage| usage.window).collect();
+fn busy_window_names(config: &RunConfig, usages: &[ResourceUsage], threshold: f64) -> Vec<String> {
+    let busy: Vec<_> = usages.iter().filter(|usage| usage.utilization >= threshold).map(|usage| usage.window).collect();
     let spans: Vec<_> = busy.iter().map(|window| config.windows[*window as usize].span).collect();
     let mut names = Vec::new();
     for (window, span) in busy.into_iter().zip(&spans) {
@@ -184,8 +195,8 @@ fn busy_window_names(config: &RunConfig, usages: &[Strain], threshold: f64) -> V
 
 /// Returns whether clients did as well in a window as before the faults, for example when only a transfer waits for a
 /// disk.
-fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
-    const SLOWER: f64 = 1.5;
+fn clients_unaffected(config: &RunConfig, measured: &Measured, window: u32) -> bool {
+    const SLOWDOWN_THRESHOLD: f64 = 1.5;
     let value = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
     let mean = |window| value(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
     let before = config
@@ -195,20 +206,21 @@ fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
         .filter(|index| *index as u32 != window);
     let means = mean(window).zip(before.and_then(|index| mean(index as u32)));
     value(Metric::Success(MetricOp::Ops), window) == Some(1.0)
-        && means.is_some_and(|(mean, before)| mean < SLOWER * before)
+        && means.is_some_and(|(mean, before)| mean < SLOWDOWN_THRESHOLD * before)
 }
 
 /// Returns a notice if requests hit their coordinator's admission limit, or would hit it at the full load that a
 /// sampled run represents. Raising the limit is not a sure remedy, since the limit may be what protects the disks.
-fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause =
         format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", with_commas(limit.into()));
     if !measured.has_full_load() {
-        let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
+        let windows =
+            (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= MIN_OVERLOAD_DURATION);
         let mut utilizations =
             windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
-        let is_full = utilizations.any(|(_, utilization)| utilization >= STRAINED);
+        let is_full = utilizations.any(|(_, utilization)| utilization >= HIGH_UTILIZATION);
         return is_full.then(|| {
             format!("at the full load requests would wait for admission or be refused, which a sample does not show: {cause}")
         });
@@ -230,7 +242,7 @@ fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> 
 }
 
 /// Returns a notice for each client group that started no operation, since properties hold trivially for such a group.
-fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+fn idle_group_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
     let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
     let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
     let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
@@ -241,11 +253,11 @@ fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = 
 
 /// Returns a notice if replicas that are merely busy miss the peer timeout, so that requests to stand-ins add to the
 /// load. A longer timeout is not a sure remedy: requests then wait for a slow replica until they fail.
-fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn stand_in_load_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     let whole_run = Scope::default();
     let stats = measured.stats(&whole_run);
     let extra_per_request = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
-    let is_busy = measured.busiest_storage(&whole_run).is_some_and(|(_, busy)| busy >= STRAINED);
+    let is_busy = measured.busiest_storage(&whole_run).is_some_and(|(_, busy)| busy >= HIGH_UTILIZATION);
     let is_worth_a_notice = config.node.coordination.peer_timeout.is_some() && is_busy && extra_per_request >= 0.01;
     if !is_worth_a_notice {
         return None;
@@ -268,7 +280,7 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
 
 /// Detects coordinated omission: a closed-loop session sends nothing while it waits, so a stall has too few samples to
 /// show in a percentile.
-fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     let Arrival::Closed { think } = &group.arrival else { return None };
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
     let cycle = think.mean() + latency.quantile(0.5) as f64;
@@ -289,15 +301,15 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
 
 /// Returns a notice if trace rows queued for their session. A client of a trace is one sequential session, so if it
 /// represents a whole service, its rows queue even in an idle cluster, or behind each slow row.
-fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     // A short trace is a script, whose rows may be meant to wait.
-    const ROWS_MIN: usize = 100;
-    const SHARE_OF_LATENCY_MIN: f64 = 0.1;
+    const MIN_ROWS: usize = 100;
+    const MIN_LATENCY_FRACTION: f64 = 0.1;
     let Arrival::Trace(trace) = &group.arrival else { return None };
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
     let (rows, waited) = measured.end().activities.get(id.index())?.lock_waits;
-    let matters = rows > 0 && waited.0 as f64 >= SHARE_OF_LATENCY_MIN * latency.mean() * latency.count() as f64;
-    if group.one_at_a_time || trace.rows.len() < ROWS_MIN || !matters {
+    let matters = rows > 0 && waited.0 as f64 >= MIN_LATENCY_FRACTION * latency.mean() * latency.count() as f64;
+    if group.one_at_a_time || trace.rows.len() < MIN_ROWS || !matters {
         return None;
     }
     Some(format!(
@@ -309,25 +321,25 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     ))
 }
 
-pub(crate) fn whole_percent(fraction: f64) -> String {
+pub(crate) fn format_whole_percent(fraction: f64) -> String {
     format!("{:.0}%", 100.0 * fraction)
 }
 
 /// A pool of a node's storage workers, which serves reads, writes or both.
-struct Pool {
+struct WorkerPool {
     workers: u32,
     /// Whether the pool serves reads, and whether it serves writes.
     serves: [bool; 2],
 }
 
-impl Pool {
-    fn all_of(config: &RunConfig) -> Vec<Pool> {
+impl WorkerPool {
+    fn from_config(config: &RunConfig) -> Vec<WorkerPool> {
         let storage = &config.node.storage;
         let pools = match storage.stages {
             None => vec![(config.workers_of_a_node(), [true, true])],
             Some(stages) => vec![(storage.workers, [true, false]), (stages.write_workers, [false, true])],
         };
-        pools.into_iter().filter_map(|(workers, serves)| Some(Pool { workers: workers?, serves })).collect()
+        pools.into_iter().filter_map(|(workers, serves)| Some(WorkerPool { workers: workers?, serves })).collect()
     }
 
     fn name(&self) -> &'static str {
@@ -339,7 +351,7 @@ impl Pool {
     }
 
     /// Formats the scenario field that sets the number of workers, with its value.
-    fn field(&self, storage: &Storage) -> String {
+    fn describe_field(&self, storage: &Storage) -> String {
         let field = if self.serves[0] || storage.workers == Some(self.workers) { "workers" } else { "write_workers" };
         let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
         format!("`cluster.storage.{field}` (now {}{lanes})", self.workers)
@@ -348,19 +360,19 @@ impl Pool {
 
 /// Predicts overload. Returns a notice if open-loop clients need most or all of the busiest pool's disk time in the
 /// worst phase of the run.
-pub(crate) fn overload(config: &RunConfig) -> Option<String> {
+pub(crate) fn predict_overload(config: &RunConfig) -> Option<String> {
     let storage = &config.node.storage;
     // Requests served from memory use no disk, and their fraction is not known before the run.
-    let pools = Pool::all_of(config);
+    let pools = WorkerPool::from_config(config);
     if pools.is_empty() || storage.cache.is_some() || storage.buffer.is_some() {
         return None;
     }
-    let phases = phases(config);
-    let longest = phases.iter().map(|phase| phase.lasts).max()?;
-    let long_phases = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
+    let phases = predict_phases(config);
+    let longest = phases.iter().map(|phase| phase.duration).max()?;
+    let long_phases = phases.iter().filter(|phase| phase.duration >= MIN_OVERLOAD_DURATION.min(Span(longest.0 / 10)));
     let loads =
         long_phases.flat_map(|phase| pools.iter().map(move |pool| (utilization(config, phase, pool), phase, pool)));
-    let high_loads = loads.filter(|(load, ..)| *load >= STRAINED && load.is_finite());
+    let high_loads = loads.filter(|(load, ..)| *load >= HIGH_UTILIZATION && load.is_finite());
     let (load, phase, pool) = high_loads.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
     let offered: f64 = phase.rates.iter().sum();
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
@@ -369,12 +381,12 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     // The workers of a disk share its throughput.
     let more_workers = match storage.throughput {
         Some(_) => String::new(),
-        None => format!(" or raise {}", pool.field(storage)),
+        None => format!(" or raise {}", pool.describe_field(storage)),
     };
     Some(format!(
         "{}the load alone takes {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
-        when(config, phase),
-        whole_percent(load),
+        phase_prefix(config, phase),
+        format_whole_percent(load),
         pool.name(),
         offered / load,
         if calls_stand_ins { ", and hinted writes add to it" } else { "" },
@@ -382,7 +394,7 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
 }
 
 /// Returns the fraction of a pool's time that the offered load of a phase needs.
-fn utilization(config: &RunConfig, phase: &Phase, pool: &Pool) -> f64 {
+fn utilization(config: &RunConfig, phase: &Phase, pool: &WorkerPool) -> f64 {
     let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
     let needed: f64 = open.map(|(group, rate)| rate * disk_time(config, group, phase, pool)).sum();
     let nodes: f64 = phase.up.iter().map(|node| config.node.capacity.get(node.index()).copied().unwrap_or(1.0)).sum();
@@ -390,8 +402,8 @@ fn utilization(config: &RunConfig, phase: &Phase, pool: &Pool) -> f64 {
 }
 
 /// Returns a message prefix that says when a phase applies; empty for the start of a healthy run.
-fn when(config: &RunConfig, phase: &Phase) -> String {
-    let from = if phase.from == SimTime::ZERO { String::new() } else { format!("from {}, ", Span(phase.from.0)) };
+fn phase_prefix(config: &RunConfig, phase: &Phase) -> String {
+    let from = if phase.start == SimTime::ZERO { String::new() } else { format!("from {}, ", Span(phase.start.0)) };
     match phase.down[..] {
         [] => from,
         [node] => format!("{from}while {} is down, ", config.node_names[node.index()]),
@@ -400,7 +412,7 @@ fn when(config: &RunConfig, phase: &Phase) -> String {
 }
 
 /// Returns the mean seconds of a pool's time that an operation takes, summed over its running replicas.
-fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool) -> f64 {
+fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &WorkerPool) -> f64 {
     let storage = &config.node.storage;
     let transfer = storage.transfer_ns(group.value_size.mean());
     let [read, mut write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
@@ -455,8 +467,8 @@ mod tests {
     #[test]
     fn offered_load_is_compared_with_disk_capacity() {
         // Three replicas take 1 or 2 ms each, so an operation uses 4.5 ms of the 6 s of disk time available per second.
-        assert_eq!(overload(&config(1_000)), None, "75%");
-        let notice = overload(&config(2_000)).expect("150%");
+        assert_eq!(predict_overload(&config(1_000)), None, "75%");
+        let notice = predict_overload(&config(2_000)).expect("150%");
         assert!(notice.contains("150% of the disks (2000 of 1333 ops/s)"), "{notice}");
     }
 

@@ -10,16 +10,16 @@ use crate::protocol::admin::Admin;
 use crate::workload::rate_at;
 
 /// The maximum number of repetitions of a step to examine. Later ones are assumed to be alike.
-const RECURRENCES_MAX: u32 = 1_000;
+const MAX_REPETITIONS: u32 = 1_000;
 /// The maximum number of intervals of a run to examine.
-const INTERVALS_MAX: usize = 2_000;
+const MAX_INTERVALS: usize = 2_000;
 
 /// All intervals of a run that have the same client rates and the same numbers of nodes up and down.
 pub(super) struct Phase {
     /// When the first of the intervals begins.
-    pub from: SimTime,
+    pub start: SimTime,
     /// The total length of the intervals.
-    pub lasts: Span,
+    pub duration: Span,
     /// The members that are running.
     pub up: Vec<NodeId>,
     /// The members that are crashed or paused.
@@ -29,34 +29,34 @@ pub(super) struct Phase {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Change {
-    Resumes,
-    Stops,
-    Joins,
-    Leaves,
+enum NodeChange {
+    Resume,
+    Stop,
+    Join,
+    Leave,
 }
 
 /// Returns the phases of the load, ordered by start time. A membership change takes effect at its command.
-pub(super) fn phases(config: &RunConfig) -> Vec<Phase> {
+pub(super) fn predict_phases(config: &RunConfig) -> Vec<Phase> {
     let mut is_member = vec![false; config.node_names.len()];
     for node in &config.ring.initial_members {
         is_member[node.index()] = true;
     }
     let mut stops = vec![0u32; is_member.len()];
-    let mut changes = changes(config).into_iter().peekable();
+    let mut changes = node_changes(config).into_iter().peekable();
     let mut phases = Vec::<Phase>::new();
     let mut phase_indices = BTreeMap::new();
     let mut time = SimTime::ZERO;
     let end = config.duration.unwrap_or(SimTime::ZERO);
-    for _ in 0..INTERVALS_MAX {
+    for _ in 0..MAX_INTERVALS {
         if time >= end {
             break;
         }
         while let Some((_, change, node)) = changes.next_if(|(when, ..)| *when <= time) {
             match change {
-                Change::Stops => stops[node.index()] += 1,
-                Change::Resumes => stops[node.index()] = stops[node.index()].saturating_sub(1),
-                Change::Joins | Change::Leaves => is_member[node.index()] = change == Change::Joins,
+                NodeChange::Stop => stops[node.index()] += 1,
+                NodeChange::Resume => stops[node.index()] = stops[node.index()].saturating_sub(1),
+                NodeChange::Join | NodeChange::Leave => is_member[node.index()] = change == NodeChange::Join,
             }
         }
         let (rates, rate_ends): (Vec<f64>, Vec<SimTime>) =
@@ -69,17 +69,17 @@ pub(super) fn phases(config: &RunConfig) -> Vec<Phase> {
         let key = (up.len(), down.len(), rates.iter().map(|rate| rate.to_bits()).collect::<Vec<_>>());
         let index = *phase_indices.entry(key).or_insert_with(|| {
             let rates = rates.iter().map(|rate| rate * 1e9).collect();
-            phases.push(Phase { from: time, lasts: Span::ZERO, up, down, rates });
+            phases.push(Phase { start: time, duration: Span::ZERO, up, down, rates });
             phases.len() - 1
         });
-        phases[index].lasts = phases[index].lasts + until.since(time);
+        phases[index].duration = phases[index].duration + until.since(time);
         time = until;
     }
     phases
 }
 
 /// Returns the node state changes in chronological order. Random delays take their mean, and commands take no time.
-fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
+fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
     let mut changes = Vec::new();
     let mut ends: Vec<Option<SimTime>> = Vec::with_capacity(config.steps.len());
     for step in &config.steps {
@@ -87,33 +87,33 @@ fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
             When::At(time) => Some(*time),
             // Assume that recovery is immediate. The last turn of a step may come later in the list.
             When::After { step, plus } | When::Recovered { step, plus } => {
-                ends.get(*step as usize).copied().flatten().map(|end| later(end, plus.mean()))
+                ends.get(*step as usize).copied().flatten().map(|end| add_ns(end, plus.mean()))
             }
         };
         let (every, times) = step.repeat.unwrap_or((Span::ZERO, 1));
-        let nth = |round: u32| start.map(|start| later(start, every.0 as f64 * f64::from(round)));
+        let nth = |round: u32| start.map(|start| add_ns(start, every.0 as f64 * f64::from(round)));
         let end_of = |time: SimTime| match &step.action {
             Action::Fault(Fault::Wipe { .. }) => Some(time),
-            Action::Fault(_) => step.lasts.as_ref().map(|duration| later(time, duration.mean())),
+            Action::Fault(_) => step.lasts.as_ref().map(|duration| add_ns(time, duration.mean())),
             _ => Some(time),
         };
         ends.push(nth(times.saturating_sub(1)).and_then(end_of));
-        for time in (0..times.min(RECURRENCES_MAX)).filter_map(nth) {
+        for time in (0..times.min(MAX_REPETITIONS)).filter_map(nth) {
             let mut add =
                 |time, change, nodes: &[NodeId]| changes.extend(nodes.iter().map(|node| (time, change, *node)));
             match step.action {
                 Action::Fault(Fault::Crash { ref nodes, .. } | Fault::Pause { ref nodes }) => {
-                    add(time, Change::Stops, nodes);
+                    add(time, NodeChange::Stop, nodes);
                     if let Some(end) = end_of(time) {
-                        add(end, Change::Resumes, nodes);
+                        add(end, NodeChange::Resume, nodes);
                     }
                 }
-                Action::Restart(ref nodes) => add(time, Change::Resumes, nodes),
-                Action::Admin { command: Admin::Join(node), .. } => add(time, Change::Joins, &[node]),
-                Action::Admin { command: Admin::Leave(node), .. } => add(time, Change::Leaves, &[node]),
+                Action::Restart(ref nodes) => add(time, NodeChange::Resume, nodes),
+                Action::Admin { command: Admin::Join(node), .. } => add(time, NodeChange::Join, &[node]),
+                Action::Admin { command: Admin::Leave(node), .. } => add(time, NodeChange::Leave, &[node]),
                 Action::Admin { command: Admin::Replace { old, new }, .. } => {
-                    add(time, Change::Leaves, &[old]);
-                    add(time, Change::Joins, &[new]);
+                    add(time, NodeChange::Leave, &[old]);
+                    add(time, NodeChange::Join, &[new]);
                 }
                 Action::Fault(
                     Fault::Wipe { .. }
@@ -137,6 +137,6 @@ fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
     changes
 }
 
-fn later(time: SimTime, ns: f64) -> SimTime {
+fn add_ns(time: SimTime, ns: f64) -> SimTime {
     SimTime(time.0.saturating_add(ns as u64))
 }

@@ -38,7 +38,8 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
     let lagging = if config.after_recovery.is_some() {
         end.recoveries.iter().find(|recovery| outlasts_load(recovery.to)).map(|recovery| recovery.step)
     } else {
-        step_with_pending_hints(measured, &faults, load_ends).or_else(|| hardly_read_since(measured, load_ends))
+        step_with_pending_hints(measured, &faults, load_ends)
+            .or_else(|| step_with_unread_stale_copies(measured, load_ends))
     };
     lagging.map(|step| step_name(config, step))
 }
@@ -56,7 +57,7 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
 
 /// Returns the step of a fault whose copies were still missing when the load ended, if some reads were stale and the
 /// load continued for less than half of the fault's duration. Most of its stale reads are then still to come.
-fn hardly_read_since(measured: &Measured, load_ends: SimTime) -> Option<u32> {
+fn step_with_unread_stale_copies(measured: &Measured, load_ends: SimTime) -> Option<u32> {
     let stale_fraction = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
     if stale_fraction == 0.0 {
         return None;
@@ -83,7 +84,7 @@ pub(crate) fn notice(fault: &str) -> String {
 
 /// Returns whether the run ended with copies still missing after a fault, while a mechanism that may restore them was
 /// still active.
-pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
+pub(crate) fn ended_during_recovery(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
     let end = measured.end();
     let storage = &config.node.storage;
     let Some(fault_end) = fault.to else {

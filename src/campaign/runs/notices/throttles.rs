@@ -7,42 +7,48 @@ use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::stats::Stats;
 
 /// A single batch defeats the throttle if it takes more than this fraction of the total time.
-const SHARE: f64 = 0.25;
+const MAX_BATCH_FRACTION: f64 = 0.25;
 
 /// Hints and anti-entropy send about a second's worth at a time. Only a single large value makes a batch this long.
 const OVERSIZED_MS: f64 = 2_000.0;
 
-const VALUES: &str = "values are";
+const LARGE_VALUES_CAUSE: &str = "values are";
 
 /// Returns a notice for each throttle where a single batch made up a large part of the work.
-pub(crate) fn escaped(config: &RunConfig, measured: &Measured) -> Vec<String> {
+pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &Measured) -> Vec<String> {
     // Skip runs whose keys represent more data, since the simulator chose their batch sizes.
     if config.bulk.is_some() || !measured.has_full_load() {
         return Vec::new();
     }
     let time = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(f64::INFINITY);
     let transfer = config.node.transfer.throttle.and_then(|rate| {
-        let batch_ms = most(measured, |stats| stats.transfer_charge_max) / 1e6;
+        let batch_ms = max_over_nodes(measured, |stats| stats.transfer_charge_max) / 1e6;
         let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
-        notice("transfer", if is_overfull { VALUES } else { "`batch` is" }, batch_ms, time(Metric::MovementTime))
+        notice(
+            "transfer",
+            if is_overfull { LARGE_VALUES_CAUSE } else { "`batch` is" },
+            batch_ms,
+            time(Metric::MovementTime),
+        )
     });
-    let oversized = |counter| Some(most(measured, counter) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
+    let oversized = |counter| Some(max_over_nodes(measured, counter) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
     let hints = oversized(|stats| stats.hints_charge_max)
-        .and_then(|batch_ms| notice("hints", VALUES, batch_ms, time(Metric::HintsDrainTime)));
+        .and_then(|batch_ms| notice("hints", LARGE_VALUES_CAUSE, batch_ms, time(Metric::HintsDrainTime)));
     let repair = oversized(|stats| stats.exchange_charge_max).and_then(|batch_ms| {
-        let total_ms = 1e3 * most(measured, |stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
-        notice("anti_entropy", VALUES, batch_ms, total_ms)
+        let total_ms =
+            1e3 * max_over_nodes(measured, |stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
+        notice("anti_entropy", LARGE_VALUES_CAUSE, batch_ms, total_ms)
     });
     [transfer, hints, repair].into_iter().flatten().collect()
 }
 
 /// Returns the maximum of a counter over all nodes.
-fn most(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
+fn max_over_nodes(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
     measured.end().nodes.iter().map(counter).max().unwrap_or(0) as f64
 }
 
 fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<String> {
-    if batch_ms > SHARE * total_ms {
+    if batch_ms > MAX_BATCH_FRACTION * total_ms {
         Some(format!(
             "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
              arrives up to {} too early",

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{changes_members, real_keys_per_counted_key};
+use super::{changes_membership, real_keys_per_declared_key};
 use crate::kernel::weights::Stratum;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
@@ -15,15 +15,15 @@ use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
 use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
 /// The minimum number of keys of a group, in total and per node. With fewer, a node's share would be too coarse.
-const KEYS_MIN: f64 = 60.0;
-const KEYS_OF_NODE_MIN: f64 = 30.0;
+const MIN_KEYS: f64 = 60.0;
+const MIN_KEYS_PER_NODE: f64 = 30.0;
 /// The target number of simulated keys for a group that has enough operations.
-const KEYS_WANTED: f64 = 500.0;
+const TARGET_KEYS: f64 = 500.0;
 /// The number of writes per key during a fault at which a key almost surely misses one, as do the busier real keys that
 /// it represents.
 const WRITES_PER_KEY: f64 = 5.0;
 /// The minimum number of operations per hot key. With fewer, it would stay stale for a large part of the run.
-const OPERATIONS_OF_HOT_KEY: f64 = 200.0;
+const OPERATIONS_PER_HOT_KEY: f64 = 200.0;
 /// The minimum and maximum number of keys that are simulated for a membership change.
 const KEYS_TO_MOVE: (f64, f64) = (20_000.0, 500_000.0);
 /// The number of keys that each stream source should send, so that its share is accurate to a few percent.
@@ -39,14 +39,14 @@ pub(super) struct KeySample {
 #[derive(Clone)]
 pub(super) struct GroupKeys {
     /// The indices of the strata that the group's clients use.
-    pub used: Range<usize>,
+    pub strata: Range<usize>,
     /// The number of keys that the group uses, plus the cold keys that it preloads.
     pub count: u32,
 }
 
 /// A client group whose keys are given by a count.
 struct Group<'a> {
-    number: usize,
+    index: usize,
     spec: &'a ClientGroup,
     count: u64,
     operation_rate: f64,
@@ -57,13 +57,7 @@ impl<'a> Group<'a> {
     fn from_spec((index, spec): (usize, &'a ClientGroup)) -> Option<Group<'a>> {
         let count = spec.keys.count().filter(|count| *count > 0)?.into();
         let operation_rate = if let Arrival::Open(open) = &spec.arrival { open.rate.per_second() } else { 0.0 };
-        Some(Group {
-            number: index,
-            spec,
-            count,
-            operation_rate,
-            write_rate: operation_rate * super::write_share(spec),
-        })
+        Some(Group { index, spec, count, operation_rate, write_rate: operation_rate * super::write_fraction(spec) })
     }
 
     /// Returns the indices of the real keys at which the group's key popularity changes.
@@ -77,7 +71,7 @@ impl<'a> Group<'a> {
     }
 
     /// Returns the fraction of the group's operations that go to the real keys in `range`.
-    fn share(&self, range: &Range<u64>) -> f64 {
+    fn operation_fraction(&self, range: &Range<u64>) -> f64 {
         let fraction_of = |count: u64| (range.end - range.start) as f64 / count as f64;
         match &self.spec.keys {
             // Ranks above the key count are spread evenly over all keys.
@@ -99,44 +93,44 @@ impl<'a> Group<'a> {
 }
 
 /// The inputs, other than the client groups, that decide how many keys are simulated.
-struct Sizes {
+struct SamplingParams {
     sample: f64,
     /// The duration of the longest fault, or else of the run.
     seconds: f64,
-    keys_min: f64,
+    min_keys: f64,
     /// `None` unless the membership changes.
     keys_to_move: Option<f64>,
 }
 
-impl Sizes {
-    fn from_spec(spec: &Spec, sample: u32) -> Sizes {
+impl SamplingParams {
+    fn from_spec(spec: &Spec, sample: u32) -> SamplingParams {
         let name_table = NameTable::of(spec);
         let members = name_table.nodes.iter().filter(|node| node.member).count().max(1) as f64;
         let node_share = (f64::from(spec.cluster.replication.n) / members).min(1.0);
         let to_move = KEYS_PER_SOURCE * members / name_table.regions.len().max(1) as f64 / node_share;
         let duration = spec.script.iter().filter_map(|step| step.for_).max().or(spec.duration);
-        Sizes {
+        SamplingParams {
             sample: sample.into(),
             seconds: duration.map_or(0.0, |span| span.as_secs()),
-            keys_min: KEYS_MIN.max(KEYS_OF_NODE_MIN / node_share),
-            keys_to_move: changes_members(spec).then(|| to_move.clamp(KEYS_TO_MOVE.0, KEYS_TO_MOVE.1)),
+            min_keys: MIN_KEYS.max(MIN_KEYS_PER_NODE / node_share),
+            keys_to_move: changes_membership(spec).then(|| to_move.clamp(KEYS_TO_MOVE.0, KEYS_TO_MOVE.1)),
         }
     }
 
     /// Returns the number of simulated keys that a group needs for a range of its real keys.
-    fn needed(&self, group: &Group<'_>, range: &Range<u64>) -> f64 {
+    fn required_keys(&self, group: &Group<'_>, range: &Range<u64>) -> f64 {
         let keys =
-            |rate: f64, per_key: f64| (rate * self.seconds / self.sample / per_key).min(KEYS_WANTED).max(self.keys_min);
-        let operation_fraction = group.share(range);
+            |rate: f64, per_key: f64| (rate * self.seconds / self.sample / per_key).min(TARGET_KEYS).max(self.min_keys);
+        let operation_fraction = group.operation_fraction(range);
         let key_fraction = (range.end - range.start) as f64 / group.count as f64;
-        let needed_if_hot = keys(group.operation_rate, OPERATIONS_OF_HOT_KEY) * operation_fraction;
+        let needed_if_hot = keys(group.operation_rate, OPERATIONS_PER_HOT_KEY) * operation_fraction;
         needed_if_hot.max(keys(group.write_rate, WRITES_PER_KEY) * operation_fraction.min(key_fraction))
     }
 }
 
 impl KeySample {
     pub fn from_spec(spec: &Spec, files: &Files, sample: u32) -> KeySample {
-        let sizes = Sizes::from_spec(spec, sample);
+        let sizes = SamplingParams::from_spec(spec, sample);
         let mut keys = KeySample { strata: Vec::new(), groups: vec![None; spec.clients.len()] };
         let mut remaining: Vec<Group<'_>> = spec.clients.iter().enumerate().filter_map(Group::from_spec).collect();
         let largest = remaining.iter().filter(|group| group.spec.preload).map(|group| group.count).max().unwrap_or(1);
@@ -145,10 +139,10 @@ impl KeySample {
             let same_prefix: Vec<Group<'_>>;
             (same_prefix, remaining) = remaining.into_iter().partition(|group| group.spec.key_prefix == *prefix);
             let first = keys.count();
-            keys.add_used(&same_prefix, &sizes);
+            keys.add_active_keys(&same_prefix, &sizes);
             let preloading = same_prefix.iter().filter(|group| group.spec.preload && spec.cluster.data.is_some());
             let Some(group) = preloading.max_by_key(|group| group.count) else { continue };
-            let real = group.count as f64 * real_keys_per_counted_key(spec, files);
+            let real = group.count as f64 * real_keys_per_declared_key(spec, files);
             let cold = (real - group.count as f64).max(0.0);
             let simulated = match sizes.keys_to_move {
                 Some(keys_to_move) => {
@@ -156,11 +150,11 @@ impl KeySample {
                 }
                 None => cold / sizes.sample,
             };
-            let simulated = simulated.max(sizes.keys_min.min(cold)).round();
+            let simulated = simulated.max(sizes.min_keys.min(cold)).round();
             if simulated > 0.0 {
-                keys.add(Stratum::default(), cold.round() as u64, simulated as u64);
+                keys.add_stratum(Stratum::default(), cold.round() as u64, simulated as u64);
                 let count = keys.count() - first;
-                if let Some(sampled) = &mut keys.groups[group.number] {
+                if let Some(sampled) = &mut keys.groups[group.index] {
                     sampled.count = count;
                 }
             }
@@ -174,7 +168,7 @@ impl KeySample {
     }
 
     /// Adds strata for the keys used by `groups`, which share a prefix.
-    fn add_used(&mut self, groups: &[Group<'_>], sizes: &Sizes) {
+    fn add_active_keys(&mut self, groups: &[Group<'_>], sizes: &SamplingParams) {
         let first_stratum = self.strata.len();
         let first_key = self.count();
         let mut start = 0;
@@ -184,16 +178,16 @@ impl KeySample {
             let mut stratum = Stratum::default();
             let mut simulated = real / sizes.sample;
             for group in groups.iter().filter(|group| end <= group.count) {
-                simulated = simulated.max(sizes.needed(group, &range));
-                stratum.operation_rate += group.operation_rate * group.share(&range) / real;
-                stratum.write_rate += group.write_rate * group.share(&range) / real;
+                simulated = simulated.max(sizes.required_keys(group, &range));
+                stratum.operation_rate += group.operation_rate * group.operation_fraction(&range) / real;
+                stratum.write_rate += group.write_rate * group.operation_fraction(&range) / real;
             }
             let simulated = simulated.ceil().min(real) as u64;
             stratum.is_real = u64::from(self.count() - first_key) + simulated == end;
-            self.add(stratum, end - start, simulated);
-            let keys = GroupKeys { used: first_stratum..self.strata.len(), count: self.count() - first_key };
+            self.add_stratum(stratum, end - start, simulated);
+            let keys = GroupKeys { strata: first_stratum..self.strata.len(), count: self.count() - first_key };
             for group in groups.iter().filter(|group| group.count == end) {
-                self.groups[group.number] = Some(keys.clone());
+                self.groups[group.index] = Some(keys.clone());
             }
             start = end;
         }
@@ -201,7 +195,7 @@ impl KeySample {
 
     /// Adds a stratum, dividing its real keys among the simulated ones. Weights are integers, so the first keys may
     /// represent one more real key.
-    fn add(&mut self, mut stratum: Stratum, real: u64, simulated: u64) {
+    fn add_stratum(&mut self, mut stratum: Stratum, real: u64, simulated: u64) {
         let weight = real / simulated;
         let heavier = real % simulated;
         for (count, weight) in [(heavier, weight.saturating_add(1)), (simulated - heavier, weight)] {

@@ -7,60 +7,60 @@ use std::collections::BTreeMap;
 use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{strip_failure_suffix, ycsb_operation};
-use super::report::{Report, count, latency, lines, share_of_failures};
-use super::ycsb::{BUCKET, add_failures_of_parts, centre_in_buckets};
+use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
+use super::ycsb::{BUCKET_WIDTH, add_read_modify_write_failures, centre_in_buckets};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::quantile_labels::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{contains, excerpt};
 
-const SIGN: &str = "- Takes(s):";
+const SUMMARY_MARKER: &str = "- Takes(s):";
 
 /// Parses a report, or returns `None` if the text is not from go-ycsb.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
-    if !contains(text, SIGN) {
+    if !contains(text, SUMMARY_MARKER) {
         return Ok(None);
     }
     let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);
     let mut report = Report::default();
     let mut is_finished = false;
     let mut failures = BTreeMap::new();
-    for (number, line) in lines(text) {
+    for (number, line) in content_lines(text) {
         if line.contains("Run finished") && std::mem::replace(&mut is_finished, true) {
             return Err(second_run(number).into());
         }
-        let Some((before, fields)) = line.split_once(SIGN) else { continue };
+        let Some((before, fields)) = line.split_once(SUMMARY_MARKER) else { continue };
         let name = before.split_whitespace().next_back().unwrap_or("");
-        let series = summary(fields, number).map_err(|error| error.on_line(number))?;
+        let series = parse_summary(fields, number).map_err(|error| error.on_line(number))?;
         if let Some(operation) = strip_failure_suffix(name) {
             failures.insert(operation.to_string(), series.count.unwrap_or(0));
-            report.errors.push(number);
+            report.error_lines.push(number);
             continue;
         }
-        let existing = report.operation(name)?;
+        let existing = report.series_mut(name)?;
         if series.count < existing.count {
             return Err(second_run(number).into());
         }
         *existing = RawSeries { kind: ycsb_operation(&name.replace('_', "-")), ..series };
-        report.load = Some(number);
+        report.load_line = Some(number);
     }
     for (name, series) in &mut report.operations {
         series.failure_rate = series
             .count
             .zip(failures.get(name))
-            .map_or(0.0, |(succeeded, failed)| share_of_failures(succeeded, *failed));
+            .map_or(0.0, |(succeeded, failed)| failure_fraction(succeeded, *failed));
         series.omits_failures = true;
     }
-    add_failures_of_parts(&mut report);
-    if report.operations.iter().any(|(_, series)| series.resolution == Resolution::Step(BUCKET)) {
+    add_read_modify_write_failures(&mut report);
+    if report.operations.iter().any(|(_, series)| series.resolution == Resolution::Step(BUCKET_WIDTH)) {
         report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());
     }
     Ok(Some(report))
 }
 
 /// Parses one summary line, starting at the value of `Takes(s)`.
-fn summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
+fn parse_summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
     let mut series = RawSeries { resolution: Resolution::Step(Span::from_us(1)), ..RawSeries::default() };
     let mut min_latency = None;
     for field in fields.split(',').skip(1).map(str::trim) {
@@ -68,24 +68,25 @@ fn summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
         let (name, value) = field.split_once(':').ok_or_else(unknown)?;
         match name {
             "OPS" => {}
-            "Avg(us)" => series.mean = latency(value, 1e3).ok(),
-            "Count" => series.count = Some(count(value).map_err(|error| error.field(name))?),
-            "Min(us)" => min_latency = Some(latency(value, 1e3)?),
+            "Avg(us)" => series.mean = parse_latency(value, 1e3).ok(),
+            "Count" => series.count = Some(parse_count(value).map_err(|error| error.field(name))?),
+            "Min(us)" => min_latency = Some(parse_latency(value, 1e3)?),
             _ => {
                 let percent = if name == "Max(us)" { Some("100") } else { name.strip_suffix("th(us)") };
                 let fraction = percent
                     .and_then(|percent| parse_named_quantile(&format!("p{percent}")))
                     .map(|quantile| quantile.to_f64());
                 let fraction = fraction.filter(|quantile| *quantile <= 1.0).ok_or_else(unknown)?;
-                series.quantiles.push(QuantileRow { fraction, value: latency(value, 1e3)?, line });
+                series.quantiles.push(QuantileRow { fraction, value: parse_latency(value, 1e3)?, line });
             }
         }
     }
     // Old releases count in buckets, print their upper edges, and have no median.
-    let is_edge = |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET.0);
+    let is_edge =
+        |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET_WIDTH.0);
     if series.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {
         for row in series.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
-            row.value.0 -= BUCKET.0;
+            row.value.0 -= BUCKET_WIDTH.0;
         }
         centre_in_buckets(&mut series, min_latency);
     }

@@ -3,13 +3,13 @@
 
 use super::Resolution;
 use super::keywords::is_success_status;
-use super::report::{Report, count, share_of_failures};
+use super::report::{Report, failure_fraction, parse_count};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;
 
 /// The maximum number of responses that hey records.
-const RESPONSES_MAX: u64 = 1_000_000;
+const MAX_RESPONSES: u64 = 1_000_000;
 
 /// Parses a report, or returns `None` if the text is not from hey.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
@@ -21,35 +21,35 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut unanswered = None::<u64>;
     let mut seconds = None;
     let mut rate = None;
-    let mut report = Report::of_lines(text, |report, line, words| {
+    let mut report = Report::from_lines(text, |report, line, words| {
         match *words {
             // hey prints this for a percentile that has too few requests.
             ["0%" | "0%%", ..] => {}
             [rank, "in", value, "secs"] => {
-                report.timed_quantile("", (rank.trim_end_matches('%'), &format!("{value}s")), line)?;
-                report.operation("")?.resolution = Resolution::Step(Span::from_us(100));
+                report.add_statistic("", (rank.trim_end_matches('%'), &format!("{value}s")), line)?;
+                report.series_mut("")?.resolution = Resolution::Step(Span::from_us(100));
             }
-            [rank, "in", ..] if rank.ends_with('%') => report.unread.push(line),
-            ["Average:", time, "secs"] => report.timed_quantile("", ("mean", &format!("{time}s")), line)?,
+            [rank, "in", ..] if rank.ends_with('%') => report.unparsed_lines.push(line),
+            ["Average:", time, "secs"] => report.add_statistic("", ("mean", &format!("{time}s")), line)?,
             ["Total:", time, "secs"] => seconds = time.parse::<f64>().ok(),
-            ["Requests/sec:", number] => (rate, report.load) = (number.parse::<f64>().ok(), Some(line)),
+            ["Requests/sec:", number] => (rate, report.load_line) = (number.parse::<f64>().ok(), Some(line)),
             [status, responses, "responses"] => {
-                let responses = count(responses)?;
+                let responses = parse_count(responses)?;
                 responded = responded.saturating_add(responses);
                 if status == "[404]" {
                     report.notes.push(format!("the responses 404 in line {line} count as answers"));
                 } else if !is_success_status(status.trim_matches(['[', ']'])) {
                     error_responses = error_responses.saturating_add(responses);
-                    report.errors.push(line);
+                    report.error_lines.push(line);
                 }
             }
             ["Error", "distribution:"] => {
                 unanswered = Some(0);
-                report.errors.push(line);
+                report.error_lines.push(line);
             }
             [errors, ..] if errors.starts_with('[') && errors.ends_with(']') => {
                 if let Some(sum) = &mut unanswered {
-                    *sum = sum.saturating_add(count(errors.trim_matches(['[', ']']))?);
+                    *sum = sum.saturating_add(parse_count(errors.trim_matches(['[', ']']))?);
                 }
             }
             _ => {}
@@ -58,17 +58,17 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     })?;
     // The rate counts all requests, so it reveals the errors of a truncated report. Both factors are rounded.
     let sent = seconds.zip(rate).map_or(0, |(time, rate)| (0.999 * time * rate) as u64);
-    let is_complete = (1..RESPONSES_MAX).contains(&responded);
+    let is_complete = (1..MAX_RESPONSES).contains(&responded);
     let unanswered = unanswered.unwrap_or(if is_complete { sent.saturating_sub(responded) } else { 0 });
-    let answered = if responded >= RESPONSES_MAX { sent.saturating_sub(unanswered).max(responded) } else { responded };
-    let unanswered_rate = share_of_failures(answered, unanswered);
+    let answered = if responded >= MAX_RESPONSES { sent.saturating_sub(unanswered).max(responded) } else { responded };
+    let unanswered_rate = failure_fraction(answered, unanswered);
     let failure_rate =
-        unanswered_rate + (1.0 - unanswered_rate) * share_of_failures(responded - error_responses, error_responses);
+        unanswered_rate + (1.0 - unanswered_rate) * failure_fraction(responded - error_responses, error_responses);
     let exceeds_limit = match responded {
-        0 => sent.saturating_sub(unanswered) > RESPONSES_MAX,
+        0 => sent.saturating_sub(unanswered) > MAX_RESPONSES,
         // The count of responses stops at the limit, so only the rate can show that there were no more.
-        RESPONSES_MAX => sent == 0 || answered > RESPONSES_MAX,
-        _ => responded > RESPONSES_MAX,
+        MAX_RESPONSES => sent == 0 || answered > MAX_RESPONSES,
+        _ => responded > MAX_RESPONSES,
     };
     if exceeds_limit {
         drop_mean(&mut report);

@@ -2,13 +2,13 @@
 
 use dynamo_sim_data::files::latencies::load_generators::K6_METRIC;
 
-use super::report::{Report, count, duration, share};
+use super::report::{Report, parse_count, parse_percentage, parse_span};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 
 /// The tag of the line for successful requests.
-const SUCCESSES: &str = "expected_response:true";
+const SUCCESS_TAG: &str = "expected_response:true";
 
 /// Parses the latencies of HTTP requests, or of the metric or line in braces that `tag` selects. Returns `None` if the
 /// text is not from k6.
@@ -22,7 +22,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     let mut trends = Vec::new();
     let mut total = None;
     let mut failure_rate = 0.0;
-    let mut report = Report::of_lines(totals, |report, line, words| {
+    let mut report = Report::from_lines(totals, |report, line, words| {
         let joined = words.join(" ");
         let Some((name, values)) = joined.split_once("..: ") else { return Ok(()) };
         let is_submetric = name.contains('{');
@@ -33,13 +33,13 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         let first = values.split(' ').next().unwrap_or(values);
         match name {
             "http_reqs" => {
-                total = Some(count(first)?);
-                report.load = Some(line);
+                total = Some(parse_count(first)?);
+                report.load_line = Some(line);
             }
             "http_req_failed" => {
-                failure_rate = share(first)?;
+                failure_rate = parse_percentage(first)?;
                 if failure_rate > 0.0 {
-                    report.errors.push(line);
+                    report.error_lines.push(line);
                 }
             }
             _ if first.contains('=') && (!is_submetric || metric == K6_METRIC) => {
@@ -50,7 +50,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         Ok(())
     })?;
     let names = || trends.iter().map(|(name, ..)| name.as_str());
-    let wanted = tag.or(names().find(|name| *name == SUCCESSES)).unwrap_or(K6_METRIC);
+    let wanted = tag.or(names().find(|name| *name == SUCCESS_TAG)).unwrap_or(K6_METRIC);
     if names().all(|name| name != wanted) {
         let error = InputError::new(format!("no metric {wanted:?}; `tag:NAME=FILE` chooses one"));
         return Err(error.suggest(wanted, names()).into());
@@ -59,7 +59,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         for (rank, value) in values.split(' ').map(|pair| pair.split_once('=').unwrap_or((pair, ""))) {
             let rank = if rank == "med" { "median" } else { rank.trim_matches(['p', '(', ')']) };
             if rank != "count" && !(rank == "median" && values.contains("p(50)")) {
-                report.timed_quantile(name, (rank, value), *line).map_err(|error| error.on_line(*line))?;
+                report.add_statistic(name, (rank, value), *line).map_err(|error| error.on_line(*line))?;
             }
         }
     }
@@ -68,11 +68,14 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     }
     let find_values = |wanted: &str| trends.iter().find(|(name, ..)| name == wanted).map(|(_, values, _)| values);
     if failure_rate > 0.0
-        && let (Some(requests), Some(successes)) = (find_values(K6_METRIC), find_values(SUCCESSES))
-        && are_as_fast(requests, successes)
+        && let (Some(requests), Some(successes)) = (find_values(K6_METRIC), find_values(SUCCESS_TAG))
+        && have_similar_latencies(requests, successes)
     {
-        report.doubt(failure_rate, "they were no slower than the others, and k6 also counts the status 404");
-        report.errors.clear();
+        report.warn_possible_failures(
+            failure_rate,
+            "they were no slower than the others, and k6 also counts the status 404",
+        );
+        report.error_lines.clear();
         total = total.map(|total| (total as f64 * (1.0 - failure_rate)) as u64);
         failure_rate = 0.0;
     }
@@ -85,8 +88,8 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
 }
 
 /// Returns whether the mean and percentiles of all requests are close to those of the successes, so none timed out.
-fn are_as_fast(requests: &str, successes: &str) -> bool {
-    let time = |pair: &str| duration(pair.split_once('=')?.1).ok();
+fn have_similar_latencies(requests: &str, successes: &str) -> bool {
+    let time = |pair: &str| parse_span(pair.split_once('=')?.1).ok();
     let mut pairs = requests.split(' ').zip(successes.split(' '));
     pairs.all(|(request, success)| match (time(request), time(success)) {
         _ if request.starts_with("max=") || request.starts_with("count=") => true,

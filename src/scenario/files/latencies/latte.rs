@@ -3,21 +3,21 @@
 use super::columns::QuantileRow;
 use super::keywords::normalize_level;
 use super::parse_op_kind;
-use super::report::{Report, count, latency, lines, share_of_failures};
+use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::quantile_labels::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{contains, excerpt};
 
-const OF_FUNCTION: &str = "CYCLE LATENCY for ";
+const FUNCTION_TITLE_PREFIX: &str = "CYCLE LATENCY for ";
 
 /// The current and the former title of the section that covers all requests.
-const OF_ALL: [&str; 2] = ["RESPONSE LATENCY [ms]", "RESPONSE TIMES [ms]"];
+const OVERALL_TITLES: [&str; 2] = ["RESPONSE LATENCY [ms]", "RESPONSE TIMES [ms]"];
 
 /// Parses a report, or returns `None` if the text is not from latte.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
-    let has_functions = contains(text, OF_FUNCTION);
-    if !has_functions && !OF_ALL.iter().any(|title| contains(text, title)) {
+    let has_functions = contains(text, FUNCTION_TITLE_PREFIX);
+    if !has_functions && !OVERALL_TITLES.iter().any(|title| contains(text, title)) {
         return Ok(None);
     }
     let mut report = Report::default();
@@ -27,11 +27,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut has_requests_per_op = false;
     let mut cycles = None;
     let mut errors = 0;
-    for (number, line) in lines(text) {
+    for (number, line) in content_lines(text) {
         let words: Vec<&str> = line.split_whitespace().collect();
-        if let Some((name, _)) = line.split_once(OF_FUNCTION).and_then(|(_, rest)| rest.split_once(" [ms]")) {
+        if let Some((name, _)) = line.split_once(FUNCTION_TITLE_PREFIX).and_then(|(_, rest)| rest.split_once(" [ms]")) {
             section = Some((name.trim().into(), true));
-        } else if OF_ALL.iter().any(|title| line.contains(title)) {
+        } else if OVERALL_TITLES.iter().any(|title| line.contains(title)) {
             section = Some((String::new(), !has_functions));
             if has_functions {
                 report.notes.push(format!("the section in line {number} is left out: it mixes all functions"));
@@ -40,31 +40,31 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             && !line.contains("══")
         {
             if *is_used {
-                row(&mut report, name, &words, number).unwrap_or_else(|error| parse_errors.add(number, error));
+                parse_row(&mut report, name, &words, number).unwrap_or_else(|error| parse_errors.add(number, error));
             }
             section.take_if(|_| words[0] == "Max");
         } else {
             section = None;
-            report.level_of_command(&words, "--consistency", number);
+            report.parse_level_option(&words, "--consistency", number);
             match words[..] {
                 ["Consistency", word] => report.level = normalize_level(word),
-                ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
-                ["Cycles" | "Calls", "[op]", total, ..] => cycles = count(total).ok(),
-                ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if count(failed) != Ok(0) => {
-                    errors = errors.max(count(failed).unwrap_or(0));
-                    report.errors.push(number);
+                ["Throughput", "[op/s]" | "[req/s]", ..] => report.load_line = Some(number),
+                ["Cycles" | "Calls", "[op]", total, ..] => cycles = parse_count(total).ok(),
+                ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if parse_count(failed) != Ok(0) => {
+                    errors = errors.max(parse_count(failed).unwrap_or(0));
+                    report.error_lines.push(number);
                 }
                 [_, "[req/op]", count, ..] | ["[req/op]", count, ..] if has_functions => {
                     has_requests_per_op = true;
-                    one_request(count).unwrap_or_else(|error| parse_errors.add(number, error));
+                    check_one_request_per_cycle(count).unwrap_or_else(|error| parse_errors.add(number, error));
                 }
-                ["Min" | "Max", _, ..] => report.unread.push(number),
-                [percent, _, "±", _] if percent.parse::<f64>().is_ok() => report.unread.push(number),
+                ["Min" | "Max", _, ..] => report.unparsed_lines.push(number),
+                [percent, _, "±", _] if percent.parse::<f64>().is_ok() => report.unparsed_lines.push(number),
                 [.., last]
                     if line.contains("Consistency")
                         || ["One", "Quorum", "All"].iter().any(|suffix| last.ends_with(suffix)) =>
                 {
-                    report.unread.push(number)
+                    report.unparsed_lines.push(number)
                 }
                 _ => {}
             }
@@ -75,7 +75,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             .notes
             .push("latte times whole functions, and no line gives `req/op`; each is taken as one request".into());
     }
-    let failure_rate = cycles.map_or(0.0, |total| share_of_failures(total.saturating_sub(errors), errors));
+    let failure_rate = cycles.map_or(0.0, |total| failure_fraction(total.saturating_sub(errors), errors));
     for (name, series) in &mut report.operations {
         series.kind = name.split('_').find_map(parse_op_kind);
         series.max_count = cycles;
@@ -85,7 +85,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
 }
 
 /// Fails unless each cycle makes one request. A cycle is one function call, which may make several.
-fn one_request(per_cycle: &str) -> Result<(), InputError> {
+fn check_one_request_per_cycle(per_cycle: &str) -> Result<(), InputError> {
     if per_cycle.parse() == Ok(1.0) {
         return Ok(());
     }
@@ -97,7 +97,7 @@ fn one_request(per_cycle: &str) -> Result<(), InputError> {
         .hint("measure a workload with one request in each function"))
 }
 
-fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(), InputError> {
+fn parse_row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(), InputError> {
     let ([label, value] | [label, value, "±", _]) = words else {
         let error = InputError::new("a row needs a percentile and one latency");
         return Err(error.hint("of a comparison of two runs, give the report of one"));
@@ -107,5 +107,5 @@ fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(),
         .map(|quantile| quantile.to_f64())
         .filter(|quantile| *quantile <= 1.0);
     let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").allowed("Min, Max, or 0 to 100"))?;
-    report.quantile(name, QuantileRow { fraction, value: latency(value, 1e6)?, line }).map(|_| ())
+    report.add_quantile(name, QuantileRow { fraction, value: parse_latency(value, 1e6)?, line }).map(|_| ())
 }

@@ -23,13 +23,13 @@ use columns::{QuantileRow, Quorums, RawSeries};
 use dynamo_sim_data::files::latencies::{columns, keywords, series};
 use keywords::{parse_op_kind, ycsb_operation};
 use report::Report;
-use trust::{LeftOut, Unusable};
+use trust::{Discarded, UnusableSeries};
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::scenario::files::nodetool::{Histograms, Subject, read_histograms};
+use crate::scenario::files::nodetool::{HistogramKind, Histograms, read_histograms};
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{ascii_lowercase, excerpt, normalize_text};
 use crate::workload::OpKind;
@@ -43,7 +43,7 @@ pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-str
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];
 
 /// The range of usable quantiles. A simulation has too few requests for those outside it.
-const USABLE: std::ops::RangeInclusive<f64> = 0.01..=0.999;
+const USABLE_QUANTILES: std::ops::RangeInclusive<f64> = 0.01..=0.999;
 
 /// Parses the latency series in a file, with notices about any parts that were skipped.
 ///
@@ -65,7 +65,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
         vegeta::read(text)?,
     ];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
-    let mut collector = Found { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
+    let mut collector = SeriesCollector { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
     let is_log = histogram_log::is_log(text);
     let is_tool_output = !tables.is_empty() || !reports.is_empty();
     if label.tag.is_some() && is_tool_output && reports.is_empty() {
@@ -78,16 +78,16 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
         return Err(FileErrors::for_file("the label does not fit: only tables have columns"));
     }
     if is_tool_output {
-        reports.into_iter().try_for_each(|report| collector.report(report))?;
-        collector.histograms(&tables)?;
+        reports.into_iter().try_for_each(|report| collector.add_report(report))?;
+        collector.add_histograms(&tables)?;
     } else if is_log {
-        collector.log(text)?;
+        collector.add_histogram_log(text)?;
     } else {
-        collector.table(text).map_err(|errors| without_summary(text).unwrap_or(errors))?;
+        collector.add_table(text).map_err(|errors| missing_summary_error(text).unwrap_or(errors))?;
     }
     collector.series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
-    collector.name_unusable_series()?;
-    let Found { series, notes, .. } = collector;
+    collector.report_unusable_series()?;
+    let SeriesCollector { series, notes, .. } = collector;
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
         return Err(FileErrors::for_file(format!(
@@ -99,54 +99,54 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
 }
 
 /// Collects the latency series of one file, and the notices about it.
-struct Found<'a> {
+struct SeriesCollector<'a> {
     file: &'a str,
     label: &'a Label,
     series: Vec<LatencySeries>,
     /// The series that were rejected, each with its name.
-    unusable: Vec<(String, Unusable)>,
+    unusable: Vec<(String, UnusableSeries)>,
     notes: Vec<String>,
 }
 
-impl Found<'_> {
+impl SeriesCollector<'_> {
     /// Returns whether the label selects this series' operation. Problems in other series are not errors.
-    fn wants(&self, raw: &RawSeries) -> bool {
+    fn is_selected(&self, raw: &RawSeries) -> bool {
         self.label.kind.zip(raw.kind).is_none_or(|(wanted, actual)| wanted == actual)
     }
 
     /// Adds a notice unless it is already present, since several series may cause the same one.
-    fn note(&mut self, note: String) {
+    fn add_note(&mut self, note: String) {
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
     }
 
     /// Reports the rejected series. This is an error only if the file has no usable series.
-    fn name_unusable_series(&mut self) -> Result<(), FileErrors> {
+    fn report_unusable_series(&mut self) -> Result<(), FileErrors> {
         for (name, unusable) in std::mem::take(&mut self.unusable) {
             let text = format!("the {name} are left out: {}", unusable.reason);
             match self.series.first_mut() {
                 None => return Err(unusable.error.into()),
-                Some(other) if unusable.is_for_failures => other.failure_warnings.push(text),
-                Some(_) => self.note(text),
+                Some(other) if unusable.is_due_to_failures => other.failure_warnings.push(text),
+                Some(_) => self.add_note(text),
             }
         }
         Ok(())
     }
 
     /// Validates and adds a series. Returns `None` if it is filtered out or rejected.
-    fn add(&mut self, mut raw: RawSeries) -> Result<Option<&mut LatencySeries>, FileErrors> {
-        if !self.wants(&raw) {
+    fn add_series(&mut self, mut raw: RawSeries) -> Result<Option<&mut LatencySeries>, FileErrors> {
+        if !self.is_selected(&raw) {
             return Ok(None);
         }
         raw.mean.take_if(|mean| mean.0 == 0 || !raw.samples.is_empty());
         raw.sort_samples();
         if !raw.samples.is_empty() {
-            raw.quantiles = of_sorted_samples(&raw.samples);
+            raw.quantiles = quantiles_from_sorted(&raw.samples);
             raw.resolution = Resolution::from_samples(&raw.samples);
             raw.count = Some(raw.samples.len() as u64);
         }
-        let LeftOut { for_failures: failure_rate, notes } = match trust::keep_trusted(&mut raw) {
+        let Discarded { failure_rate, notes } = match trust::retain_reliable(&mut raw) {
             Ok(discarded) => discarded,
             Err(unusable) => {
                 self.unusable.push((series_name(&raw), unusable));
@@ -154,10 +154,10 @@ impl Found<'_> {
             }
         };
         for note in notes {
-            self.note(note);
+            self.add_note(note);
         }
         let RawSeries { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } = raw;
-        let (points, max) = of_quantiles(quantiles)?;
+        let (points, max) = select_points(quantiles)?;
         let max = samples.last().copied().or(max);
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
             let error = InputError::new(format!("its latencies would begin at {lowest}")).allowed("at most an hour");
@@ -197,7 +197,7 @@ impl Found<'_> {
             return;
         }
         if self.label.setup.level.is_some() || self.label.setup.write_level.is_some() {
-            self.note("its columns for R and W take precedence over the levels in the label".into());
+            self.add_note("its columns for R and W take precedence over the levels in the label".into());
         }
         setup.write_level = quorums.write.or(setup.write_level.take()).or(setup.level.clone());
         // Writes without a level of their own would inherit the read level.
@@ -207,39 +207,40 @@ impl Found<'_> {
         }
     }
 
-    fn histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
+    fn add_histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
         let (request_tables, storage_tables): (Vec<_>, Vec<_>) =
-            tables.iter().partition(|table| table.subject == Subject::Requests);
+            tables.iter().partition(|table| table.kind == HistogramKind::Requests);
         if let Some(first) = storage_tables.first()
             && request_tables.is_empty()
             && self.series.is_empty()
         {
             let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
-            let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
+            let error = first.location.error("tablehistograms times one replica's storage, not whole requests");
             return Err(error.hint(hint).into());
         }
         for table in request_tables {
             let columns = [(OpKind::Get, &table.read), (OpKind::Put, &table.write)];
             for (kind, column) in columns.into_iter().filter_map(|(kind, column)| Some((kind, column.as_ref()?))) {
-                let line = table.place.line as u32;
+                let line = table.location.line as u32;
                 let points = column.points.iter().copied().chain(column.max.map(|max| (1.0, max)));
                 let quantiles = points.map(|(fraction, value)| QuantileRow { fraction, value, line }).collect();
                 let resolution = Resolution::from_nodetool(&column.points);
                 let raw = RawSeries { kind: Some(kind), quantiles, resolution, ..RawSeries::default() };
-                if let Some(series) = self.add(raw)? {
+                if let Some(series) = self.add_series(raw)? {
                     series.measured_at = MeasurementPoint::Coordinator;
                 }
             }
-            let unused = table.others.iter().map(|name| format!("{name} in line {} is left out", table.place.line));
+            let unused =
+                table.other_columns.iter().map(|name| format!("{name} in line {} is left out", table.location.line));
             self.notes.extend(unused);
         }
         Ok(())
     }
 
-    fn report(&mut self, report: Report) -> Result<(), FileErrors> {
+    fn add_report(&mut self, report: Report) -> Result<(), FileErrors> {
         self.notes.extend(report.notes(self.label.setup.rate.is_some()));
         let names: Vec<_> = report.operations.iter().map(|(name, raw)| (name.as_str(), raw.kind)).collect();
-        let selected = self.chosen(&names)?;
+        let selected = self.select_operations(&names)?;
         let label = &self.label.setup;
         let reported_level = report.write_level.as_ref();
         if let Some((actual, labeled)) =
@@ -250,13 +251,13 @@ impl Found<'_> {
             )));
         }
         for ((_, raw), _) in report.operations.into_iter().zip(selected).filter(|(_, is_selected)| *is_selected) {
-            if !self.wants(&raw) {
+            if !self.is_selected(&raw) {
                 continue;
             }
             if raw.count.or(raw.max_count).is_none() && raw.samples.is_empty() {
-                self.note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
+                self.add_note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
             }
-            if let Some(LatencySeries { setup, .. }) = self.add(raw)? {
+            if let Some(LatencySeries { setup, .. }) = self.add_series(raw)? {
                 setup.write_level = reported_level.cloned().or(setup.write_level.take());
             }
         }
@@ -265,7 +266,7 @@ impl Found<'_> {
 
     /// Selects the load generator's operations to use. If an operation is timed twice, the timing from the intended
     /// start is used.
-    fn chosen(&mut self, operations: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
+    fn select_operations(&mut self, operations: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
         let has = |wanted: &str| operations.iter().any(|(name, _)| *name == wanted);
         if let Some(tag) = &self.label.tag {
             let error = if !has(tag) {
@@ -303,7 +304,7 @@ impl Found<'_> {
         Ok(selected)
     }
 
-    fn log(&mut self, text: &str) -> Result<(), FileErrors> {
+    fn add_histogram_log(&mut self, text: &str) -> Result<(), FileErrors> {
         let label = self.label;
         let log = histogram_log::read(text)?;
         // YCSB writes one log per operation, in microseconds.
@@ -311,11 +312,12 @@ impl Found<'_> {
         let operation = |tag: &str| match ycsb_name {
             Some(name) if tag.is_empty() => label.kind.or(ycsb_operation(name)),
             _ => parse_op_kind([".ok", "-rt", "-st"].iter().find_map(|suffix| tag.strip_suffix(suffix)).unwrap_or(tag))
-                .or(scylla_bench::operation(tag)),
+                .or(scylla_bench::section_operation(tag)),
         };
         let names: Vec<_> = log.sets.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
         let unit = label.unit.or(ycsb_name.map(|_| Span(1_000)));
-        for ((values, (_, kind)), _) in log.sets.values().zip(&names).zip(self.chosen(&names)?).filter(|entry| entry.1)
+        for ((values, (_, kind)), _) in
+            log.sets.values().zip(&names).zip(self.select_operations(&names)?).filter(|entry| entry.1)
         {
             if unit.is_none() && log.unit_warning(values).is_some() {
                 return Err(FileErrors::for_file(
@@ -324,12 +326,12 @@ impl Found<'_> {
             }
             let factor = unit.map_or(1, |unit| unit.0);
             let scaled = values.expanded().into_iter().map(|value| Span(value.saturating_mul(factor).min(Span::MAX.0)));
-            self.add(RawSeries { kind: *kind, samples: scaled.collect(), ..RawSeries::default() })?;
+            self.add_series(RawSeries { kind: *kind, samples: scaled.collect(), ..RawSeries::default() })?;
         }
         Ok(())
     }
 
-    fn table(&mut self, text: &str) -> Result<(), FileErrors> {
+    fn add_table(&mut self, text: &str) -> Result<(), FileErrors> {
         if text
             .trim_start_matches(|c: char| c == '[' || c.is_whitespace())
             .strip_prefix('{')
@@ -347,13 +349,13 @@ impl Found<'_> {
         let Label { kind, unit, column, tag, .. } = self.label;
         let selection =
             columns::TableSelection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
-        let table = columns::read(text, selection)?.ok_or_else(unknown_format)?;
+        let table = columns::read(text, selection)?.ok_or_else(unknown_format_error)?;
         self.notes.extend(table.notices);
-        table.value.into_iter().try_for_each(|raw| self.add(raw).map(|_| ()))
+        table.value.into_iter().try_for_each(|raw| self.add_series(raw).map(|_| ()))
     }
 }
 
-fn unknown_format() -> FileErrors {
+fn unknown_format_error() -> FileErrors {
     FileErrors::for_file(format!(
         "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
     ))
@@ -378,13 +380,13 @@ fn series_name(raw: &RawSeries) -> String {
 /// Quantiles as (fraction, latency) pairs, and the maximum latency.
 type Points = (Vec<(f64, Span)>, Option<Span>);
 
-fn of_sorted_samples(values: &[Span]) -> Vec<QuantileRow> {
+fn quantiles_from_sorted(values: &[Span]) -> Vec<QuantileRow> {
     let value = |fraction: f64| values[(fraction * values.len() as f64).ceil() as usize - 1];
     FRACTIONS.map(|fraction| QuantileRow { fraction, value: value(fraction), line: 0 }).into()
 }
 
 /// Tools that print something before their summary, each with a string that identifies that output.
-const BEGINNINGS: [(&str, &str); 10] = [
+const PREAMBLE_MARKERS: [(&str, &str); 10] = [
     ("cassandra-stress", "total ops,"),
     ("cassandra-stress", "Stress Settings"),
     ("scylla-bench", "Configuration\nMode:"),
@@ -398,13 +400,13 @@ const BEGINNINGS: [(&str, &str); 10] = [
 ];
 
 /// Returns an error if `text`, which is not a valid table, is the start of a report without its summary.
-fn without_summary(text: &str) -> Option<FileErrors> {
-    let (tool, _) = BEGINNINGS.iter().find(|(_, marker)| text.contains(marker))?;
+fn missing_summary_error(text: &str) -> Option<FileErrors> {
+    let (tool, _) = PREAMBLE_MARKERS.iter().find(|(_, marker)| text.contains(marker))?;
     let error = InputError::new(format!("this output of {tool} ends before its summary"));
     Some(error.hint("give the whole output of a run that has finished").into())
 }
 
-fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
+fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
     drop_rounded_repeats(&mut rows, |row| (row.fraction, row.value));
     sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
     if let Some(pair) =
@@ -419,7 +421,7 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         return Err(error.hint("if the rows are of several runs, choose one by a cell, as in `tag:CELL=FILE`").into());
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
-    rows.retain(|row| USABLE.contains(&row.fraction) && row.value.0 > 0);
+    rows.retain(|row| USABLE_QUANTILES.contains(&row.fraction) && row.value.0 > 0);
     let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.fraction, row.value)).collect();
     if points.len() > FRACTIONS.len() {
         let next = |fraction: f64| points[points.partition_point(|point| point.0 < fraction).min(points.len() - 1)];

@@ -7,13 +7,13 @@ use super::keywords::normalize_level;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::paste::undecorated;
+use crate::scenario::files::paste::strip_decorations;
 use crate::scenario::files::quantile_labels::{parse_named_quantile, parse_quantile};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{self, DecimalMark, Dimension, ParseContext};
 use crate::scenario::text::excerpt;
 
-const NAMES_MAX: usize = 256;
+const MAX_OPERATIONS: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Report {
@@ -24,23 +24,23 @@ pub(super) struct Report {
     /// The consistency level of writes, if it is printed separately.
     pub write_level: Option<String>,
     /// The number of the line that reports the load.
-    pub load: Option<u32>,
+    pub load_line: Option<u32>,
     /// The lines that appear to hold latencies but were not parsed.
-    pub unread: Vec<u32>,
+    pub unparsed_lines: Vec<u32>,
     /// The lines that count failed requests.
-    pub errors: Vec<u32>,
+    pub error_lines: Vec<u32>,
     pub notes: Vec<String>,
 }
 
 impl Report {
     /// Builds a report by calling `parse_line` with the number and the words of each line.
-    pub fn of_lines(
+    pub fn from_lines(
         text: &str,
         mut parse_line: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
     ) -> Result<Report, FileErrors> {
         let mut report = Report::default();
         let mut errors = FileErrors::default();
-        for (number, line) in lines(text) {
+        for (number, line) in content_lines(text) {
             parse_line(&mut report, number, &line.split_whitespace().collect::<Vec<_>>())
                 .unwrap_or_else(|error| errors.add(number, error));
         }
@@ -48,40 +48,40 @@ impl Report {
     }
 
     /// Adds the mean, or a quantile such as `99.9` or `median`, from a value with a unit.
-    pub fn timed_quantile(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
+    pub fn add_statistic(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
         if ["mean", "avg"].contains(&rank) {
-            return self.mean(name, duration(value), line);
+            return self.set_mean(name, parse_span(value), line);
         }
         let fraction = parse_named_quantile(rank)
             .or_else(|| parse_named_quantile(&format!("p{rank}")))
             .map(|quantile| quantile.to_f64())
             .filter(|quantile| *quantile <= 1.0);
         let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
-        self.quantile(name, QuantileRow { fraction, value: duration(value)?, line }).map(drop)
+        self.add_quantile(name, QuantileRow { fraction, value: parse_span(value)?, line }).map(drop)
     }
 
     /// Sets a mean. An invalid one causes only a notice, since the percentiles are sufficient.
-    pub fn mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
+    pub fn set_mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
         match mean {
-            Ok(mean) => self.operation(name)?.mean = Some(mean),
-            Err(_) => self.unread.push(line),
+            Ok(mean) => self.series_mut(name)?.mean = Some(mean),
+            Err(_) => self.unparsed_lines.push(line),
         }
         Ok(())
     }
 
     /// Takes the consistency level from `option` in a pasted command line. A level printed in the report overrides it.
-    pub fn level_of_command(&mut self, words: &[&str], option: &str, line: u32) {
+    pub fn parse_level_option(&mut self, words: &[&str], option: &str, line: u32) {
         let mut parts = words.iter().flat_map(|word| word.split('='));
         if parts.any(|part| part == option || part.strip_prefix('-') == Some(option)) {
             self.level = parts.next().and_then(|word| normalize_level(word.trim_matches(['"', '\''])));
             if self.level.is_none() {
-                self.unread.push(line);
+                self.unparsed_lines.push(line);
             }
         }
     }
 
     /// Warns that up to `fraction` of the requests may have failed.
-    pub fn doubt(&mut self, fraction: f64, reason: &str) {
+    pub fn warn_possible_failures(&mut self, fraction: f64, reason: &str) {
         let percent = (100.0 * fraction).clamp(0.01, 100.0);
         for (_, series) in &mut self.operations {
             series.failure_warnings.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
@@ -97,10 +97,10 @@ impl Report {
         self
     }
 
-    pub fn operation(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
+    pub fn series_mut(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
         let index = self.operations.iter().position(|(existing, _)| existing == name).unwrap_or(self.operations.len());
-        if index == NAMES_MAX {
-            return Err(InputError::over_limit(NAMES_MAX, "operations"));
+        if index == MAX_OPERATIONS {
+            return Err(InputError::over_limit(MAX_OPERATIONS, "operations"));
         } else if index == self.operations.len() {
             self.operations.push((name.into(), RawSeries { level: self.level.clone(), ..RawSeries::default() }));
         }
@@ -108,14 +108,14 @@ impl Report {
     }
 
     /// Adds a quantile. Fails if the operation already has it, since a run reports each only once.
-    pub fn quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
-        const QUANTILES_MAX: usize = 1_000;
-        let series = self.operation(name)?;
+    pub fn add_quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
+        const MAX_QUANTILES: usize = 1_000;
+        let series = self.series_mut(name)?;
         if let Some(earlier) = series.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
             let reason = format!("line {} already has this percentile of {}", earlier.line, excerpt(name));
             return Err(InputError::new(reason).hint("give each run a file of its own"));
-        } else if series.quantiles.len() == QUANTILES_MAX {
-            return Err(InputError::over_limit(QUANTILES_MAX, "percentiles"));
+        } else if series.quantiles.len() == MAX_QUANTILES {
+            return Err(InputError::over_limit(MAX_QUANTILES, "percentiles"));
         }
         series.quantiles.push(row);
         Ok(series)
@@ -123,16 +123,16 @@ impl Report {
 
     /// Returns all notices about the report. The notice about the load is omitted if the label gives a rate.
     pub fn notes(&self, has_rate: bool) -> Vec<String> {
-        let lines: Vec<String> = self.unread.iter().map(u32::to_string).collect();
+        let lines: Vec<String> = self.unparsed_lines.iter().map(u32::to_string).collect();
         let unread = format!(
             "these lines are not understood, and left out: {}",
             truncated_list(lines.iter().map(String::as_str), 8)
         );
-        let unused_load = if !has_rate { self.load } else { None };
+        let unused_load = if !has_rate { self.load_line } else { None };
         let load = unused_load.map(|line| {
             format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
         });
-        let errors = self.errors.first().map(|line| {
+        let errors = self.error_lines.first().map(|line| {
             format!(
                 "line {line} counts errors: requests failed, so these latencies may not be those of normal operation"
             )
@@ -148,13 +148,13 @@ impl Report {
 }
 
 /// Returns the non-blank lines with their numbers, without colours or quote markers.
-pub(super) fn lines(text: &str) -> impl Iterator<Item = (u32, Cow<'_, str>)> {
-    (1..).zip(text.lines().map(undecorated)).filter(|(_, line)| !line.trim().is_empty())
+pub(super) fn content_lines(text: &str) -> impl Iterator<Item = (u32, Cow<'_, str>)> {
+    (1..).zip(text.lines().map(strip_decorations)).filter(|(_, line)| !line.trim().is_empty())
 }
 
 /// Parses a latency in units of `unit_ns`. Java prints it in the user's locale, with at most one digit after a decimal
 /// comma.
-pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
+pub(super) fn parse_latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
     const HOUR_NS: f64 = 3.6e12;
     let digits: String = text.chars().filter(|symbol| !symbol.is_whitespace() && *symbol != '\'').collect();
     let has_decimal_comma = digits.rsplit_once(',').is_some_and(|(_, decimals)| decimals.len() == 1);
@@ -175,7 +175,7 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
 }
 
 /// Parses a duration with a unit.
-pub(super) fn duration(text: &str) -> Result<Span, InputError> {
+pub(super) fn parse_span(text: &str) -> Result<Span, InputError> {
     let ns = Dimension::Time
         .parse(text, ParseContext::default())
         .map_err(|error| Dimension::Time.to_input_error(&error, text))?;
@@ -183,16 +183,16 @@ pub(super) fn duration(text: &str) -> Result<Span, InputError> {
     ns.map(Span).ok_or_else(|| InputError::new("too large").got(excerpt(text)))
 }
 
-pub(super) fn count(text: &str) -> Result<u64, InputError> {
+pub(super) fn parse_count(text: &str) -> Result<u64, InputError> {
     quantity::parse_count(text, DecimalMark::Point)
         .map_err(|error| error.to_input_error(text, "count", "a whole number"))
 }
 
-pub(super) fn share_of_failures(succeeded: u64, failed: u64) -> f64 {
+pub(super) fn failure_fraction(succeeded: u64, failed: u64) -> f64 {
     failed as f64 / succeeded.saturating_add(failed).max(1) as f64
 }
 
 /// Parses a percentage as a fraction.
-pub(super) fn share(text: &str) -> Result<f64, InputError> {
+pub(super) fn parse_percentage(text: &str) -> Result<f64, InputError> {
     parse_quantile(text, ParseContext::default(), true)
 }

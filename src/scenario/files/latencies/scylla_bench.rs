@@ -1,7 +1,7 @@
 //! Parses scylla-bench output: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
 use super::keywords::{normalize_level, parse_op_kind};
-use super::report::{Report, count, share_of_failures};
+use super::report::{Report, failure_fraction, parse_count};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
@@ -17,7 +17,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut mode = None;
     let mut succeeded = None;
     let mut failed = 0;
-    let mut report = Report::of_lines(text, |report, line, words| {
+    let mut report = Report::from_lines(text, |report, line, words| {
         match (words, &section) {
             (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = parse_op_kind(name),
             (["Mode:", name], _) => {
@@ -27,37 +27,37 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                     .allowed("read, write, mixed"));
             }
             (["Consistency", "level:", name], _) => report.level = normalize_level(name),
-            (["Total", "ops:", number], _) => succeeded = Some(count(number)?),
+            (["Total", "ops:", number], _) => succeeded = Some(parse_count(number)?),
             (["Total", "errors:", number], _) => {
-                failed = count(number)?;
+                failed = parse_count(number)?;
                 if failed > 0 {
-                    report.errors.push(line);
+                    report.error_lines.push(line);
                 }
             }
-            (["Operations/s:", _], _) => report.load = Some(line),
+            (["Operations/s:", _], _) => report.load_line = Some(line),
             ([name @ .., "latency", ":"] | [name @ .., "latency:" | "Latency:"], _) => {
                 section = Some(name.join("-").replace("c-o", "co"))
             }
             ([rank, value @ ..], Some(name))
                 if rank.ends_with("th:") || ["max:", "median:", "mean:"].contains(rank) =>
             {
-                report.timed_quantile(name, (rank.trim_end_matches(['t', 'h', ':']), &value.join(" ")), line)?;
+                report.add_statistic(name, (rank.trim_end_matches(['t', 'h', ':']), &value.join(" ")), line)?;
             }
-            _ => report.level_of_command(words, "-consistency-level", line),
+            _ => report.parse_level_option(words, "-consistency-level", line),
         }
         Ok(())
     })?;
     for (name, series) in &mut report.operations {
-        series.kind = operation(name).or(mode);
+        series.kind = section_operation(name).or(mode);
         // A mixed run counts its reads and writes together.
-        series.count = if operation(name).is_none() { succeeded } else { None };
+        series.count = if section_operation(name).is_none() { succeeded } else { None };
         series.max_count = succeeded;
-        series.failure_rate = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
+        series.failure_rate = succeeded.map_or(0.0, |succeeded| failure_fraction(succeeded, failed));
     }
     Ok(Some(report))
 }
 
 /// Returns the operation that a section of a mixed run measures, given a name such as `co-fixed-read`.
-pub(super) fn operation(name: &str) -> Option<OpKind> {
+pub(super) fn section_operation(name: &str) -> Option<OpKind> {
     parse_op_kind(name.strip_prefix("raw-").or(name.strip_prefix("co-fixed-"))?)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
-use super::report::{Report, latency, lines, share_of_failures};
+use super::report::{Report, content_lines, failure_fraction, parse_latency};
 use super::{Resolution, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
@@ -13,7 +13,7 @@ use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 
 /// cassandra-stress prints milliseconds with one decimal.
-const STEP: Span = Span(100_000);
+const RESOLUTION: Span = Span(100_000);
 
 /// The shorter of Cassandra's default timeouts.
 const WRITE_TIMEOUT: Span = Span::from_secs(2);
@@ -27,11 +27,11 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     let mut report = Report::default();
     let mut errors = FileErrors::default();
     let mut totals = Totals::default();
-    for (number, line) in lines(text) {
+    for (number, line) in content_lines(text) {
         // A log may prefix each line with a timestamp.
         let line =
             line.trim().strip_prefix('[').and_then(|rest| rest.split_once("] ")).map_or(&*line, |(_, rest)| rest);
-        report.level_of_command(&line.split_whitespace().collect::<Vec<_>>(), "cl", number);
+        report.parse_level_option(&line.split_whitespace().collect::<Vec<_>>(), "cl", number);
         totals.count_timeout(line);
         let (key, value) = line.split_once(':').unwrap_or((line, ""));
         let key = key.to_lowercase();
@@ -39,47 +39,47 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
             ["consistency", "level"] => {
                 report.level = normalize_level(value.trim());
                 if report.level.is_none() {
-                    report.unread.push(number);
+                    report.unparsed_lines.push(number);
                 }
                 Ok(())
             }
             ["op", "rate"] => {
-                report.load = Some(number);
-                totals.rates = counts(value);
+                report.load_line = Some(number);
+                totals.rates = parse_counts(value);
                 Ok(())
             }
             ["total", "partitions"] => {
-                totals.partitions = counts(value);
+                totals.partitions = parse_counts(value);
                 Ok(())
             }
             ["total", "errors"] => {
-                totals.errors = counts(value);
+                totals.errors = parse_counts(value);
                 if totals.errors.get("").is_some_and(|count| *count > 0) {
-                    report.errors.push(number);
+                    report.error_lines.push(number);
                 }
                 Ok(())
             }
             ["total", "operation", "time"] => {
-                totals.seconds = seconds(value);
+                totals.seconds = parse_seconds(value);
                 Ok(())
             }
             ["latency", "mean"] => {
-                totals.means = latencies(value).unwrap_or_default();
+                totals.means = parse_latencies(value).unwrap_or_default();
                 if totals.means.is_empty() {
-                    report.unread.push(number);
+                    report.unparsed_lines.push(number);
                 }
                 Ok(())
             }
-            ["latency", word @ ("median" | "max")] => quantile(&mut report, word, value, number),
+            ["latency", word @ ("median" | "max")] => add_quantiles(&mut report, word, value, number),
             ["latency", ordinal, "percentile"] => {
-                quantile(&mut report, &format!("p{}", ordinal.trim_end_matches("th")), value, number)
+                add_quantiles(&mut report, &format!("p{}", ordinal.trim_end_matches("th")), value, number)
             }
             _ => {
                 let markers = ["percentile", "median", "latency max", "ms ["];
                 let is_level = key.contains("consistency") && !key.contains("serial")
                     || key.trim().ends_with(" level") && !key.contains("serial");
                 if is_level || markers.iter().any(|marker| line.to_lowercase().contains(marker)) {
-                    report.unread.push(number);
+                    report.unparsed_lines.push(number);
                 }
                 Ok(())
             }
@@ -134,7 +134,7 @@ impl Totals {
                 Some(OpKind::Put | OpKind::Update | OpKind::Delete) => self.write_timeouts,
                 None => self.read_timeouts + self.write_timeouts,
             };
-        series.failure_rate = successes.map_or(0.0, |successes| share_of_failures(successes, errors.max(timeouts)));
+        series.failure_rate = successes.map_or(0.0, |successes| failure_fraction(successes, errors.max(timeouts)));
         let has_timeout_length = |row: &QuantileRow| row.fraction < 1.0 && row.value >= WRITE_TIMEOUT;
         if let Some(row) = series.quantiles.iter().find(|row| series.failure_rate == 0.0 && has_timeout_length(row)) {
             series.failure_warnings.push(format!(
@@ -147,12 +147,12 @@ impl Totals {
 }
 
 /// Parses a time such as `00:01:30` into seconds.
-fn seconds(text: &str) -> Option<u64> {
+fn parse_seconds(text: &str) -> Option<u64> {
     text.trim().split(':').try_fold(0_u64, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))
 }
 
 /// Parses `1,000 [READ: 600, WRITE: 400]` into counts by operation, with the total under the empty name.
-fn counts(text: &str) -> BTreeMap<String, u64> {
+fn parse_counts(text: &str) -> BTreeMap<String, u64> {
     let (total, parts) = text.split_once('[').unwrap_or((text, ""));
     let parts = parts.trim().trim_end_matches(']').split(", ").filter_map(|part| part.split_once(':'));
     // Java groups digits according to the user's locale.
@@ -164,25 +164,26 @@ fn counts(text: &str) -> BTreeMap<String, u64> {
 }
 
 /// Adds a quantile for each operation listed in brackets, or else for all operations together.
-fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<(), InputError> {
+fn add_quantiles(report: &mut Report, name: &str, text: &str, line: u32) -> Result<(), InputError> {
     let fraction = parse_named_quantile(name)
         .map(|rank| rank.to_f64())
         .filter(|rank| *rank <= 1.0)
         .ok_or_else(|| InputError::new("not a percentile"))?;
-    for (operation, value) in latencies(text)? {
+    for (operation, value) in parse_latencies(text)? {
         let is_new = report.operations.iter().all(|(existing, _)| *existing != operation);
         if is_new && fraction > 0.5 && !report.operations.is_empty() {
             return Err(
                 InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")
             );
         }
-        report.quantile(&operation, QuantileRow { fraction, value, line })?.resolution = Resolution::Step(STEP);
+        report.add_quantile(&operation, QuantileRow { fraction, value, line })?.resolution =
+            Resolution::Step(RESOLUTION);
     }
     Ok(())
 }
 
 /// Parses `2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]` by operation. Without brackets, the one latency has the empty name.
-fn latencies(text: &str) -> Result<Vec<(String, Span)>, InputError> {
+fn parse_latencies(text: &str) -> Result<Vec<(String, Span)>, InputError> {
     let malformed =
         || InputError::new("the list of operations is cut or wrong").allowed("[READ: 1.2 ms, WRITE: 0.9 ms]");
     let parts: Vec<(&str, &str)> = match text.split_once('[') {
@@ -198,7 +199,7 @@ fn latencies(text: &str) -> Result<Vec<(String, Span)>, InputError> {
     };
     let mut result = Vec::new();
     for (operation, value) in parts {
-        result.push((operation.trim().into(), latency(value.trim().trim_end_matches("ms"), 1e6)?));
+        result.push((operation.trim().into(), parse_latency(value.trim().trim_end_matches("ms"), 1e6)?));
     }
     Ok(result)
 }

@@ -1,6 +1,6 @@
 //! Parses a vegeta text report: `Latencies [mean, 50, 99] 8ms, 7.1ms, 18.4ms`. Its percentiles include failed requests.
 
-use super::report::{Report, count, share};
+use super::report::{Report, parse_count, parse_percentage};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
@@ -13,22 +13,22 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut total = None;
     let mut failure_rate = 0.0;
     let mut not_found = 0;
-    let mut report = Report::of_lines(text, |report, line, words| {
+    let mut report = Report::from_lines(text, |report, line, words| {
         if let ["Status", "Codes", codes @ ..] = words
             && let Some(number) = codes.iter().find_map(|code| code.strip_prefix("404:"))
         {
-            not_found = count(number)?;
+            not_found = parse_count(number)?;
             report.notes.push(format!("the responses 404 in line {line} count as answers"));
         }
         let rest = words[1..].concat();
         let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
         let [names, values] = [names, values].map(|list| list.split(',').collect::<Vec<_>>());
         match words[0] {
-            "Requests" => (total, report.load) = (Some(count(values[0])?), Some(line)),
+            "Requests" => (total, report.load_line) = (Some(parse_count(values[0])?), Some(line)),
             "Success" => {
-                failure_rate = 1.0 - share(values[0])?;
+                failure_rate = 1.0 - parse_percentage(values[0])?;
                 if failure_rate > 0.0 {
-                    report.errors.push(line);
+                    report.error_lines.push(line);
                 }
             }
             "Latencies" if names.len() != values.len() => {
@@ -36,7 +36,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                     InputError::new("each name in the brackets needs one latency").hint("is the line cut or wrapped?")
                 );
             }
-            "Latencies" => names.into_iter().zip(values).try_for_each(|pair| report.timed_quantile("", pair, line))?,
+            "Latencies" => names.into_iter().zip(values).try_for_each(|pair| report.add_statistic("", pair, line))?,
             _ => {}
         }
         Ok(())
@@ -47,7 +47,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         // The success ratio is rounded to four decimal places.
         failure_rate = (failure_rate - not_found as f64 / total as f64 - 0.000_05).max(0.0);
         if failure_rate == 0.0 {
-            report.errors.clear();
+            report.error_lines.clear();
         }
     }
     Ok(Some(report.with_requests(total, failure_rate)))

@@ -1,7 +1,7 @@
 //! Parses wrk and wrk2 reports: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
 
-use super::USABLE;
-use super::report::{Report, count};
+use super::USABLE_QUANTILES;
+use super::report::{Report, parse_count};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
@@ -9,7 +9,7 @@ use crate::scenario::quantity::{Dimension, ParseContext};
 use crate::scenario::text::contains;
 
 /// The shortest timeout that wrk2 accepts.
-const TIMEOUT_MIN_NS: f64 = 1e9;
+const MIN_TIMEOUT_NS: f64 = 1e9;
 
 /// Parses a report, or returns `None` if the text is not from wrk or wrk2.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
@@ -26,28 +26,28 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut duration = None;
     let is_wrk2 = contains(text, "HdrHistogram");
     let mut timeouts_or_idle = 0;
-    let report = Report::of_lines(text, |report, line, words| {
+    let report = Report::from_lines(text, |report, line, words| {
         match (words, section.take()) {
             (["Latency", "Distribution", title @ ..], _) => {
                 section = Some(if title.contains(&"Uncorrected") { "uncorrected" } else { "recorded" });
             }
             ([rank, value @ ..], Some(name)) if rank.ends_with('%') => {
                 section = Some(name);
-                report.timed_quantile(name, (rank.trim_end_matches('%'), &with_minutes(&value.join(" "))), line)?;
+                report.add_statistic(name, (rank.trim_end_matches('%'), &expand_minutes(&value.join(" "))), line)?;
             }
-            ([rank, _], None) if rank.ends_with('%') => report.unread.push(line),
-            ([_, "threads", "and", number, "connections"], _) => connections = Some(count(number)? as f64),
-            (["Latency", average, _, max, _], _) => (mean, slowest) = (nanoseconds(average), nanoseconds(max)),
+            ([rank, _], None) if rank.ends_with('%') => report.unparsed_lines.push(line),
+            ([_, "threads", "and", number, "connections"], _) => connections = Some(parse_count(number)? as f64),
+            (["Latency", average, _, max, _], _) => (mean, slowest) = (parse_ns(average), parse_ns(max)),
             ([requests, "requests", "in", time, ..], _) => {
-                total = Some(count(requests)?);
-                duration = nanoseconds(time.trim_end_matches(','));
+                total = Some(parse_count(requests)?);
+                duration = parse_ns(time.trim_end_matches(','));
             }
             (["Non-2xx", .., responses], _) => {
-                error_responses = count(responses)?;
+                error_responses = parse_count(responses)?;
             }
             (["Socket", "errors:", errors @ ..], _) => {
                 for pair in errors.chunks_exact(2) {
-                    let number = count(pair[1].trim_end_matches(','))?;
+                    let number = parse_count(pair[1].trim_end_matches(','))?;
                     match pair[0] {
                         "timeout" if is_wrk2 => {
                             timeouts_or_idle = number;
@@ -58,11 +58,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                         _ => socket_errors = socket_errors.saturating_add(number),
                     }
                     if number > 0 {
-                        report.errors.push(line);
+                        report.error_lines.push(line);
                     }
                 }
             }
-            (["Requests/sec:", _], _) => report.load = Some(line),
+            (["Requests/sec:", _], _) => report.load_line = Some(line),
             _ => {}
         }
         Ok(())
@@ -73,20 +73,24 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let fraction = |number: u64| total.map_or(0.0, |total| number as f64 / total.max(1) as f64).min(1.0);
     let mut report = report.with_requests(total, fraction(socket_errors));
     if error_responses > 0 {
-        report.doubt(fraction(error_responses), "wrk does not tell errors from the status 404, and times both");
+        report.warn_possible_failures(
+            fraction(error_responses),
+            "wrk does not tell errors from the status 404, and times both",
+        );
     }
     if timeouts_or_idle > 0 {
-        report.doubt(fraction(timeouts_or_idle), "wrk2 does not tell timeouts from idle connections");
+        report.warn_possible_failures(fraction(timeouts_or_idle), "wrk2 does not tell timeouts from idle connections");
     }
 
     let connection_time = connections.zip(duration).map(|(connections, duration)| connections * duration);
-    let timed_out = if slowest < Some(TIMEOUT_MIN_NS) { 0 } else { timeouts_or_idle };
+    let timed_out = if slowest < Some(MIN_TIMEOUT_NS) { 0 } else { timeouts_or_idle };
     let possible_failures = error_responses.saturating_add(timed_out);
     for (name, series) in &mut report.operations {
         // Both tools also count the requests delayed by a slow one. If those reach a percentile, the highest percentile
         // is
         // nearly the length of their stall.
-        let stall = series.quantiles.iter().filter(|row| USABLE.contains(&row.fraction)).map(|row| row.value.0).max();
+        let stall =
+            series.quantiles.iter().filter(|row| USABLE_QUANTILES.contains(&row.fraction)).map(|row| row.value.0).max();
         let delayed = connection_time.map_or(0.0, |time| possible_failures as f64 * stall.unwrap_or(0) as f64 / time);
         series.possible_failure_rate = delayed.max(fraction(possible_failures)).min(1.0);
         if name == "recorded" {
@@ -103,10 +107,10 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
 }
 
 /// Expands the unit `m`, which means minutes in wrk, to `min`.
-fn with_minutes(time: &str) -> String {
+fn expand_minutes(time: &str) -> String {
     time.strip_suffix('m').map_or(time.into(), |minutes| format!("{minutes}min"))
 }
 
-fn nanoseconds(time: &str) -> Option<f64> {
-    Dimension::Time.parse(&with_minutes(time), ParseContext::default()).ok().map(|ns| ns.to_f64())
+fn parse_ns(time: &str) -> Option<f64> {
+    Dimension::Time.parse(&expand_minutes(time), ParseContext::default()).ok().map(|ns| ns.to_f64())
 }

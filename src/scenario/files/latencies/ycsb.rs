@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{normalize_level, strip_failure_suffix, ycsb_operation};
-use super::report::{Report, count, latency, lines, share_of_failures};
+use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::quantile_labels::parse_named_quantile;
@@ -16,36 +16,36 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 use crate::workload::OpKind;
 
-const RAW: &str = " latency raw data:";
+const RAW_DATA_MARKER: &str = " latency raw data:";
 
 /// The lowercase prefixes of metrics that `fit` does not need. Numeric metrics are buckets, and are ignored too.
-const UNUSED: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
+const IGNORED_METRICS: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
-const SUCCESSES: [&str; 3] = ["ok", "0", "batched_ok"];
+const SUCCESS_STATUSES: [&str; 3] = ["ok", "0", "batched_ok"];
 
 /// The status of a request for a missing key, which counts as a valid response.
 const NOT_FOUND: &str = "not_found";
 
 /// The width of the buckets of `measurementtype=histogram`.
-pub(super) const BUCKET: Span = Span(1_000_000);
+pub(super) const BUCKET_WIDTH: Span = Span(1_000_000);
 
 /// The `Return=` counts of an operation.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-struct Returns {
+struct ReturnCounts {
     succeeded: u64,
     not_found: u64,
     failed: u64,
 }
 
-impl Returns {
+impl ReturnCounts {
     /// Adds a line such as `Return=ERROR, 7`.
-    fn add(&mut self, cells: &[&str]) {
+    fn record(&mut self, cells: &[&str]) {
         if let [metric, value] = cells
-            && let (Some(status), Ok(value)) = (metric.to_lowercase().strip_prefix("return="), count(value))
+            && let (Some(status), Ok(value)) = (metric.to_lowercase().strip_prefix("return="), parse_count(value))
         {
             let sum = match status {
                 NOT_FOUND => &mut self.not_found,
-                _ if SUCCESSES.contains(&status) => &mut self.succeeded,
+                _ if SUCCESS_STATUSES.contains(&status) => &mut self.succeeded,
                 _ => &mut self.failed,
             };
             *sum = sum.saturating_add(value);
@@ -53,7 +53,7 @@ impl Returns {
     }
 
     fn failure_rate(self) -> f64 {
-        share_of_failures(self.succeeded.saturating_add(self.not_found), self.failed)
+        failure_fraction(self.succeeded.saturating_add(self.not_found), self.failed)
     }
 }
 
@@ -61,48 +61,48 @@ impl Returns {
 pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
     let is_summary =
         ["percentilelatency(", "[overall]"].iter().any(|marker| contains(lower, marker)) && text.contains(']');
-    if !is_summary && !contains(lower, RAW) {
+    if !is_summary && !contains(lower, RAW_DATA_MARKER) {
         return Ok(None);
     }
     let mut report = Report::default();
     let mut errors = FileErrors::default();
     let mut raw_section = None::<String>;
     let mut min_latency = BTreeMap::new();
-    let mut returns = BTreeMap::<String, Returns>::new();
+    let mut returns = BTreeMap::<String, ReturnCounts>::new();
     let [read_level, write_level] =
-        ["readconsistencylevel=", "writeconsistencylevel="].map(|name| property(lower, name));
-    for (number, line) in lines(text) {
+        ["readconsistencylevel=", "writeconsistencylevel="].map(|name| parse_level_property(lower, name));
+    for (number, line) in content_lines(text) {
         let separator = ['\t', ';', '|'].into_iter().find(|symbol| line.trim().contains(*symbol)).unwrap_or(',');
         let cells = line.split(separator).map(|cell| cell.trim().trim_matches('"').trim());
         let cells: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
         let Some(first) = cells.first() else { continue };
-        let result = if let Some(end) = first.to_ascii_lowercase().find(RAW) {
+        let result = if let Some(end) = first.to_ascii_lowercase().find(RAW_DATA_MARKER) {
             raw_section = Some(first[..end].trim_start_matches(['#', ' ']).into());
             Ok(())
         } else if let Some(name) = first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
             && cells.len() > 1
         {
-            returns.entry(name.to_string()).or_default().add(&cells[1..]);
-            metric(&mut report, &mut min_latency, name, &cells[1..], number)
+            returns.entry(name.to_string()).or_default().record(&cells[1..]);
+            parse_metric(&mut report, &mut min_latency, name, &cells[1..], number)
         } else if raw_section.is_some()
             && cells.len() > 1
             && (raw_section.as_deref() == Some(first) || ycsb_operation(first).is_some())
         {
             let name = raw_section.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
             match cells[1..] {
-                [_, value] => latency(value, 1e3)
-                    .and_then(|value| report.operation(name).map(|series| series.samples.push(value))),
+                [_, value] => parse_latency(value, 1e3)
+                    .and_then(|value| report.series_mut(name).map(|series| series.samples.push(value))),
                 _ => Err(InputError::new("a row of raw data needs an operation, a time and a latency")),
             }
         } else {
             if raw_section.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ") {
-                report.unread.push(number);
+                report.unparsed_lines.push(number);
             }
             Ok(())
         };
         result.unwrap_or_else(|error| errors.add(number, error));
     }
-    not_found::count_as_answers(&mut report, &returns, &mut min_latency, tag);
+    not_found::merge_into_operations(&mut report, &returns, &mut min_latency, tag);
     add_failures(&mut report, &returns);
     // YCSB also times the closing of its connections.
     report
@@ -116,11 +116,11 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
             if series.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
     }
     report.write_level = write_level;
-    add_failures_of_parts(&mut report);
+    add_read_modify_write_failures(&mut report);
     // Only YCSB's histogram mode prints a variance. Old releases had no other mode, and printed milliseconds.
     let percentiles =
         report.operations.iter().flat_map(|(_, series)| &series.quantiles).filter(|row| row.fraction < 1.0);
-    let are_whole_millis = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
+    let are_whole_millis = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET_WIDTH.0));
     if are_whole_millis && ["latencyvariance", "percentilelatency(ms)"].iter().any(|marker| contains(lower, marker)) {
         for (name, series) in &mut report.operations {
             centre_in_buckets(series, min_latency.get(name).copied());
@@ -134,7 +134,7 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
 
 /// Sets the failures of each operation from its `Return=` counts, or else from the separate operation under which YCSB
 /// timed them.
-fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
+fn add_failures(report: &mut Report, returns: &BTreeMap<String, ReturnCounts>) {
     let timed_failures = report.operations.iter().filter_map(|(name, series)| {
         Some((strip_failure_suffix(name)?.to_string(), (series.count.unwrap_or(0), series.samples.clone())))
     });
@@ -142,20 +142,20 @@ fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
     for (name, series) in &mut report.operations {
         series.omits_failures |= timed_failures.contains_key(name);
         let (count, samples) = timed_failures.remove(name).unwrap_or_default();
-        match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != Returns::default()) {
+        match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != ReturnCounts::default()) {
             _ if !samples.is_empty() => series.failed_samples = samples,
             Some(returns) => series.failure_rate = returns.failure_rate(),
-            None => series.failure_rate = series.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
+            None => series.failure_rate = series.count.map_or(0.0, |succeeded| failure_fraction(succeeded, count)),
         }
     }
 }
 
 /// Adds read and write failures to read-modify-writes, which YCSB times as successes even if either part failed.
-pub(super) fn add_failures_of_parts(report: &mut Report) {
+pub(super) fn add_read_modify_write_failures(report: &mut Report) {
     let mut failure_rate = 0.0;
     for (name, series) in &report.operations {
         if ["READ", "UPDATE"].contains(&name.as_str()) {
-            let sampled_rate = share_of_failures(series.samples.len() as u64, series.failed_samples.len() as u64);
+            let sampled_rate = failure_fraction(series.samples.len() as u64, series.failed_samples.len() as u64);
             failure_rate += series.failure_rate.max(sampled_rate);
         }
     }
@@ -167,7 +167,7 @@ pub(super) fn add_failures_of_parts(report: &mut Report) {
 
 /// Parses the level of a property such as `cassandra.readconsistencylevel` in a printed or pasted command. The last
 /// occurrence wins.
-fn property(lower: &str, name: &str) -> Option<String> {
+fn parse_level_property(lower: &str, name: &str) -> Option<String> {
     let is_command = |line: &&str| line.contains("command line:") || line.contains("-p ");
     let (_, value) = lower.lines().rev().filter(is_command).find_map(|line| line.rsplit_once(name))?;
     normalize_level(value.split_whitespace().next()?.trim_matches(['"', '\'']))
@@ -177,14 +177,14 @@ fn property(lower: &str, name: &str) -> Option<String> {
 pub(super) fn centre_in_buckets(series: &mut RawSeries, min_latency: Option<Span>) {
     let max_latency = series.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
     for row in series.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
-        let (low, high) = (row.value, row.value + BUCKET);
+        let (low, high) = (row.value, row.value + BUCKET_WIDTH);
         let clip = |edge: Option<Span>, default: Span| edge.map_or(default, |edge| edge.clamp(low, high)).0;
         row.value = Span(u64::midpoint(clip(min_latency, low), clip(max_latency, high)));
     }
-    series.resolution = Resolution::Step(BUCKET);
+    series.resolution = Resolution::Step(BUCKET_WIDTH);
 }
 
-fn metric(
+fn parse_metric(
     report: &mut Report,
     min_latency: &mut BTreeMap<String, Span>,
     name: &str,
@@ -202,29 +202,33 @@ fn metric(
         _ => Err(InputError::new("needs one value").field(cells[0])),
     };
     if metric.starts_with("throughput") {
-        report.load = Some(line);
+        report.load_line = Some(line);
     } else if word == "average" {
         // The average is NaN if there were no operations.
         if value() != Ok("NaN") {
-            report.mean(name, value().and_then(|value| latency(value, unit_ns)), line)?;
+            report.set_mean(name, value().and_then(|value| parse_latency(value, unit_ns)), line)?;
         }
     } else if metric.starts_with("min") {
         // If there were no operations, the value is not a latency and is ignored.
-        min_latency.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
-    } else if metric.strip_prefix("return=").is_some_and(|status| !SUCCESSES.contains(&status) && status != NOT_FOUND) {
-        report.errors.push(line);
-    } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
+        min_latency
+            .extend(value().and_then(|value| parse_latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
+    } else if metric
+        .strip_prefix("return=")
+        .is_some_and(|status| !SUCCESS_STATUSES.contains(&status) && status != NOT_FOUND)
+    {
+        report.error_lines.push(line);
+    } else if IGNORED_METRICS.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {
-        report.operation(name)?.count = Some(count(value()?).map_err(|error| error.field(cells[0]))?);
+        report.series_mut(name)?.count = Some(parse_count(value()?).map_err(|error| error.field(cells[0]))?);
     } else if let Some(fraction) = parse_named_quantile(percent.as_deref().unwrap_or(word))
         .map(|quantile| quantile.to_f64())
         .filter(|quantile| *quantile <= 1.0)
     {
-        let value = latency(value()?, unit_ns).map_err(|error| error.field(cells[0]))?;
-        report.quantile(name, QuantileRow { fraction, value, line })?.resolution =
+        let value = parse_latency(value()?, unit_ns).map_err(|error| error.field(cells[0]))?;
+        report.add_quantile(name, QuantileRow { fraction, value, line })?.resolution =
             Resolution::Step(Span(unit_ns as u64));
     } else {
-        report.unread.push(line);
+        report.unparsed_lines.push(line);
     }
     Ok(())
 }

@@ -6,32 +6,34 @@ use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
 use crate::protocol::config::{Deliver, Fanout, Flush};
 use crate::protocol::disk::DiskFate;
-use crate::scenario::rules::Rules;
+use crate::scenario::rules::RuleChecker;
 use crate::scenario::spec::*;
 
-pub(super) fn check(rules: &mut Rules<'_>) {
+pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     for (index, step) in spec.script.iter().enumerate() {
-        for (field, reason) in voided(&spec.cluster, &step.action).into_iter().chain(idle_picks(&spec.cluster, step)) {
+        for (field, reason) in
+            ineffective_fields(&spec.cluster, &step.action).into_iter().chain(ineffective_picks(&spec.cluster, step))
+        {
             rules.cx.notice_of_kind(
                 crate::cluster::notice::NoticeKind::Untested,
-                &format!("{}.{field}: {reason}", rules.steps[index]),
+                &format!("{}.{field}: {reason}", rules.step_paths[index]),
             );
         }
-        let mut terms = selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
+        let mut terms = fault_selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
         if step.repeat.as_ref().is_some_and(|repeat| repeat.times > 1)
             && let Some(random_term) = terms.find(|term| matches!(term, Select::Some(..)))
         {
             let reason = format!(
                 "`{random_term}` is drawn once in a run, so every repetition hits the same nodes; for others use `in_turn` or `chaos`"
             );
-            rules.notice(&format!("{}.repeat", rules.steps[index]), reason);
+            rules.notice(&format!("{}.repeat", rules.step_paths[index]), reason);
         }
     }
 }
 
 /// Returns the fields of an action that have no effect with this cluster configuration, each with the reason.
-fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str)> {
+fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str)> {
     let storage = &cluster.storage;
     let hints = cluster.hints.as_on();
     let rows = match action {
@@ -86,7 +88,7 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
 }
 
 /// Returns the `picks` of a step that do not correspond to a random choice, each with the reason.
-fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
+fn ineffective_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
     let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
     let reads = matches!(step.action, Action::Get(_) | Action::Update(_));
     let has_order = cluster.reads.ask != Fanout::All && cluster.reads.order.is_unpredictable();
@@ -112,7 +114,7 @@ fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str
 }
 
 /// Returns the selectors of a fault.
-fn selectors(action: &Action) -> Vec<&Selector> {
+fn fault_selectors(action: &Action) -> Vec<&Selector> {
     match action {
         Action::Crash(Crash { nodes, .. })
         | Action::Wipe(Wipe { nodes, .. })

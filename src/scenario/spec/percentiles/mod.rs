@@ -15,12 +15,12 @@ use crate::scenario::decode::{Decode, Definitions, wrong};
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Entry, Node, Value};
 use crate::scenario::numbers::Fraction;
-pub(in crate::scenario) use straight_pieces::straight_piece_warning;
+pub(in crate::scenario) use straight_pieces::sparse_quantiles_warning;
 
-const FIELDS_MAX: usize = 200;
+const MAX_FIELDS: usize = 200;
 
 /// The range of percentiles that a file may specify. The curve extends somewhat beyond it.
-const FRACTIONS: std::ops::RangeInclusive<f64> = 0.0001..=0.999_999;
+const FRACTION_RANGE: std::ops::RangeInclusive<f64> = 0.0001..=0.999_999;
 
 #[derive(PartialEq)]
 pub(in crate::scenario) struct Percentiles<T> {
@@ -31,31 +31,31 @@ pub(in crate::scenario) struct Percentiles<T> {
 }
 
 /// Parses a field name such as `p99.9`, `p999` or `max` into a fraction.
-fn fraction_of(name: &str) -> Option<f64> {
+fn parse_field_name(name: &str) -> Option<f64> {
     let fraction = parse_named_quantile(&name.replace('_', "."))?.to_f64();
-    if !FRACTIONS.contains(&fraction) && fraction != 0.0 && fraction != 1.0 {
+    if !FRACTION_RANGE.contains(&fraction) && fraction != 0.0 && fraction != 1.0 {
         return None;
     }
-    Some(curve::rounded(fraction))
+    Some(curve::round_fraction(fraction))
 }
 
-fn percent(fraction: f64) -> f64 {
+fn to_percent(fraction: f64) -> f64 {
     (fraction * 1e9).round() / 1e7
 }
 
 /// Returns the canonical spelling of a field name, which has no dot because that would split a path. Unknown names are
 /// returned unchanged.
-pub(in crate::scenario) fn field_name(name: &str) -> String {
-    match fraction_of(name) {
+pub(in crate::scenario) fn canonical_field_name(name: &str) -> String {
+    match parse_field_name(name) {
         None => name.into(),
         Some(0.0) => "min".into(),
         Some(1.0) => "max".into(),
-        Some(fraction) => format!("p{}", percent(fraction)).replace('.', if fraction > 0.99 { "" } else { "_" }),
+        Some(fraction) => format!("p{}", to_percent(fraction)).replace('.', if fraction > 0.99 { "" } else { "_" }),
     }
 }
 
 fn decode_field<T: Quantity>(entry: &Entry, cx: &mut Errors) -> Option<QuantilePoint<T>> {
-    let Some(fraction) = fraction_of(&entry.name) else {
+    let Some(fraction) = parse_field_name(&entry.name) else {
         return cx.refuse(
             &entry.origin,
             "not a percentile (allowed `min`, `max`, and names such as `p50`, up to `p99.9999`)",
@@ -94,7 +94,7 @@ fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<
 impl<T: Quantity> Percentiles<T> {
     /// Creates the distribution from ascending points. Points at 0 and 1 give `min` and `max`.
     fn new(points: &[QuantilePoint<T>]) -> Result<Percentiles<T>, &'static str> {
-        let is_inner = |point: &QuantilePoint<T>| FRACTIONS.contains(&point.at.0) && point.value.amount() > 0;
+        let is_inner = |point: &QuantilePoint<T>| FRACTION_RANGE.contains(&point.at.0) && point.value.amount() > 0;
         let inner: Vec<_> = points.iter().copied().filter(is_inner).collect();
         let [lowest, .., highest] = inner[..] else {
             return Err("at least two percentiles are needed, such as `p50` and `p99`");
@@ -116,12 +116,13 @@ impl<T: Quantity> Percentiles<T> {
 }
 
 /// Adds a notice about the default `max` of the percentiles at `path`, unless they set one.
-pub(in crate::scenario) fn note_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
-    let (None, Some(percentiles)) = (node.given("max"), Percentiles::<T>::decode(node, &mut Errors::default())) else {
+pub(in crate::scenario) fn warn_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
+    let (None, Some(percentiles)) = (node.get_non_null("max"), Percentiles::<T>::decode(node, &mut Errors::default()))
+    else {
         return;
     };
     let text = format!("{path}: `max` is {}, twice the highest percentile", percentiles.max.encode());
-    let clamped_fraction = percentiles.share_at_max();
+    let clamped_fraction = percentiles.clamped_fraction();
     if clamped_fraction > 0.001 {
         cx.notice(format!(
             "{text}. That cuts the top {} short, so give `max` or `p99.9`",
@@ -137,8 +138,8 @@ impl<T: Quantity> Decode for Percentiles<T> {
         let Value::Map(entries) = &node.value else {
             return wrong(node, cx, "not an object", "fields such as `p50` and `p99`");
         };
-        if entries.len() > FIELDS_MAX {
-            let reason = format!("{} percentiles (allowed at most {FIELDS_MAX}); use `quantiles`", entries.len());
+        if entries.len() > MAX_FIELDS {
+            let reason = format!("{} percentiles (allowed at most {MAX_FIELDS}); use `quantiles`", entries.len());
             return cx.refuse(&node.origin, reason);
         }
         let points = decode_fields(entries, cx)?;
@@ -148,7 +149,7 @@ impl<T: Quantity> Decode for Percentiles<T> {
     fn encode(&self) -> Json {
         let mut fields = json!({ "min": self.min.encode() });
         for point in &self.points {
-            fields[format!("p{}", percent(point.at.0))] = point.value.encode();
+            fields[format!("p{}", to_percent(point.at.0))] = point.value.encode();
         }
         fields["max"] = self.max.encode();
         fields
@@ -167,6 +168,6 @@ impl<T: Quantity> Decode for Percentiles<T> {
 
 impl<T: Quantity> From<Percentiles<T>> for DistSpec<T> {
     fn from(percentiles: Percentiles<T>) -> DistSpec<T> {
-        DistSpec::Quantiles(Quantiles { points: Some(percentiles.quantiles()), file: None })
+        DistSpec::Quantiles(Quantiles { points: Some(percentiles.to_quantiles()), file: None })
     }
 }

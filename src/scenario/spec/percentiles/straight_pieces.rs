@@ -2,17 +2,17 @@
 
 use serde_json::json;
 
-use super::{FIELDS_MAX, Percentiles, percent};
+use super::{MAX_FIELDS, Percentiles, to_percent};
 use crate::kernel::math::normal_quantile;
 use crate::scenario::decode::Decode;
 use crate::scenario::numbers::Fraction;
 use crate::scenario::spec::distribution::{QuantilePoint, Quantity, check_points};
 
 /// The maximum ratio of linear to lognormal interpolation at the midpoint of a segment.
-const EXCESS_MAX: f64 = 1.5;
+const MAX_OVERESTIMATE: f64 = 1.5;
 
 /// Returns whether a segment in the upper half is as wide as P99 to P99.9. A narrower one may be an intentional step.
-fn is_wide(from: f64, to: f64) -> bool {
+fn is_wide_segment(from: f64, to: f64) -> bool {
     if to == 1.0 {
         return from <= 0.995;
     }
@@ -21,8 +21,8 @@ fn is_wide(from: f64, to: f64) -> bool {
 
 /// Returns a warning about the first segment that linear interpolation greatly overestimates, with the `percentiles` to
 /// use instead.
-pub(in crate::scenario) fn straight_piece_warning<T: Quantity>(points: &[QuantilePoint<T>]) -> Option<String> {
-    if points.len() > FIELDS_MAX || check_points(points).is_err() {
+pub(in crate::scenario) fn sparse_quantiles_warning<T: Quantity>(points: &[QuantilePoint<T>]) -> Option<String> {
+    if points.len() > MAX_FIELDS || check_points(points).is_err() {
         return None;
     }
     let lacks_median = points[1].at.0 > 0.5;
@@ -38,8 +38,8 @@ pub(in crate::scenario) fn straight_piece_warning<T: Quantity>(points: &[Quantil
         let middle = from.at.0.midpoint(to.at.0);
         let linear = from.value.amount().midpoint(to.value.amount());
         let ratio = linear as f64 / smooth.value_at(middle) as f64;
-        if ratio > EXCESS_MAX && is_wide(from.at.0, to.at.0) {
-            let [from, middle, to] = [from.at.0, middle, to.at.0].map(percent);
+        if ratio > MAX_OVERESTIMATE && is_wide_segment(from.at.0, to.at.0) {
+            let [from, middle, to] = [from.at.0, middle, to.at.0].map(to_percent);
             let replacement = if lacks_median {
                 "`percentiles` with a median".into()
             } else {

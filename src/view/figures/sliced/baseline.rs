@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 
 use super::Subject;
 use crate::check::expectation::Query;
-use crate::results::numbers::{Cell, Gap, Slice, Statistic, Zero};
+use crate::results::numbers::{Cell, MetricSlice, MissingReason, Statistic, ZeroMeaning};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::label_meant;
-use crate::scenario::show::custom::{Plotted, Source};
-use crate::scenario::sweep::axis_called;
-use crate::scenario::sweep::written_name;
-use crate::view::figures::common::{distinct, listed, lower, value_label};
+use crate::scenario::quantity::find_label;
+use crate::scenario::show::custom::{DataSource, PlottedQuantity};
+use crate::scenario::sweep::find_axis;
+use crate::scenario::sweep::original_axis_name;
+use crate::view::figures::common::{distinct, format_list, lowercase_first, value_label};
 use crate::view::figures::settings::Settings;
 
 pub(super) struct Baseline<'a> {
     pub label: String,
     settings: &'a Settings<'a>,
     /// Each setting's baseline, or `None` if the sweep skipped it.
-    of: Vec<Option<usize>>,
+    by_setting: Vec<Option<usize>>,
 }
 
 impl<'a> Baseline<'a> {
@@ -36,12 +36,12 @@ impl<'a> Baseline<'a> {
         let mut fixed = BTreeMap::new();
         let mut labels = Vec::new();
         for (name, wanted) in assignments {
-            let axis = axis_called(name, axes.clone()).or_else(|| axis_called(&name.to_lowercase(), axes.clone()));
+            let axis = find_axis(name, axes.clone()).or_else(|| find_axis(&name.to_lowercase(), axes.clone()));
             let Some(index) = axes.clone().position(|candidate| Some(candidate) == axis) else {
-                return Err(InputError::unknown("axis", name, axes.map(written_name)).field(OPTION));
+                return Err(InputError::unknown("axis", name, axes.map(original_axis_name)).field(OPTION));
             };
             let values = distinct(all_settings.iter().map(|setting| setting[index].1.as_str()));
-            let Some(value) = label_meant(wanted, &values) else {
+            let Some(value) = find_label(wanted, &values) else {
                 return Err(InputError::unknown("value", wanted, values.iter().map(String::as_str)).field(OPTION));
             };
             labels.push(value_label(&all_settings[0][index].0, value));
@@ -57,45 +57,45 @@ impl<'a> Baseline<'a> {
             }
             baselines.push(index_by_values.get(&wanted[..]).copied());
         }
-        Ok(Baseline { label: labels.join(", "), settings, of: baselines })
+        Ok(Baseline { label: labels.join(", "), settings, by_setting: baselines })
     }
 
     /// Returns a metric's ratio for each subject. Adds notes on those that lack a value or an interval.
     pub fn ratios(
         &self,
-        metric: &Plotted,
+        metric: &PlottedQuantity,
         subjects: &[Subject],
-        slices: &[Slice],
+        slices: &[MetricSlice],
         cells: &BTreeMap<&Query, Vec<Cell>>,
         notes: &mut Vec<String>,
     ) -> Result<Vec<Cell>, InputError> {
-        if slices.iter().any(Slice::has_only_medians) {
+        if slices.iter().any(MetricSlice::has_only_medians) {
             let error = InputError::new("a ratio needs the value of each run, and these results have only medians");
             return Err(error.field("--baseline").hint("run the sweep again"));
         }
         let mut ratios = Vec::new();
         let mut subjects_by_note = BTreeMap::<&str, Vec<String>>::new();
         for subject in subjects {
-            let query = metric.within(subject.split).expect("a column has no baseline");
+            let query = metric.query_for(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");
             let cell = cells[&query][subject.setting];
-            let baseline = self.of[subject.setting];
+            let baseline = self.by_setting[subject.setting];
             let medians = cell.statistic == Statistic::Median;
-            let is_failure_rate = matches!(metric.source, Source::Failures(_));
+            let is_failure_rate = matches!(metric.source, DataSource::Failures(_));
             let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, is_failure_rate));
-            let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, cell.statistic));
-            let is_exact = baseline == Some(subject.setting) || cell.zero() == Some(Zero::Guaranteed);
+            let mut ratio = ratio.unwrap_or(Cell::missing(MissingReason::NoData, cell.statistic));
+            let is_exact = baseline == Some(subject.setting) || cell.zero_meaning() == Some(ZeroMeaning::Guaranteed);
             ratio.interval.take_if(|_| is_exact);
             let template = match (ratio.value, ratio.interval) {
                 // The metric itself already has a note.
                 _ if cell.value.is_err() => None,
                 _ if baseline.is_none() => Some("No ratio of {}, because the sweep has skipped the baseline"),
                 (Err(_), _) => Some("No ratio of {}, because that of the baseline is 0 or has no value"),
-                (_, None) if !is_exact && self.settings.seeds.1 > 1 => {
+                (_, None) if !is_exact && self.settings.seed_count_range.1 > 1 => {
                     Some("The runs give no interval for the ratio of {}")
                 }
                 (_, Some((_, f64::INFINITY))) => Some("The runs are too few for an upper limit on the ratio of {}"),
-                _ if ratio.runs_without > 0 => Some("The ratio of {} leaves out seeds in which it is undefined"),
+                _ if ratio.omitted_runs > 0 => Some("The ratio of {} leaves out seeds in which it is undefined"),
                 _ => None,
             };
             if let Some(template) = template {
@@ -104,7 +104,7 @@ impl<'a> Baseline<'a> {
             ratios.push(ratio);
         }
         let sentence = |(template, labels): (&str, Vec<String>)| {
-            format!("{}: {}", template.replace("{}", &metric.to_string()), listed(&labels))
+            format!("{}: {}", template.replace("{}", &metric.to_string()), format_list(&labels))
                 .trim_end_matches([':', ' '])
                 .to_string()
                 + "."
@@ -115,14 +115,15 @@ impl<'a> Baseline<'a> {
 
     /// Describes the ratios and their intervals.
     pub fn description(&self, ratios: &[Vec<Cell>]) -> String {
-        let known = || ratios.iter().flatten().filter(|ratio| ratio.value.is_ok() && self.settings.seeds.1 > 1);
+        let known =
+            || ratios.iter().flatten().filter(|ratio| ratio.value.is_ok() && self.settings.seed_count_range.1 > 1);
         let (medians, others): (Vec<_>, Vec<_>) = known().partition(|ratio| ratio.statistic == Statistic::Median);
         let other_note = others.first().map(|_| "Ratios have 95 % confidence intervals from paired seeds.".to_string());
         let median_note = medians.first().map(|_| {
             let prefix = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
             format!(
                 "{prefix} are those of paired seeds: {}",
-                lower(&self.settings.description(medians.iter().copied()))
+                lowercase_first(&self.settings.describe_statistic(medians.iter().copied()))
             )
         });
         other_note.into_iter().chain(median_note).collect::<Vec<_>>().join(" ")

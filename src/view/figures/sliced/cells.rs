@@ -1,6 +1,6 @@
 //! Formats the values of a custom figure as heat map or table cells.
 
-use crate::view::cell::{NO_DATA, text};
+use crate::view::cell::{NO_DATA, cell_text};
 use std::collections::BTreeMap;
 
 use super::Subject;
@@ -12,15 +12,15 @@ use crate::plot::legend::LegendSymbol;
 use crate::plot::table::{Column, Table, TableRow};
 use crate::results::numbers::Cell;
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
+use crate::scenario::show::custom::{CustomFigure, Dimension, XAxis};
 use crate::view::figures::common::{distinct, not_drawn_note, value_label};
-use crate::view::figures::quantity::RELATIVE;
+use crate::view::figures::quantity::RELATIVE_TO;
 
 /// The largest number of grids in a heat map.
 const GRIDS_MAX: usize = 36;
 
 /// Formats a value with the terminal output's precision, zero-padded to three digits so that columns line up.
-fn number(value: f64, unit: Unit) -> String {
+fn format_number(value: f64, unit: Unit) -> String {
     let text = with_unit(value, if matches!(unit, Unit::Fraction | Unit::Risk) { unit } else { Unit::Ratio });
     let (digits, percent) = text.strip_suffix('%').map_or((&text[..], ""), |digits| (digits, "%"));
     let digit_count = digits.trim_start_matches(['0', '.']).chars().filter(char::is_ascii_digit).count();
@@ -30,10 +30,10 @@ fn number(value: f64, unit: Unit) -> String {
     format!("{digits}{}{}{percent}", if digits.contains('.') { "" } else { "." }, "0".repeat(3 - digit_count))
 }
 
-pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
-    let format_value = |value: f64| if value.is_finite() { number(value, unit) } else { "∞".into() };
-    let value = cell.size().filter(|size| cell.value.is_ok() || size.is_infinite());
-    let text = text(cell, &format_value);
+pub(super) fn grid_cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
+    let format_value = |value: f64| if value.is_finite() { format_number(value, unit) } else { "∞".into() };
+    let value = cell.magnitude().filter(|size| cell.value.is_ok() || size.is_infinite());
+    let text = cell_text(cell, &format_value);
     let interval = if cell.value.is_ok() { cell.interval } else { None };
     let detail = interval.filter(|(low, high)| low < high).map_or(String::new(), |(low, high)| {
         // One event in a few runs gives a lower end with a dozen zeros.
@@ -47,18 +47,18 @@ pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
 /// Returns the subjects' dimensions other than `x`.
 fn other_dimensions<'a>(figure: &CustomFigure, subjects: &'a [Subject]) -> Vec<&'a Dimension> {
     let dimensions = subjects.iter().take(1).flat_map(|subject| &subject.values).map(|(dimension, _)| dimension);
-    dimensions.filter(|dimension| figure.x != Abscissa::Dimension((*dimension).clone())).collect()
+    dimensions.filter(|dimension| figure.x != XAxis::Dimension((*dimension).clone())).collect()
 }
 
-fn values_on(dimension: &Dimension, subjects: &[Subject]) -> Vec<String> {
+fn dimension_values(dimension: &Dimension, subjects: &[Subject]) -> Vec<String> {
     distinct(subjects.iter().map(|subject| subject.value(dimension)))
 }
 
 /// Builds a heat map with `x` across and `by` down, and one grid per combination of the other dimensions.
 pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Values) -> Result<Grids, InputError> {
     let others = other_dimensions(figure, subjects);
-    let longest = others.iter().copied().max_by_key(|dimension| values_on(dimension, subjects).len());
-    let (Abscissa::Dimension(across), Some(down)) =
+    let longest = others.iter().copied().max_by_key(|dimension| dimension_values(dimension, subjects).len());
+    let (XAxis::Dimension(across), Some(down)) =
         (&figure.x, figure.by.as_ref().filter(|by| others.contains(by)).or(longest))
     else {
         let error = InputError::new("a heat map needs two axes that vary").field("--kind");
@@ -66,16 +66,16 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     };
     let [rows, columns] = [down, across].map(|dimension| GridAxis {
         key: dimension.name().into(),
-        labels: values_on(dimension, subjects),
+        labels: dimension_values(dimension, subjects),
         ..GridAxis::default()
     });
     let (title, unit) = match &values.relative {
-        Some((baseline, _)) => (format!("{}{RELATIVE}{baseline}", figure.y[0].label()), Unit::Ratio),
+        Some((baseline, _)) => (format!("{}{RELATIVE_TO}{baseline}", figure.y[0].label()), Unit::Ratio),
         None => (figure.y[0].axis().label, figure.y[0].unit()),
     };
 
     let mut grids: Vec<Grid> = Vec::new();
-    for (subject, value) in subjects.iter().zip(values.drawn(0)) {
+    for (subject, value) in subjects.iter().zip(values.plotted(0)) {
         let title = subject.label(|dimension| dimension != across && dimension != down);
         let index = grids.iter().rposition(|grid| grid.title == title).unwrap_or(grids.len());
         if index == grids.len() {
@@ -84,7 +84,7 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         }
         let [row, column] = [(&rows, down), (&columns, across)]
             .map(|(axis, dimension)| axis.labels.iter().take_while(|label| *label != subject.value(dimension)).count());
-        grids[index].cells[row][column] = Some(cell(value, unit, subject.setting));
+        grids[index].cells[row][column] = Some(grid_cell(value, unit, subject.setting));
     }
     let not_drawn = not_drawn_note(&grids.iter().map(|grid| grid.title.clone()).collect::<Vec<_>>(), GRIDS_MAX);
     grids.truncate(GRIDS_MAX);
@@ -101,7 +101,7 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         scale_min: finite_values.reduce(f64::min).unwrap_or(0.0),
         is_percent: unit == Unit::Fraction,
         legend: vec![LegendSymbol::None.with_label(format!("Darker is higher{interval_note}.{hatch_note}"))],
-        notes: not_drawn.map(|note| note + " --where chooses them.").collect(),
+        notes: not_drawn.map(|note| note + " --where chooses them.").into_iter().collect(),
         sections: vec![Section { title, margin_note: String::new(), grids }],
         ..Grids::default()
     })
@@ -110,8 +110,8 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
 /// Builds a table with one row per subject and one column per metric, followed by its ratio. With `x`, the columns
 /// repeat for each of its values.
 pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values, is_sweep: bool) -> Table {
-    let across = if let Abscissa::Dimension(across) = &figure.x { Some(across) } else { None };
-    let x_values = across.map_or(vec![String::new()], |across| values_on(across, subjects));
+    let across = if let XAxis::Dimension(across) = &figure.x { Some(across) } else { None };
+    let x_values = across.map_or(vec![String::new()], |across| dimension_values(across, subjects));
     let mut columns = Vec::new();
     let mut sources = Vec::new();
     for (y, metric) in figure.y.iter().enumerate() {
@@ -125,7 +125,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             columns.push(Column { name: name.clone(), heading });
             sources.push((x_value, &values.absolute[y], metric.unit()));
             if let Some((baseline, ratios)) = &values.relative {
-                columns.push(Column { name: name + ".ratio", heading: format!("{}{baseline}", &RELATIVE[2..]) });
+                columns.push(Column { name: name + ".ratio", heading: format!("{}{baseline}", &RELATIVE_TO[2..]) });
                 sources.push((x_value, &ratios[y], Unit::Ratio));
             }
         }
@@ -143,7 +143,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
         }
         for (target, (x_value, values_by_subject, unit)) in rows[row].cells.iter_mut().zip(&sources) {
             if across.is_none_or(|across| subject.value(across) == *x_value) {
-                *target = cell(&values_by_subject[index], *unit, subject.setting);
+                *target = grid_cell(&values_by_subject[index], *unit, subject.setting);
             }
         }
     }

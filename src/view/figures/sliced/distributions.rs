@@ -4,35 +4,36 @@ use super::{Content, Subject, Trace};
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{Distribution, Unit};
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
-use crate::results::numbers::SLOWER_OPERATIONS_MIN;
-use crate::results::numbers::{Numbers, Samples, Unanswered};
-use crate::scenario::show::custom::{CustomFigure, Source};
-use crate::view::figures::common::listed;
+use crate::results::numbers::MIN_SLOWER_OPERATIONS;
+use crate::results::numbers::{LookupError, MetricReader, Samples};
+use crate::scenario::show::custom::{CustomFigure, DataSource};
+use crate::view::figures::common::format_list;
 use crate::view::figures::quantity::shared_label;
 
 /// A line has evenly spaced quantiles, plus extra points in each decade of the tail.
-const SHARES: u32 = 200;
-const PER_DECADE: i32 = 25;
+const QUANTILE_STEPS: u32 = 200;
+const POINTS_PER_DECADE: i32 = 25;
 /// Times are drawn on a logarithmic axis if they span this factor.
-const LOG_SPAN: f64 = 30.0;
+const LOG_SPAN_MIN: f64 = 30.0;
 
 pub(super) fn content<'a>(
-    numbers: &Numbers,
+    numbers: &MetricReader,
     figure: &CustomFigure,
     subjects: &'a [Subject<'a>],
     is_tail: bool,
-) -> Result<Content<'a>, Unanswered> {
+) -> Result<Content<'a>, LookupError> {
     let samples_by_query = numbers.samples(&figure.queries())?;
     let mut traces = Vec::new();
-    let mut line_notes = Remarks::default();
+    let mut line_notes = LineNotes::default();
     for (y, metric) in figure.y.iter().enumerate() {
-        let Source::Samples(distribution) = metric.source else {
+        let DataSource::Samples(distribution) = metric.source else {
             unreachable!("a distribution shares its figure with no number")
         };
         for subject in subjects {
-            let samples = &samples_by_query[&metric.within(subject.split).expect("it is no column")][subject.setting];
+            let samples =
+                &samples_by_query[&metric.query_for(subject.split).expect("it is no column")][subject.setting];
             let name = [metric.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
-            let points = line(samples, distribution, is_tail).into_iter().map(|(x, q)| Point {
+            let points = cdf_points(samples, distribution, is_tail).into_iter().map(|(x, q)| Point {
                 x,
                 y: if is_tail { 1.0 - q } else { q },
                 setting: Some(subject.setting as u64),
@@ -71,24 +72,24 @@ pub(super) fn content<'a>(
         y: figure.y.clone(),
         style: SeriesStyle::Line,
         traces,
-        statistic: statistic.join(" "),
-        notes: line_notes.notes(),
-        open_ended: Vec::new(),
+        description: statistic.join(" "),
+        notes: line_notes.into_notes(),
+        unfinished_notes: Vec::new(),
         warnings: Vec::new(),
     })
 }
 
 /// The names of the lines that need a note, grouped by reason.
 #[derive(Default)]
-struct Remarks {
+struct LineNotes {
     failures_left_out: Vec<String>,
     failures_last: Vec<String>,
     lower_bounds: Vec<String>,
     too_few: Vec<String>,
 }
 
-impl Remarks {
-    fn notes(self) -> Vec<String> {
+impl LineNotes {
+    fn into_notes(self) -> Vec<String> {
         let notes = [
             ("Failures are left out", self.failures_left_out),
             ("Failures rank last, so a line ends where they begin", self.failures_last),
@@ -96,7 +97,7 @@ impl Remarks {
             ("Too few samples to draw", self.too_few),
         ];
         let needed = notes.into_iter().filter(|(_, names)| !names.is_empty());
-        needed.map(|(note, names)| format!("{note}: {}.", listed(&names))).collect()
+        needed.map(|(note, names)| format!("{note}: {}.", format_list(&names))).collect()
     }
 }
 
@@ -106,7 +107,7 @@ fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
     let max = points.clone().map(|point| point.x).fold(0.0, f64::max);
     // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
     let min_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
-    let is_log = figure.y[0].unit() != Unit::Count && min > 0.0 && (is_tail || max >= LOG_SPAN * min_median);
+    let is_log = figure.y[0].unit() != Unit::Count && min > 0.0 && (is_tail || max >= LOG_SPAN_MIN * min_median);
     // Values far from 0 would otherwise make one vertical stroke.
     let begins_at_zero = !is_log && 2.0 * min <= max;
     Axis {
@@ -118,17 +119,17 @@ fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
 }
 
 /// Returns values paired with the fraction of samples at or below them.
-fn line(samples: &Samples, distribution: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
+fn cdf_points(samples: &Samples, distribution: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
     let count = samples.count(distribution) as f64;
     let succeeded = samples.latencies(distribution).map_or(1.0, |times| times.ok.count as f64 / count);
-    let last = succeeded.min(if is_tail { 1.0 - SLOWER_OPERATIONS_MIN / count } else { 1.0 });
+    let last = succeeded.min(if is_tail { 1.0 - MIN_SLOWER_OPERATIONS / count } else { 1.0 });
     if count == 0.0 || last <= 0.0 {
         return Vec::new();
     }
-    let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(PER_DECADE));
+    let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
     let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
         .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
-    let body = (1..SHARES).map(|step| f64::from(step) / f64::from(SHARES));
+    let body = (1..QUANTILE_STEPS).map(|step| f64::from(step) / f64::from(QUANTILE_STEPS));
     let mut quantiles: Vec<_> =
         body.chain(tail.map(|remaining| 1.0 - remaining)).filter(|q| *q < last).chain([last]).collect();
     quantiles.sort_by(f64::total_cmp);

@@ -12,12 +12,12 @@ mod topics;
 mod values;
 mod zeros;
 
-use super::common::{distinct, file_name, listed, lower, run_subtitle};
+use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
 use crate::check::expectation::Narrow;
 use panels::Layout;
 use values::Values;
 
-use super::quantity::RELATIVE;
+use super::quantity::RELATIVE_TO;
 use super::request::Request;
 use super::settings::{Settings, qualified_axis_name};
 use super::styles::Styles;
@@ -25,11 +25,11 @@ use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
 use crate::plot::grids::Grids;
 use crate::plot::table::Table;
-use crate::results::numbers::{Cell, Files, Numbers, Unanswered};
+use crate::results::numbers::{Cell, LookupError, MetricReader, ResultFiles};
 use crate::results::reader::Results;
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted, Split};
-use crate::scenario::show::options::{FigureOptions, Kind};
+use crate::scenario::show::custom::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
+use crate::scenario::show::options::{FigureKind, FigureOptions};
 
 /// One setting, narrowed to a window, group or region if the figure splits by these.
 struct Subject<'a> {
@@ -52,18 +52,18 @@ struct Trace<'a> {
 struct Content<'a> {
     x: Axis,
     /// The requested metrics, followed by explanatory ones that are drawn if there is room.
-    y: Vec<Plotted>,
+    y: Vec<PlottedQuantity>,
     /// The label of the baseline, if the points are ratios.
     baseline: Option<String>,
     style: SeriesStyle,
     traces: Vec<Trace<'a>>,
     /// A description of the points and their intervals.
-    statistic: String,
+    description: String,
     notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     warnings: Vec<String>,
     /// The notes on unfinished values.
-    open_ended: Vec<String>,
+    unfinished_notes: Vec<String>,
 }
 
 impl Subject<'_> {
@@ -85,32 +85,34 @@ impl Subject<'_> {
 }
 
 /// Builds a custom figure, and returns it with its warnings.
-pub(crate) fn sliced(
+pub(crate) fn custom_figure(
     results: &Results,
     request: &Request,
     options: &FigureOptions,
-) -> Result<(Drawing, Vec<String>), Unanswered> {
-    let Results::Sweep(sweep) = results else { return drawing(&Numbers::new(results.into()), None, options, true) };
+) -> Result<(Drawing, Vec<String>), LookupError> {
+    let Results::Sweep(sweep) = results else {
+        return build_drawing(&MetricReader::new(results.into()), None, options, true);
+    };
     let settings = Settings::new(sweep, request);
-    drawing(&settings.numbers, Some(&settings), options, true)
+    build_drawing(&settings.numbers, Some(&settings), options, true)
 }
 
 /// Plots one metric of a sweep as a plain chart.
-pub(super) fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, Unanswered> {
+pub(super) fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, LookupError> {
     let options =
         FigureOptions { y: vec![y.into()], x: Some(x.into()), by: by.map(String::from), ..FigureOptions::default() };
-    let (Drawing::Chart(chart), _) = drawing(&settings.numbers, Some(settings), &options, false)? else {
+    let (Drawing::Chart(chart), _) = build_drawing(&settings.numbers, Some(settings), &options, false)? else {
         unreachable!("facets were not allowed")
     };
     Ok(chart)
 }
 
-fn drawing(
-    numbers: &Numbers,
+fn build_drawing(
+    numbers: &MetricReader,
     settings: Option<&Settings>,
     options: &FigureOptions,
     allows_facets: bool,
-) -> Result<(Drawing, Vec<String>), Unanswered> {
+) -> Result<(Drawing, Vec<String>), LookupError> {
     let selected = settings.map_or(vec![0], |settings| settings.list.iter().map(|setting| setting.number).collect());
     let values = numbers.settings();
     let selected: Vec<_> = selected.into_iter().filter_map(|number| Some((number, *values.get(number)?))).collect();
@@ -121,18 +123,18 @@ fn drawing(
         axes.push((name.as_str(), distinct(labels).len()));
     }
 
-    let (mut options, omitted_note) = with_columns_of_the_screen(options, numbers, &axes)?;
-    let sole_topic = topics::sole_topic(&options);
+    let (mut options, omitted_note) = with_default_columns(options, numbers, &axes)?;
+    let sole_topic = topics::single_topic(&options);
     if sole_topic.is_some() && axes.is_empty() {
         // Like a table, a topic's scorecard needs no axis.
         options.kind = Some("table".into());
     }
     let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
         .map_err(|(option, error)| error.field(format!("--{option}")))?;
-    let topic_columns = topics::drop_idle(&mut figure, numbers)?;
+    let topic_columns = topics::remove_idle_metrics(&mut figure, numbers)?;
     let mut subjects = Vec::new();
     for (setting, setting_values) in selected {
-        let labels = naming_values(&figure, setting_values, &axes);
+        let labels = label_values(&figure, setting_values, &axes);
         subjects.extend(figure.splits.iter().map(|split| Subject {
             setting,
             split,
@@ -141,25 +143,25 @@ fn drawing(
     }
     if let Some(topic) = sole_topic {
         return Ok((
-            Drawing::Scorecard(topics::card(topic, numbers, settings, &figure, &subjects, &topic_columns)?),
+            Drawing::Scorecard(topics::scorecard(topic, numbers, settings, &figure, &subjects, &topic_columns)?),
             Vec::new(),
         ));
     }
 
     let (mut drawing, mut warnings) = match figure.kind {
-        Kind::Heatmap | Kind::Table => of_cells(numbers, settings, &figure, &subjects)?,
-        Kind::Marks | Kind::Bars => {
-            let is_plain = options.window.is_none() && options.name.is_empty() && figure.kind == Kind::Marks;
+        FigureKind::Heatmap | FigureKind::Table => table_or_heatmap(numbers, settings, &figure, &subjects)?,
+        FigureKind::Markers | FigureKind::Bars => {
+            let is_plain = options.window.is_none() && options.name.is_empty() && figure.kind == FigureKind::Markers;
             let stored_file_name = match settings {
                 Some(settings) if is_plain => name_from_columns(&figure, settings),
                 _ => None,
             };
-            of_marks(numbers, settings, &figure, &subjects, stored_file_name, allows_facets)?
+            chart_or_facets(numbers, settings, &figure, &subjects, stored_file_name, allows_facets)?
         }
     };
 
     if let Some(settings) = settings {
-        zeros::shelve(&mut drawing, &figure, settings);
+        zeros::assign_zero_bands(&mut drawing, &figure, settings);
     }
     if let Some(note) = omitted_note {
         *drawing.name_mut() = "table".into();
@@ -169,18 +171,18 @@ fn drawing(
     }
     if !figure.baseline.is_empty() {
         let values = figure.baseline.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(" ");
-        *drawing.name_mut() += &format!("-{}", file_name(&format!("relative to {values}")));
+        *drawing.name_mut() += &format!("-{}", sanitize_file_name(&format!("relative to {values}")));
     }
     Ok((drawing, warnings))
 }
 
 /// Returns the axis values that label a setting's points. `axes` has each axis's number of plotted values.
-fn naming_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&str, usize)]) -> Split {
+fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&str, usize)]) -> Split {
     let mut labels = Vec::new();
     for ((axis, value), (_, count)) in values.iter().zip(axes) {
         let axis = Dimension::Axis(axis.clone());
         // A line that is the only one left by `where` keeps its name, and thus its style.
-        let is_requested = figure.by.as_ref() == Some(&axis) || figure.x == Abscissa::Dimension(axis.clone());
+        let is_requested = figure.by.as_ref() == Some(&axis) || figure.x == XAxis::Dimension(axis.clone());
         if *count > 1 || is_requested {
             labels.push((axis, value.clone()));
         }
@@ -190,17 +192,17 @@ fn naming_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&s
 
 /// Gives a table without metrics the terminal output's columns. In that case, also returns a possibly empty note on the
 /// columns that it cannot include.
-fn with_columns_of_the_screen(
+fn with_default_columns(
     options: &FigureOptions,
-    numbers: &Numbers,
+    numbers: &MetricReader,
     axes: &[(&str, usize)],
 ) -> Result<(FigureOptions, Option<String>), InputError> {
     if !options.y.is_empty() {
         return Ok((options.clone(), None));
     }
     let (columns, has_show) = match numbers.files {
-        Files::Run(run) => (&run.values.columns, run.values.has_show),
-        Files::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
+        ResultFiles::Run(run) => (&run.values.columns, run.values.has_show),
+        ResultFiles::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
     };
     let has_own_table = has_show && columns.iter().any(|column| column.asked);
     let visible = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
@@ -218,36 +220,37 @@ fn with_columns_of_the_screen(
         // Keep the rejected metrics, so that the error in the other options is reported.
         ([], _) => Ok((FigureOptions { y: rejected, ..options.clone() }, None)),
         (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
-        _ => {
-            Ok((FigureOptions { y, ..options.clone() }, Some(format!("The table cannot have {}.", listed(&rejected)))))
-        }
+        _ => Ok((
+            FigureOptions { y, ..options.clone() },
+            Some(format!("The table cannot have {}.", format_list(&rejected))),
+        )),
     }
 }
 
-fn about(numbers: &Numbers, settings: Option<&Settings>, statistic: &str) -> String {
+fn build_subtitle(numbers: &MetricReader, settings: Option<&Settings>, statistic: &str) -> String {
     match (numbers.files, settings) {
-        (Files::Run(run), _) => run_subtitle(run, statistic),
-        (_, settings) => settings.map(|settings| settings.about(statistic)).unwrap_or_default(),
+        (ResultFiles::Run(run), _) => run_subtitle(run, statistic),
+        (_, settings) => settings.map(|settings| settings.subtitle(statistic)).unwrap_or_default(),
     }
 }
 
-fn of_cells(
-    numbers: &Numbers,
+fn table_or_heatmap(
+    numbers: &MetricReader,
     settings: Option<&Settings>,
     figure: &CustomFigure,
     subjects: &[Subject],
-) -> Result<(Drawing, Vec<String>), Unanswered> {
+) -> Result<(Drawing, Vec<String>), LookupError> {
     let values = Values::new(numbers, figure, subjects, settings)?;
     let (name, title) = name_and_title(numbers, figure, values.relative.as_ref().map(|(label, _)| label));
-    let about = about(numbers, settings, &values.statistic);
+    let about = build_subtitle(numbers, settings, &values.description);
     let mut notes = [&values.warnings[..], &values.notes].concat();
     let is_unbounded = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
-    let has_unbounded =
-        (figure.kind == Kind::Table || values.relative.is_none()) && values.absolute.iter().flatten().any(is_unbounded);
+    let has_unbounded = (figure.kind == FigureKind::Table || values.relative.is_none())
+        && values.absolute.iter().flatten().any(is_unbounded);
     if has_unbounded {
         notes.push("∞: the runs are too few for an upper limit.".into());
     }
-    let drawing = if figure.kind == Kind::Table {
+    let drawing = if figure.kind == FigureKind::Table {
         Drawing::Table(Table {
             name,
             title,
@@ -263,62 +266,63 @@ fn of_cells(
 }
 
 /// Builds a chart or facets. `stored_file_name` is set if the figure plots columns of a stored table.
-fn of_marks(
-    numbers: &Numbers,
+fn chart_or_facets(
+    numbers: &MetricReader,
     settings: Option<&Settings>,
     figure: &CustomFigure,
     subjects: &[Subject],
     stored_file_name: Option<String>,
     allows_facets: bool,
-) -> Result<(Drawing, Vec<String>), Unanswered> {
+) -> Result<(Drawing, Vec<String>), LookupError> {
     let mut content = match figure.x {
-        Abscissa::Time => over_time::content(numbers, figure, subjects)?,
-        Abscissa::Values { is_tail } => distributions::content(numbers, figure, subjects, is_tail)?,
+        XAxis::Time => over_time::content(numbers, figure, subjects)?,
+        XAxis::Values { is_tail } => distributions::content(numbers, figure, subjects, is_tail)?,
         _ => marks::content(Values::new(numbers, figure, subjects, settings)?, figure, subjects, settings.is_some()),
     };
     let has_one_unit = figure.y.iter().all(|y| y.unit() == figure.y[0].unit()) || content.baseline.is_some();
-    if figure.x == Abscissa::Numbers && !has_one_unit {
+    if figure.x == XAxis::Quantities && !has_one_unit {
         let error = InputError::new("bars that stand side by side need one unit").field("--y");
         return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
     }
 
     // Scripts rely on the file for a stored column or a measured metric, so it is written even if it has only notes.
     let is_stored_column = allows_facets && stored_file_name.is_some();
-    let is_measured_but_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
+    let is_measured_but_withheld = figure.x != XAxis::Time && !content.warnings.is_empty();
     let is_required = is_stored_column || is_measured_but_withheld;
     let may_be_empty = is_required && !subjects.is_empty() && content.baseline.is_none();
     let has_value = content.traces.iter().flat_map(|trace| &trace.points).any(|point| point.y.is_finite());
     if !has_value && !may_be_empty {
-        return Err(nothing_to_draw(figure, &content).into());
+        return Err(empty_figure_error(figure, &content).into());
     }
 
-    let about = about(numbers, settings, &content.statistic);
+    let about = build_subtitle(numbers, settings, &content.description);
     let (name, title) = name_and_title(numbers, figure, content.baseline.as_ref());
 
     // The figure shows the warnings as its first notes.
     let mut warnings = std::mem::take(&mut content.warnings);
-    let unfinished: Vec<_> = content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned().collect();
+    let unfinished: Vec<_> =
+        content.notes.iter().filter(|note| content.unfinished_notes.contains(note)).cloned().collect();
     content.notes.splice(..0, warnings.clone());
     // Notes on unfinished durations become warnings too, since the exported data lacks notes.
     warnings.extend(unfinished);
 
     let is_joined = is_stored_column && content.style == SeriesStyle::Line;
     let layout = if is_joined {
-        Layout::Joined
+        Layout::Connected
     } else if allows_facets {
-        Layout::Any
+        Layout::Auto
     } else {
         Layout::Chart
     };
     let run_styles = settings.is_none().then(|| Styles::new(numbers, Vec::new()));
     let styles = settings.map(|settings| &settings.styles).or(run_styles.as_ref()).expect("one of the two is there");
-    Ok((panels::drawing(figure, content, styles, [stored_file_name.unwrap_or(name), title, about], layout), warnings))
+    Ok((panels::arrange(figure, content, styles, [stored_file_name.unwrap_or(name), title, about], layout), warnings))
 }
 
-fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
-    let notes = if figure.x == Abscissa::Time { &[][..] } else { &content.notes };
+fn empty_figure_error(figure: &CustomFigure, content: &Content) -> InputError {
+    let notes = if figure.x == XAxis::Time { &[][..] } else { &content.notes };
     let sentences = content.warnings.iter().chain(notes);
-    let reasons: Vec<_> = sentences.map(|sentence| lower(sentence.trim_end_matches('.'))).collect();
+    let reasons: Vec<_> = sentences.map(|sentence| lowercase_first(sentence.trim_end_matches('.'))).collect();
     let hint = if reasons.is_empty() { "no run has enough data for it".into() } else { reasons.join("; ") };
     InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
 }
@@ -328,63 +332,66 @@ fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
 fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
     let ([y], None | Some(Dimension::Axis(_))) = (&figure.y[..], &figure.by) else { return None };
     let x = match &figure.x {
-        Abscissa::Dimension(Dimension::Axis(axis)) => axis.clone(),
-        Abscissa::Number(x) => stored_name(x, settings)?,
+        XAxis::Dimension(Dimension::Axis(axis)) => axis.clone(),
+        XAxis::Quantity(x) => stored_name(x, settings)?,
         _ => return None,
     };
-    Some(file_name(&format!("{}-against-{x}", stored_name(y, settings)?)))
+    Some(sanitize_file_name(&format!("{}-against-{x}", stored_name(y, settings)?)))
 }
 
 /// Returns a metric's column name, if the sweep's tables have it.
-fn stored_name(metric: &Plotted, settings: &Settings) -> Option<String> {
+fn stored_name(metric: &PlottedQuantity, settings: &Settings) -> Option<String> {
     let Narrow { window, client: None, nodes: None, step: None } = &metric.narrow else { return None };
     let cells = settings.numbers.column(&metric.column, window.as_deref().unwrap_or("all"));
     let is_stored = match window {
-        Some(_) => cells.iter().any(|cell| cell.size().is_some()),
+        Some(_) => cells.iter().any(|cell| cell.magnitude().is_some()),
         None => settings.numbers.column_names().contains(&metric.column),
     };
     is_stored.then(|| format!("{}{}", metric.column, metric.narrow))
 }
 
-fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
+fn name_and_title(numbers: &MetricReader, figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
     let (x, x_label) = match &figure.x {
-        Abscissa::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
-        Abscissa::Values { .. } => ("cdf".into(), "as a CDF".into()),
-        Abscissa::Numbers => Default::default(),
-        Abscissa::Time => ("over-time".into(), "over time".into()),
-        Abscissa::Dimension(x @ Dimension::Axis(axis)) => {
+        XAxis::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
+        XAxis::Values { .. } => ("cdf".into(), "as a CDF".into()),
+        XAxis::Quantities => Default::default(),
+        XAxis::Time => ("over-time".into(), "over time".into()),
+        XAxis::Dimension(x @ Dimension::Axis(axis)) => {
             (format!("against-{}", x.name()), format!("against {}", qualified_axis_name(numbers, axis)))
         }
-        Abscissa::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
-        Abscissa::Number(x) => (format!("against-{x}"), format!("against {}", lower(&x.label()))),
+        XAxis::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
+        XAxis::Quantity(x) => (format!("against-{x}"), format!("against {}", lowercase_first(&x.label()))),
     };
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
-    let y = figure.y.iter().map(Plotted::to_string);
-    let labels = figure.y.iter().enumerate().map(|(index, y)| (index, label_along(&figure.x, y.label())));
-    let labels: Vec<_> = labels.map(|(index, label)| if index > 0 { lower(&label) } else { label }).collect();
+    let y = figure.y.iter().map(PlottedQuantity::to_string);
+    let labels = figure.y.iter().enumerate().map(|(index, y)| (index, label_for_x_axis(&figure.x, y.label())));
+    let labels: Vec<_> = labels.map(|(index, label)| if index > 0 { lowercase_first(&label) } else { label }).collect();
     let subject = match &labels[..] {
         [first, other] => format!("{first} and {other}"),
-        many => listed(many),
+        many => format_list(many),
     };
     // File systems limit the length of a name.
     let y: String = Vec::from_iter(y).join(" ").chars().take(120).collect();
     let kind = match figure.kind {
-        Kind::Marks => "",
-        Kind::Bars => "bars",
-        Kind::Heatmap => "heatmap",
-        Kind::Table => "table",
+        FigureKind::Markers => "",
+        FigureKind::Bars => "bars",
+        FigureKind::Heatmap => "heatmap",
+        FigureKind::Table => "table",
     };
     // A table's headings name its metrics, and include their units unless an axis runs across.
     let subject = match (figure.kind, &figure.y[..]) {
-        (Kind::Table, [only]) => only.axis().label,
-        (Kind::Table, [_, _, _, ..]) => "Results by setting".into(),
+        (FigureKind::Table, [only]) => only.axis().label,
+        (FigureKind::Table, [_, _, _, ..]) => "Results by setting".into(),
         _ => subject,
     };
-    let relative = baseline.map_or(String::new(), |baseline| format!("{RELATIVE}{baseline}"));
-    (file_name(&format!("{y} {x}{by} {kind}")), format!("{}{by}{relative}", format!("{subject} {x_label}").trim_end()))
+    let relative = baseline.map_or(String::new(), |baseline| format!("{RELATIVE_TO}{baseline}"));
+    (
+        sanitize_file_name(&format!("{y} {x}{by} {kind}")),
+        format!("{}{by}{relative}", format!("{subject} {x_label}").trim_end()),
+    )
 }
 
 /// Drops "at the end" on a time axis, where the metric is the level at each time.
-fn label_along(x: &Abscissa, label: String) -> String {
-    if *x == Abscissa::Time { label.replacen(" at the end", "", 1) } else { label }
+fn label_for_x_axis(x: &XAxis, label: String) -> String {
+    if *x == XAxis::Time { label.replacen(" at the end", "", 1) } else { label }
 }

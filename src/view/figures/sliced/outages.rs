@@ -2,21 +2,21 @@
 
 use super::over_time::Bucket;
 use crate::measure::humanize::{duration_ms, precise_percent};
-use crate::results::numbers::Gap;
+use crate::results::numbers::MissingReason;
 
 /// If the fullest bucket has fewer operations, a drop by half may be noise.
 const OPERATIONS_MIN: f64 = 100.0;
 
 /// Describes the periods in which a latency falls among failed operations, each with its failure rate.
-pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
-    let fails = |bucket: &Bucket| bucket.cell.value == Err(Gap::Failures);
+pub(super) fn failure_periods(buckets: &[Bucket]) -> Vec<String> {
+    let fails = |bucket: &Bucket| bucket.cell.value == Err(MissingReason::TooManyFailures);
     let periods = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|period| fails(&period[0]));
-    periods.map(failure_words).collect()
+    periods.map(format_failure_period).collect()
 }
 
-fn failure_words(period: &[Bucket]) -> String {
-    let max_rate = period.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
-    let up_to = if period.iter().any(|bucket| bucket.cell.failed < max_rate) { "up to " } else { "" };
+fn format_failure_period(period: &[Bucket]) -> String {
+    let max_rate = period.iter().map(|bucket| bucket.cell.failure_rate).fold(0.0, f64::max);
+    let up_to = if period.iter().any(|bucket| bucket.cell.failure_rate < max_rate) { "up to " } else { "" };
     format!(
         "{} to {} ({up_to}{} fail)",
         duration_ms(period[0].at_ms),

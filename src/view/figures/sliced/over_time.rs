@@ -4,17 +4,17 @@ use super::{Content, Subject, Trace, outages};
 use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
-use crate::results::numbers::FAILED_MIN;
-use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
-use crate::results::numbers::{Cell, FaultSpan, Files, Gap, Numbers, Statistic, Unanswered};
-use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
-use crate::view::figures::common::{axis, distinct, listed, open_ended};
+use crate::results::numbers::MIN_REPORTED_FAILURE_RATE;
+use crate::results::numbers::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
+use crate::results::numbers::{Cell, FaultSpan, LookupError, MetricReader, MissingReason, ResultFiles, Statistic};
+use crate::scenario::show::custom::{CustomFigure, DataSource, PlottedQuantity};
+use crate::view::figures::common::{axis, distinct, format_list, unfinished_note_prefix};
 
 /// Time axis units with their length in milliseconds. The first that fits five times into the runs is used.
-const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
+const TIME_UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
 /// Up to this many buckets are drawn as steps, so that no line rises before its bucket.
 const STEPS_MAX: usize = 100;
-const STALL: &str =
+const STALL_WARNING: &str =
     "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
 
 /// One time bucket, aggregated over a setting's runs.
@@ -39,10 +39,10 @@ struct TimeAxis {
 }
 
 pub(super) fn content<'a>(
-    numbers: &Numbers,
+    numbers: &MetricReader,
     figure: &CustomFigure,
     subjects: &'a [Subject<'a>],
-) -> Result<Content<'a>, Unanswered> {
+) -> Result<Content<'a>, LookupError> {
     let mut series = numbers.series(&figure.queries())?;
     // After the load ends, client counts and rates are 0, which would look like an outage.
     let load_ends = numbers.parts.duration.as_ms();
@@ -54,7 +54,7 @@ pub(super) fn content<'a>(
     let with_data =
         series.values().flatten().filter(|point| point.value.is_some() || point.samples > 0 || point.at_ms < load_ends);
     let end_ms = with_data.map(|point| point.to_ms).fold(0.0, f64::max);
-    let (unit, unit_ms) = UNITS.into_iter().find(|(_, ms)| end_ms >= 5.0 * ms).unwrap_or(UNITS[3]);
+    let (unit, unit_ms) = TIME_UNITS.into_iter().find(|(_, ms)| end_ms >= 5.0 * ms).unwrap_or(TIME_UNITS[3]);
     let time = TimeAxis { end_ms, unit_ms };
 
     let mut lines = Vec::new();
@@ -102,24 +102,26 @@ pub(super) fn content<'a>(
         y: figure.y.clone(),
         style: SeriesStyle::Line,
         traces: traces.collect(),
-        statistic: format!("Buckets of {length}{}.{}", counting(&series), statistic(&lines, figure)),
+        description: format!("Buckets of {length}{}.{}", bucketing_note(&series), statistic_note(&lines, figure)),
         notes,
         warnings: Vec::new(),
-        open_ended: Vec::new(),
+        unfinished_notes: Vec::new(),
     };
-    content.warnings.extend(unfinished(&lines, figure));
+    content.warnings.extend(unfinished_note(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
-    if lines.iter().flat_map(|line| &line.buckets).any(|bucket| bucket.cell.value == Err(Gap::TooFewSamples)) {
+    if lines.iter().flat_map(|line| &line.buckets).any(|bucket| bucket.cell.value == Err(MissingReason::TooFewSamples))
+    {
         // Longer buckets would close the gaps, but erase the stall.
-        let reason = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
+        let reason =
+            if has_stall { Some("some buckets have too few samples".into()) } else { sparse_buckets_note(&series) };
         content.warnings.extend(reason.map(|reason| format!("There are gaps, because {reason}.")));
     }
     Ok(content)
 }
 
 /// Lists the periods for which only a lower bound is known, as for a duration that never ended.
-fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
-    let is_unfinished = |bucket: &Bucket| bucket.cell.value == Err(Gap::Never);
+fn unfinished_note(lines: &[Line], figure: &CustomFigure) -> Option<String> {
+    let is_unfinished = |bucket: &Bucket| bucket.cell.value == Err(MissingReason::NeverEnded);
     let mut periods = Vec::new();
     for line in lines {
         for period in line
@@ -129,12 +131,15 @@ fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
         {
             let [from, to] = [period[0].at_ms, period[period.len() - 1].to_ms].map(duration_ms);
             let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
-            periods.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
+            periods.push((
+                unfinished_note_prefix(figure.y[line.y].metric()),
+                format!("{} from {from} to {to}", name.trim_end()),
+            ));
         }
     }
     let sentence = |note: String| {
         let spans: Vec<_> = periods.iter().filter(|period| period.0 == note).map(|period| period.1.clone()).collect();
-        format!("{note}: {}.", listed(&spans))
+        format!("{note}: {}.", format_list(&spans))
     };
     distinct(periods.iter().map(|period| period.0.as_str()))
         .into_iter()
@@ -142,8 +147,14 @@ fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
         .reduce(|text, next| text + " " + &next)
 }
 
-fn buckets(numbers: &Numbers, series: &AllSeries, quantity: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {
-    let query = quantity.within(subject.split).expect("only metrics have series");
+fn buckets(
+    numbers: &MetricReader,
+    series: &SeriesByQuery,
+    quantity: &PlottedQuantity,
+    subject: &Subject,
+    end_ms: f64,
+) -> Vec<Bucket> {
+    let query = quantity.query_for(subject.split).expect("only metrics have series");
     let all_points = &series[&query];
     let points = all_points[all_points.partition_point(|point| point.setting < subject.setting)..]
         .iter()
@@ -151,22 +162,23 @@ fn buckets(numbers: &Numbers, series: &AllSeries, quantity: &Plotted, subject: &
     let mut points: Vec<_> = points.filter(|point| point.at_ms < end_ms).copied().collect();
     points.sort_by(|left, other| left.at_ms.total_cmp(&other.at_ms));
     let bucket = |runs: &[SeriesPoint]| {
-        let cell = SeriesPoint::cell(runs, &query.metric, numbers.rule);
+        let cell = SeriesPoint::reduce_bucket(runs, &query.metric, numbers.rule);
         Bucket {
             at_ms: runs[0].at_ms,
             to_ms: runs[0].to_ms,
-            cell: if let Source::Failures(_) = quantity.source { cell.complement() } else { cell },
-            operations: runs.iter().map(|run| run.operations(&query.metric)).sum::<u64>() as f64 / runs.len() as f64,
+            cell: if let DataSource::Failures(_) = quantity.source { cell.complement() } else { cell },
+            operations: runs.iter().map(|run| run.operation_count(&query.metric)).sum::<u64>() as f64
+                / runs.len() as f64,
         }
     };
     points.chunk_by(|point, next| point.at_ms == next.at_ms).map(bucket).collect()
 }
 
 /// Returns the faults common to all of a subject's runs, and whether some runs have others.
-fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], bool) {
+fn faults<'a>(numbers: &MetricReader<'a>, subject: &Subject) -> (&'a [FaultSpan], bool) {
     match numbers.files {
-        Files::Run(run) => (&run.values.shaded, false),
-        Files::Sweep(sweep) => {
+        ResultFiles::Run(run) => (&run.values.shaded, false),
+        ResultFiles::Sweep(sweep) => {
             let setting = &sweep.values.settings[subject.setting];
             (&setting.faults, setting.has_other_faults)
         }
@@ -174,7 +186,7 @@ fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], boo
 }
 
 /// Describes which bucket an operation is counted in.
-fn counting(series: &AllSeries) -> &'static str {
+fn bucketing_note(series: &SeriesByQuery) -> &'static str {
     let client_metrics = series.keys().map(|query| &query.metric).filter(|metric| metric.has_groups());
     let has_metric = |at_end: bool| {
         client_metrics.clone().any(|metric| matches!(metric, Metric::Throughput(_) | Metric::Goodput(_)) == at_end)
@@ -188,18 +200,18 @@ fn counting(series: &AllSeries) -> &'static str {
 }
 
 /// Describes the lines and bands over several seeds.
-fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
+fn statistic_note(lines: &[Line], figure: &CustomFigure) -> String {
     let names: Vec<_> =
-        figure.y.iter().enumerate().filter_map(|(y, quantity)| Some((statistic_word(lines, y)?, quantity))).collect();
+        figure.y.iter().enumerate().filter_map(|(y, quantity)| Some((statistic_name(lines, y)?, quantity))).collect();
     let text = match &distinct(names.iter().map(|(name, _)| *name))[..] {
         [] => return String::new(),
         [name] => name.clone(),
-        _ => listed(&names.iter().map(|(name, quantity)| format!("{name} for {quantity}")).collect::<Vec<_>>()),
+        _ => format_list(&names.iter().map(|(name, quantity)| format!("{name} for {quantity}")).collect::<Vec<_>>()),
     };
     format!(" Lines are {text}, and bands span the seeds.")
 }
 
-fn statistic_word(lines: &[Line], y: usize) -> Option<&'static str> {
+fn statistic_name(lines: &[Line], y: usize) -> Option<&'static str> {
     let all_buckets = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
     Some(match all_buckets.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
         Statistic::Median => "medians",
@@ -209,7 +221,7 @@ fn statistic_word(lines: &[Line], y: usize) -> Option<&'static str> {
 }
 
 /// Adds the failures and stalls behind each latency, as warnings and extra metrics. Returns whether clients stall.
-fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'a>], time: &TimeAxis) -> bool {
+fn add_outages<'a>(content: &mut Content<'a>, numbers: &MetricReader, lines: &[Line<'a>], time: &TimeAxis) -> bool {
     let mut has_stall = false;
     for metric_lines in lines.chunk_by(|line, next| line.y == next.y) {
         let quantity = content.y[metric_lines[0].y].clone();
@@ -221,12 +233,12 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
         let mut periods = Vec::new();
         for line in metric_lines {
             let subject = line.subject.label(|_| true);
-            for when in outages::failures(&line.buckets) {
+            for when in outages::failure_periods(&line.buckets) {
                 periods.push(format!("{subject} from {when}").trim().to_string());
             }
         }
         if !periods.is_empty() {
-            content.warnings.push(format!("No {quantity}, because failures reach it: {}.", listed(&periods)));
+            content.warnings.push(format!("No {quantity}, because failures reach it: {}.", format_list(&periods)));
         }
         if !numbers.series_have_failures() && numbers.files.has_failures() {
             content.warnings.push(format!(
@@ -236,27 +248,27 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
 
         let mut panels = Vec::new();
         let mut buckets = metric_lines.iter().flat_map(|line| &line.buckets);
-        if !periods.is_empty() || buckets.any(|bucket| bucket.cell.failed >= FAILED_MIN) {
-            panels.push(Companion {
-                source: Source::Failures(class),
+        if !periods.is_empty() || buckets.any(|bucket| bucket.cell.failure_rate >= MIN_REPORTED_FAILURE_RATE) {
+            panels.push(OutagePanel {
+                source: DataSource::Failures(class),
                 substitute: class.success_metric(),
-                height: |bucket| (bucket.operations > 0.0).then_some(bucket.cell.failed),
+                height: |bucket| (bucket.operations > 0.0).then_some(bucket.cell.failure_rate),
             });
         }
         let load_ends_ms = numbers.parts.duration.as_ms();
         if numbers.parts.has_closed_clients
             && metric_lines.iter().any(|line| outages::has_stall(&line.buckets, load_ends_ms))
         {
-            panels.push(Companion {
-                source: Source::Metric(class.count_metric()),
+            panels.push(OutagePanel {
+                source: DataSource::Metric(class.count_metric()),
                 substitute: class.count_metric(),
                 height: |bucket| Some(bucket.operations),
             });
             has_stall = true;
         }
 
-        for Companion { source, substitute, height } in panels {
-            let added = Plotted::new(source, quantity.narrow.clone());
+        for OutagePanel { source, substitute, height } in panels {
+            let added = PlottedQuantity::new(source, quantity.narrow.clone());
             let has_substitute = content.y.iter().any(|y| y.metric() == Some(&substitute) && y.narrow == added.narrow);
             if has_substitute || content.y.contains(&added) {
                 continue;
@@ -269,14 +281,14 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
         }
     }
     if has_stall {
-        content.warnings.push(STALL.into());
+        content.warnings.push(STALL_WARNING.into());
     }
     has_stall
 }
 
 /// An extra panel that reveals an outage hidden by a latency.
-struct Companion {
-    source: Source,
+struct OutagePanel {
+    source: DataSource,
     /// A figure that already has this metric does not need the panel.
     substitute: Metric,
     height: fn(&Bucket) -> Option<f64>,
@@ -286,9 +298,9 @@ impl TimeAxis {
     /// Builds a trace. Each point lies mid-bucket, or at the bucket's end if the metric is a state at that time.
     fn trace<'a>(
         &self,
-        numbers: &Numbers,
+        numbers: &MetricReader,
         line: &Line<'a>,
-        quantity: &Plotted,
+        quantity: &PlottedQuantity,
         height: impl Fn(&Bucket) -> (Option<f64>, Option<(f64, f64)>),
     ) -> Trace<'a> {
         let is_state = quantity.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));

@@ -6,17 +6,17 @@ use crate::plot::Drawing;
 use crate::plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
-use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, listed, not_drawn_note, series};
-use crate::view::figures::metric::scale_of;
-use crate::view::figures::quantity::{RELATIVE, shared_label};
+use crate::scenario::show::custom::{CustomFigure, Dimension, XAxis};
+use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, format_list, not_drawn_note, series};
+use crate::view::figures::metric::choose_scale;
+use crate::view::figures::quantity::{RELATIVE_TO, shared_label};
 use crate::view::figures::styles::Styles;
 use crate::view::figures::units::NumericAxis;
 
 const GRID_PANELS_MAX: usize = 36;
 
 /// A longer metric label may leave the legend no room for the rest of a line's name.
-const LONG_LABEL: usize = 20;
+const LABEL_LENGTH_MAX: usize = 20;
 
 /// The maximum number of dots whose labels fit in one panel.
 const LABELLED_DOTS_MAX: usize = 25;
@@ -26,13 +26,13 @@ pub(super) enum Layout {
     /// Vertically stacked panels.
     Chart,
     /// A chart, or a grid if there are many panels.
-    Any,
+    Auto,
     /// A grid of connected markers, with each line labelled at its end.
-    Joined,
+    Connected,
 }
 
 /// The traces of one panel.
-struct Cell<'a> {
+struct PanelData<'a> {
     /// The panel's values on all panel dimensions but the last, whose value is `column`.
     row: String,
     column: String,
@@ -43,14 +43,14 @@ struct Cell<'a> {
 
 struct Arrangement<'a> {
     content: &'a Content<'a>,
-    x: &'a Abscissa,
+    x: &'a XAxis,
     styles: &'a Styles,
     /// For each vertical axis, the indices in `y` of its metrics.
     axes: Vec<Vec<usize>>,
-    of_lines: Vec<&'a Dimension>,
-    others: Vec<&'a Dimension>,
+    line_dimensions: Vec<&'a Dimension>,
+    other_dimensions: Vec<&'a Dimension>,
     /// How many of `other_dimensions` are split into panels. A scatter plot labels its dots with the rest.
-    of_panels: usize,
+    panel_dimension_count: usize,
 }
 
 impl<'a> Arrangement<'a> {
@@ -64,12 +64,12 @@ impl<'a> Arrangement<'a> {
         // If `by` has more values than there are colours, split it into panels.
         let by = figure.by.as_ref().filter(|by| count(by) <= SERIES_MAX);
         other_dimensions
-            .retain(|dimension| figure.x != Abscissa::Dimension((*dimension).clone()) && by != Some(dimension));
+            .retain(|dimension| figure.x != XAxis::Dimension((*dimension).clone()) && by != Some(dimension));
         let mut line_dimensions = Vec::from_iter(by);
         let mut lines = by.map_or(1, count);
 
         let mut axes = shared_axes(figure, content, lines);
-        if figure.x != Abscissa::Numbers {
+        if figure.x != XAxis::Quantities {
             lines *= axes.iter().map(Vec::len).max().unwrap_or(1);
         }
         while let Some(last) = other_dimensions.pop_if(|last| figure.by.is_none() && lines * count(last) <= SERIES_MAX)
@@ -78,10 +78,10 @@ impl<'a> Arrangement<'a> {
             line_dimensions.push(last);
         }
         // A single series of bars over named values uses those names' styles.
-        if let (Abscissa::Dimension(x), SeriesStyle::Bars, 1) = (&figure.x, content.style, lines)
+        if let (XAxis::Dimension(x), SeriesStyle::Bars, 1) = (&figure.x, content.style, lines)
             && let values = distinct(content.traces.iter().map(|trace| trace.subject.value(x)))
             && values.len() <= SERIES_MAX
-            && NumericAxis::of_labels(x.name(), &values).is_none()
+            && NumericAxis::from_labels(x.name(), &values).is_none()
         {
             line_dimensions = vec![x];
         }
@@ -91,7 +91,7 @@ impl<'a> Arrangement<'a> {
 
         let mut panel_dimension_count = other_dimensions.len();
         // Dots can have labels, so they get only as many panels as those need.
-        if matches!(figure.x, Abscissa::Number(_)) {
+        if matches!(figure.x, XAxis::Quantity(_)) {
             panel_dimension_count = 0;
             let mut capacity = LABELLED_DOTS_MAX;
             while panel_dimension_count < other_dimensions.len() && capacity < content.traces.len() {
@@ -99,85 +99,82 @@ impl<'a> Arrangement<'a> {
                 panel_dimension_count += 1;
             }
         }
-        Arrangement {
-            content,
-            x: &figure.x,
-            styles,
-            axes,
-            of_lines: line_dimensions,
-            others: other_dimensions,
-            of_panels: panel_dimension_count,
-        }
+        Arrangement { content, x: &figure.x, styles, axes, line_dimensions, other_dimensions, panel_dimension_count }
     }
 
     fn panel_dimensions(&self) -> &[&'a Dimension] {
-        &self.others[..self.of_panels]
+        &self.other_dimensions[..self.panel_dimension_count]
     }
 
-    fn cells(&self) -> Vec<Cell<'a>> {
+    fn panels(&self) -> Vec<PanelData<'a>> {
         let (row_dimensions, column_dimensions) =
             self.panel_dimensions().split_at(self.panel_dimensions().len().saturating_sub(1));
-        let mut cells: Vec<Cell> = Vec::new();
+        let mut cells: Vec<PanelData> = Vec::new();
         for trace in &self.content.traces {
             let [row, column] = [row_dimensions, column_dimensions]
                 .map(|dimensions| trace.subject.label(|dimension| dimensions.contains(&dimension)));
             let Some(axis) = self.axes.iter().position(|axis| axis.contains(&trace.y)) else { continue };
             match cells.iter_mut().rfind(|cell| (&cell.row, &cell.column, cell.axis) == (&row, &column, axis)) {
                 Some(cell) => cell.traces.push(trace),
-                None => cells.push(Cell { row, column, axis, traces: vec![trace] }),
+                None => cells.push(PanelData { row, column, axis, traces: vec![trace] }),
             }
         }
         cells
     }
 
     /// Returns the metrics in a trace's panel, if there are several and each has its own line.
-    fn metrics_beside(&self, trace: &Trace) -> Option<&Vec<usize>> {
-        self.axes.iter().find(|axis| axis.len() > 1 && axis.contains(&trace.y) && *self.x != Abscissa::Numbers)
+    fn panel_metrics(&self, trace: &Trace) -> Option<&Vec<usize>> {
+        self.axes.iter().find(|axis| axis.len() > 1 && axis.contains(&trace.y) && *self.x != XAxis::Quantities)
     }
 
     fn line_name(&self, trace: &Trace) -> String {
         let metric =
-            self.metrics_beside(trace).map(|_| super::label_along(self.x, self.content.y[trace.y].line_label()));
-        let values =
-            Some(trace.subject.label(|dimension| self.of_lines.contains(&dimension))).filter(|label| !label.is_empty());
+            self.panel_metrics(trace).map(|_| super::label_for_x_axis(self.x, self.content.y[trace.y].line_label()));
+        let values = Some(trace.subject.label(|dimension| self.line_dimensions.contains(&dimension)))
+            .filter(|label| !label.is_empty());
         let mut parts: Vec<_> = metric.into_iter().chain(values).collect();
         // A legend truncates long names, so the part that distinguishes the lines goes first.
-        let is_long =
-            |y: &usize| super::label_along(self.x, self.content.y[*y].line_label()).chars().count() > LONG_LABEL;
-        if self.metrics_beside(trace).is_some_and(|metrics| metrics.iter().any(is_long)) {
+        let is_long = |y: &usize| {
+            super::label_for_x_axis(self.x, self.content.y[*y].line_label()).chars().count() > LABEL_LENGTH_MAX
+        };
+        if self.panel_metrics(trace).is_some_and(|metrics| metrics.iter().any(is_long)) {
             parts.reverse();
         }
         parts.join(", ")
     }
 
     fn style(&self, trace: &Trace) -> usize {
-        let metric = self.metrics_beside(trace).and_then(|metrics| {
+        let metric = self.panel_metrics(trace).and_then(|metrics| {
             let labels: Vec<_> = metrics.iter().map(|y| self.content.y[*y].line_label()).collect();
-            Some(self.styles.numbers_of(&labels)[metrics.iter().position(|y| *y == trace.y)?])
+            Some(self.styles.metric_indices(&labels)[metrics.iter().position(|y| *y == trace.y)?])
         });
-        let values = trace.subject.values.iter().filter(|(dimension, _)| self.of_lines.contains(&dimension));
+        let values = trace.subject.values.iter().filter(|(dimension, _)| self.line_dimensions.contains(&dimension));
         let values: Vec<_> = values.map(|(dimension, value)| (dimension.key(), value.as_str())).collect();
-        self.styles
-            .of_metric(metric.unwrap_or(0), &values.iter().map(|(key, value)| (&key[..], *value)).collect::<Vec<_>>())
+        self.styles.style_for_metric(
+            metric.unwrap_or(0),
+            &values.iter().map(|(key, value)| (&key[..], *value)).collect::<Vec<_>>(),
+        )
     }
 
     /// Returns the axis along which a scatter plot's points are connected, with its values in ascending order. It must
     /// be numeric and the only dimension left.
-    fn along(&self) -> Option<(&'a Dimension, Vec<String>)> {
-        let ([dimension @ Dimension::Axis(name)], [_]) = (&self.others[self.of_panels..], &self.axes[..]) else {
+    fn curve_axis(&self) -> Option<(&'a Dimension, Vec<String>)> {
+        let ([dimension @ Dimension::Axis(name)], [_]) =
+            (&self.other_dimensions[self.panel_dimension_count..], &self.axes[..])
+        else {
             return None;
         };
         let mut values = distinct(self.content.traces.iter().map(|trace| trace.subject.value(dimension)));
-        let axis = NumericAxis::of_labels(name, &values)?;
+        let axis = NumericAxis::from_labels(name, &values)?;
         let position = |value: &str| axis.position_of_label(value).unwrap_or(f64::INFINITY);
         values.sort_by(|left, other| position(left).total_cmp(&position(other)));
         Some((*dimension, values))
     }
 
-    fn lines(&self, cell: &Cell, names: &[String]) -> Vec<Series> {
+    fn lines(&self, cell: &PanelData, names: &[String]) -> Vec<Series> {
         let mut traces = cell.traces.clone();
         // Beyond saturation, throughput falls as the load rises, so a curve may turn back.
-        if let Some((dimension, values)) = self.along() {
+        if let Some((dimension, values)) = self.curve_axis() {
             traces.sort_by_key(|trace| values.iter().position(|value| value == trace.subject.value(dimension)));
         }
 
@@ -201,8 +198,10 @@ impl<'a> Arrangement<'a> {
     /// Returns a trace's points, labelled with the dimensions that neither its line nor its panel names.
     fn labelled_points(&self, trace: &Trace) -> Vec<Point> {
         let mut points = trace.points.clone();
-        if self.panel_dimensions().len() < self.others.len() {
-            let label = trace.subject.label(|dimension| self.others[self.of_panels..].contains(&dimension));
+        if self.panel_dimensions().len() < self.other_dimensions.len() {
+            let label = trace
+                .subject
+                .label(|dimension| self.other_dimensions[self.panel_dimension_count..].contains(&dimension));
             for point in &mut points {
                 point.label = Some(label.clone());
             }
@@ -215,7 +214,7 @@ impl<'a> Arrangement<'a> {
         let metrics: Vec<_> = self.axes[axis].iter().map(|y| &self.content.y[*y]).collect();
         let traces = self.content.traces.iter().filter(|trace| self.axes[axis].contains(&trace.y));
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
-        if let Abscissa::Values { is_tail } = *self.x {
+        if let XAxis::Values { is_tail } = *self.x {
             let prefix =
                 if self.axes.len() > 1 { format!("{}: share", shared_label(&metrics)) } else { "Share".into() };
             let (label, scale, min) = if is_tail {
@@ -229,21 +228,22 @@ impl<'a> Arrangement<'a> {
         // The length of a bar shows its value only on a linear axis.
         let may_be_log = (metrics[0].unit() == Unit::Ms || self.content.baseline.is_some())
             && self.content.style != SeriesStyle::Bars;
-        let scale = if may_be_log { scale_of(points.clone().map(|point| point.y)) } else { Scale::Linear };
+        let scale = if may_be_log { choose_scale(points.clone().map(|point| point.y)) } else { Scale::Linear };
         let ends = points
             .flat_map(|point| point.y_interval.into_iter().flat_map(<[f64; 2]>::from).chain([point.y]))
             .filter(|end| end.is_finite());
         let lowest = ends.clone().fold(1.0, f64::min);
         let min_positive = ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min);
         let max = ends.fold(0.0, f64::max);
-        let mut axis = Axis { label: super::label_along(self.x, shared_label(&metrics)), scale, ..metrics[0].axis() };
+        let mut axis =
+            Axis { label: super::label_for_x_axis(self.x, shared_label(&metrics)), scale, ..metrics[0].axis() };
         if let Some(baseline) = &self.content.baseline {
             let label = match metrics[..] {
                 [only] => only.label(),
                 _ if metrics.iter().all(|metric| metric.column.contains(".latency")) => "Latency".into(),
                 _ => "Value".into(),
             };
-            axis.label = format!("{label}{RELATIVE}{baseline}");
+            axis.label = format!("{label}{RELATIVE_TO}{baseline}");
             axis.form = Form::Plain;
         }
 
@@ -263,14 +263,14 @@ impl<'a> Arrangement<'a> {
     }
 }
 
-impl Cell<'_> {
+impl PanelData<'_> {
     fn title(&self) -> String {
         if self.row.is_empty() { self.column.clone() } else { format!("{}, {}", self.row, self.column) }
     }
 }
 
 /// Returns a line at 1 across a categorical x-axis, if the points are ratios.
-fn level_of_baseline(content: &Content) -> Option<Series> {
+fn baseline_series(content: &Content) -> Option<Series> {
     const BLACK: usize = 6;
     let (Scale::Names(names), Some(_)) = (&content.x.scale, &content.baseline) else { return None };
     let ends = [-0.5, names.len() as f64 - 0.5].map(|x| Point { x, y: 1.0, ..Point::default() });
@@ -278,7 +278,7 @@ fn level_of_baseline(content: &Content) -> Option<Series> {
 }
 
 /// Returns the faults common to all `traces`. Adds a note if some have other faults.
-fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut Vec<String>) -> Vec<Shade> {
+fn common_shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut Vec<String>) -> Vec<Shade> {
     const NOTE: &str = "Faults that differ between the settings are not shaded.";
     let mut common = traces.clone().next().map_or(Vec::new(), |first| first.shades.clone());
     for trace in traces.clone() {
@@ -298,10 +298,10 @@ fn legend(rows: &[PanelRow], names: &[String]) -> Vec<LegendEntry> {
     let faults = distinct(panels().flat_map(|panel| &panel.shades).map(|shade| shade.label.as_str()));
     let find_line = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
     let entries = names.iter().filter_map(|name| Some(LegendSymbol::Series(find_line(name)?.style).with_label(name)));
-    entries.chain([LegendSymbol::Shade.with_label(listed(&faults))]).collect()
+    entries.chain([LegendSymbol::Shade.with_label(format_list(&faults))]).collect()
 }
 
-pub(super) fn drawing(
+pub(super) fn arrange(
     figure: &CustomFigure,
     content: Content,
     styles: &Styles,
@@ -309,9 +309,9 @@ pub(super) fn drawing(
     layout: Layout,
 ) -> Drawing {
     let arrangement = Arrangement::new(figure, &content, styles);
-    let curve_axis = if layout == Layout::Any { arrangement.along() } else { None };
-    let layout = if curve_axis.is_some() { Layout::Joined } else { layout };
-    let mut cells = arrangement.cells();
+    let curve_axis = if layout == Layout::Auto { arrangement.curve_axis() } else { None };
+    let layout = if curve_axis.is_some() { Layout::Connected } else { layout };
+    let mut cells = arrangement.panels();
     let mut notes = content.notes.clone();
     let x = content.x.clone();
     let names: Vec<_> = cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)).collect();
@@ -322,19 +322,19 @@ pub(super) fn drawing(
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
 
-    let (line_kind, label_placement) = if layout == Layout::Joined {
+    let (line_kind, label_placement) = if layout == Layout::Connected {
         (LineKind::ConnectedMarkers, LabelPlacement::End)
     } else {
         (LineKind::Series, LabelPlacement::Legend)
     };
-    let is_grid = layout == Layout::Joined
-        || layout == Layout::Any
+    let is_grid = layout == Layout::Connected
+        || layout == Layout::Auto
             && cells.len() > 2
             && arrangement.axes.len() == 1
             && content.style == SeriesStyle::Line;
     let max_panels = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
     notes.extend(
-        not_drawn_note(&cells.iter().map(Cell::title).collect::<Vec<_>>(), max_panels)
+        not_drawn_note(&cells.iter().map(PanelData::title).collect::<Vec<_>>(), max_panels)
             .map(|note| note + " --where chooses them."),
     );
     cells.truncate(max_panels);
@@ -342,9 +342,9 @@ pub(super) fn drawing(
         let panels = cells.iter().map(|cell| Panel {
             title: cell.title(),
             y: arrangement.y_axis(cell.axis),
-            series: arrangement.lines(cell, &names).into_iter().chain(level_of_baseline(&content)).collect(),
+            series: arrangement.lines(cell, &names).into_iter().chain(baseline_series(&content)).collect(),
         });
-        let shades = shades(content.traces.iter(), &mut notes);
+        let shades = common_shades(content.traces.iter(), &mut notes);
         return Drawing::Chart(Figure { name, title, about, x, panels: panels.collect(), shades, notes });
     }
 
@@ -358,7 +358,7 @@ pub(super) fn drawing(
                 kind: line_kind,
                 dots: series.points.into_iter().map(Dot::from).collect(),
             });
-            let shades = shades(cell.traces.iter().copied(), &mut notes);
+            let shades = common_shades(cell.traces.iter().copied(), &mut notes);
             panels.push(Facet { title: cell.column.clone(), lines: lines.collect(), shades, ..Facet::default() });
         }
         rows.push(PanelRow { title: row[0].row.clone(), panels });
@@ -384,7 +384,7 @@ fn shared_axes(figure: &CustomFigure, content: &Content, lines_per_metric: usize
     for y in 0..figure.y.len() {
         let shared = axes.iter_mut().find(|axis| {
             let has_same_unit = content.baseline.is_some() || content.y[axis[0]].unit() == content.y[y].unit();
-            let has_room = figure.x == Abscissa::Numbers || (axis.len() + 1) * lines_per_metric <= SERIES_MAX;
+            let has_room = figure.x == XAxis::Quantities || (axis.len() + 1) * lines_per_metric <= SERIES_MAX;
             has_same_unit && has_room
         });
         match shared {

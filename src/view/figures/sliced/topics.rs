@@ -7,34 +7,37 @@ use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize};
 use crate::measure::metrics::{Kind as MetricKind, Topic};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
-use crate::results::numbers::{Cell, Numbers, Statistic, Unanswered};
+use crate::results::numbers::{Cell, LookupError, MetricReader, Statistic};
 use crate::results::settings_table::{Column as StoredColumn, hide_idle};
-use crate::scenario::show::custom::{Abscissa, CustomFigure, topic_in};
-use crate::scenario::show::name::successes;
-use crate::scenario::show::options::{FigureOptions, Kind};
-use crate::view::figures::common::{file_name, listed};
+use crate::scenario::show::custom::{CustomFigure, XAxis, parse_topic};
+use crate::scenario::show::name::collect_successes;
+use crate::scenario::show::options::{FigureKind, FigureOptions};
+use crate::view::figures::common::{format_list, sanitize_file_name};
 use crate::view::figures::criteria::metric_bar;
 use crate::view::figures::scorecard::ROWS_MAX;
 use crate::view::figures::settings::Settings;
-use crate::view::place::{hidden_zeros, narrow_words};
+use crate::view::place::{describe_filters, hidden_zero_labels};
 
 /// Keeps only each topic's available and informative metrics. Returns the columns of all available ones.
-pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<Vec<StoredColumn>, Unanswered> {
+pub(super) fn remove_idle_metrics(
+    figure: &mut CustomFigure,
+    numbers: &MetricReader,
+) -> Result<Vec<StoredColumn>, LookupError> {
     let mut columns = Vec::new();
     let mut idle = Vec::new();
     for range in figure.topics.clone() {
         let mut attempts = Vec::new();
         for index in range.clone() {
-            let queries: Vec<_> = figure.splits.iter().filter_map(|split| figure.y[index].within(split)).collect();
-            if figure.x == Abscissa::Time
+            let queries: Vec<_> = figure.splits.iter().filter_map(|split| figure.y[index].query_for(split)).collect();
+            if figure.x == XAxis::Time
                 && let Err(error) = numbers.series(&queries)
             {
                 attempts.push(Err(error));
                 continue;
             }
-            attempts.push(numbers.slices(&queries).map(|slices| (index, StoredColumn::of_parts(&slices))));
+            attempts.push(numbers.slices(&queries).map(|slices| (index, StoredColumn::from_slices(&slices))));
         }
-        let (indices, mut stored): (Vec<usize>, Vec<StoredColumn>) = successes(attempts)?.into_iter().unzip();
+        let (indices, mut stored): (Vec<usize>, Vec<StoredColumn>) = collect_successes(attempts)?.into_iter().unzip();
         hide_idle(&mut stored);
 
         let visible = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
@@ -49,24 +52,24 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
 }
 
 /// Returns the topic if the options name exactly one and do not specify the figure's layout.
-pub(super) fn sole_topic(options: &FigureOptions) -> Option<Topic> {
+pub(super) fn single_topic(options: &FigureOptions) -> Option<Topic> {
     let [y] = &options.y[..] else { return None };
-    let has_kind = !matches!(options.kind(), Ok(Kind::Marks));
+    let has_kind = !matches!(options.kind(), Ok(FigureKind::Markers));
     let has_layout = options.x.is_some() || options.by.is_some() || has_kind || !options.baseline.is_empty();
-    if has_layout { None } else { topic_in(y).map(|(topic, _)| topic) }
+    if has_layout { None } else { parse_topic(y).map(|(topic, _)| topic) }
 }
 
 /// Builds a scorecard with one row per setting and one column per metric, since the metrics share no unit or scale.
-pub(super) fn card(
+pub(super) fn scorecard(
     topic: Topic,
-    numbers: &Numbers,
+    numbers: &MetricReader,
     settings: Option<&Settings>,
     figure: &CustomFigure,
     subjects: &[Subject],
     stored: &[StoredColumn],
-) -> Result<Scorecard, Unanswered> {
+) -> Result<Scorecard, LookupError> {
     let values = Values::new(numbers, figure, subjects, settings)?;
-    let has_seeds = settings.is_some_and(|settings| settings.seeds.1 > 1);
+    let has_seeds = settings.is_some_and(|settings| settings.seed_count_range.1 > 1);
     let mut rows = settings.map_or_else(|| vec![ScorecardRow::default()], empty_rows);
 
     let mut columns = Vec::new();
@@ -78,7 +81,7 @@ pub(super) fn card(
             details: details(metric, cells, has_seeds),
             bounds: Vec::new(),
             // A single run has nothing to compare a bar with.
-            bar_max: settings.and(full_bar(&bars)),
+            bar_max: settings.and(bar_scale_max(&bars)),
         });
         for (row, bar) in rows.iter_mut().zip(bars) {
             row.cells.push(bar);
@@ -87,10 +90,10 @@ pub(super) fn card(
 
     let narrow = &figure.y[0].narrow;
     Ok(Scorecard {
-        name: file_name(&format!("{}{narrow}", topic.name())),
+        name: sanitize_file_name(&format!("{}{narrow}", topic.name())),
         title: title(topic, narrow, settings),
         subtitle: settings.map(|settings| settings.files.values.shown_about().into()).unwrap_or_default(),
-        label_headings: settings.map(Settings::keys).unwrap_or_default(),
+        label_headings: settings.map(Settings::label_headings).unwrap_or_default(),
         columns,
         rows,
         notes: notes(numbers, settings, stored, has_seeds),
@@ -99,7 +102,7 @@ pub(super) fn card(
 
 fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
     let rows = settings.list.iter().take(ROWS_MAX).map(|setting| ScorecardRow {
-        labels: settings.parts(setting),
+        labels: settings.label_parts(setting),
         setting: Some(setting.number as u64),
         ..ScorecardRow::default()
     });
@@ -107,7 +110,7 @@ fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
 }
 
 /// Returns the value of a full-length bar. It covers the intervals, unless that would leave the bars less than half.
-fn full_bar(bars: &[Bar]) -> Option<f64> {
+fn bar_scale_max(bars: &[Bar]) -> Option<f64> {
     let greatest = bars.iter().filter_map(|bar| bar.value).filter(|value| value.is_finite()).reduce(f64::max)?;
     let furthest = bars.iter().filter_map(|bar| bar.interval).map(|(_, high)| high).fold(greatest, f64::max);
     Some(1.05 * furthest.min(2.0 * greatest))
@@ -115,11 +118,11 @@ fn full_bar(bars: &[Bar]) -> Option<f64> {
 
 fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
     let mut parts = vec![topic.title().to_string()];
-    parts.extend(narrow_words(narrow));
+    parts.extend(describe_filters(narrow));
     if let Some(settings) = settings
         && settings.list.len() > 1
     {
-        parts.push(format!("by {}", settings.varied()));
+        parts.push(format!("by {}", settings.varied_axes_label()));
     }
     parts.join(" ")
 }
@@ -141,7 +144,7 @@ fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
     lines
 }
 
-fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
+fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
     let lines = if numbers.has_mean_intervals {
         "Thin lines are confidence intervals."
     } else if has_seeds {
@@ -149,11 +152,11 @@ fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn]
     } else {
         ""
     };
-    let mut notes = vec![super::about(numbers, settings, lines)];
+    let mut notes = vec![super::build_subtitle(numbers, settings, lines)];
     notes.extend(settings.into_iter().flat_map(Settings::warnings));
-    let zeros = hidden_zeros(stored);
+    let zeros = hidden_zero_labels(stored);
     if !zeros.is_empty() {
-        notes.push(format!("Zero, so not drawn: {}.", listed(&zeros)));
+        notes.push(format!("Zero, so not drawn: {}.", format_list(&zeros)));
     }
     for column in stored {
         if let (Some(query), Some(settle_value)) = (column.query(), column.in_settle) {

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use super::baseline::Baseline;
 use super::{Subject, zeros};
 use crate::check::expectation::Query;
-use crate::results::numbers::{Cell, Gap, Numbers, Slice, Statistic, Unanswered};
+use crate::results::numbers::{Cell, LookupError, MetricReader, MetricSlice, MissingReason, Statistic};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{CustomFigure, POOLED, Plotted, Source};
-use crate::scenario::show::options::Kind;
-use crate::view::figures::common::{distinct, listed, lower};
+use crate::scenario::show::custom::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
+use crate::scenario::show::options::FigureKind;
+use crate::view::figures::common::{distinct, format_list, lowercase_first};
 use crate::view::figures::settings::Settings;
 use crate::view::place::settle_note;
 
@@ -20,60 +20,63 @@ pub(super) struct Values {
     /// The baseline's label and the ratios of the metrics in `y`, if there is a baseline.
     pub relative: Option<(String, Vec<Vec<Cell>>)>,
     /// A description of the values and their intervals.
-    pub statistic: String,
+    pub description: String,
     pub notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     pub warnings: Vec<String>,
     /// The notes on unfinished values.
-    pub open_ended: Vec<String>,
+    pub unfinished_notes: Vec<String>,
 }
 
 /// Returns whether a metric is named as a column that is pooled over all runs.
-pub(super) fn is_total(metric: &Plotted) -> bool {
-    metric.column.starts_with("harms.") || metric.column.starts_with(POOLED)
+pub(super) fn is_pooled_column(metric: &PlottedQuantity) -> bool {
+    metric.column.starts_with("harms.") || metric.column.starts_with(POOLED_PREFIX)
 }
 
-fn of_subjects(
-    metric: &Plotted,
+fn subject_cells(
+    metric: &PlottedQuantity,
     subjects: &[Subject],
     cells: &BTreeMap<&Query, Vec<Cell>>,
-    numbers: &Numbers,
+    numbers: &MetricReader,
 ) -> Vec<Cell> {
-    let value = |subject: &Subject| match (metric.within(subject.split), &metric.source) {
-        (Some(query), Source::Failures(_)) => cells[&query][subject.setting].complement(),
+    let value = |subject: &Subject| match (metric.query_for(subject.split), &metric.source) {
+        (Some(query), DataSource::Failures(_)) => cells[&query][subject.setting].complement(),
         (Some(query), _) => cells[&query][subject.setting],
-        (None, _) => numbers.cell_in(&metric.column, metric.narrow.window.as_deref().unwrap_or("all"), subject.setting),
+        (None, _) => {
+            numbers.column_cell(&metric.column, metric.narrow.window.as_deref().unwrap_or("all"), subject.setting)
+        }
     };
     subjects.iter().map(value).collect()
 }
 
-fn notes(metric: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
+fn notes(metric: &PlottedQuantity, subjects: &[Subject], values: &[Cell], slices: &[MetricSlice]) -> Vec<String> {
     let points: Vec<_> =
         subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)).collect();
-    let first = subjects.first().and_then(|subject| metric.within(subject.split));
-    let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
-    let settle_remark = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
-    super::notes::of_marks(metric, &points).into_iter().chain(settle_remark).collect()
+    let first = subjects.first().and_then(|subject| metric.query_for(subject.split));
+    let slice =
+        slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.omitted_settle_count().is_some());
+    let settle_remark = slice.and_then(|slice| Some(settle_note(&Column::from_slice(slice))? + "."));
+    super::notes::point_notes(metric, &points).into_iter().chain(settle_remark).collect()
 }
 
-fn open_ended_note(metric: &Plotted, subjects: &[Subject], values: &[Cell]) -> Option<String> {
-    let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(Gap::Never));
+fn unfinished_note(metric: &PlottedQuantity, subjects: &[Subject], values: &[Cell]) -> Option<String> {
+    let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(MissingReason::NeverEnded));
     let points: Vec<_> = unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)).collect();
     // The first note on a point without a value gives the reason.
-    super::notes::of_marks(metric, &points).into_iter().next()
+    super::notes::point_notes(metric, &points).into_iter().next()
 }
 
 impl Values {
     pub fn new(
-        numbers: &Numbers,
+        numbers: &MetricReader,
         figure: &CustomFigure,
         subjects: &[Subject],
         settings: Option<&Settings>,
-    ) -> Result<Values, Unanswered> {
+    ) -> Result<Values, LookupError> {
         let slices = numbers.slices(&figure.queries())?;
         let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
         let cells_by_metric: Vec<_> =
-            figure.numbers().map(|metric| (metric, of_subjects(metric, subjects, &cells, numbers))).collect();
+            figure.quantities().map(|metric| (metric, subject_cells(metric, subjects, &cells, numbers))).collect();
         let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
         if let Some((metric, _)) =
             cells_by_metric.iter().find(|(metric, values)| metric.is_pooled() && values.iter().any(is_median))
@@ -83,8 +86,8 @@ impl Values {
         }
 
         let mut statistic = settings
-            .filter(|settings| settings.seeds.1 > 1)
-            .map_or(String::new(), |settings| statistic(&cells_by_metric, settings));
+            .filter(|settings| settings.seed_count_range.1 > 1)
+            .map_or(String::new(), |settings| describe_statistics(&cells_by_metric, settings));
         let mut notes: Vec<_> =
             cells_by_metric.iter().flat_map(|(metric, values)| notes(metric, subjects, values, &slices)).collect();
         let mut relative = None;
@@ -93,42 +96,42 @@ impl Values {
             let ratios = figure.y.iter().map(|metric| baseline.ratios(metric, subjects, &slices, &cells, &mut notes));
             let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
             // Absolute values appear beside ratios only in a table, or for a metric that is not in `y`.
-            let has_both = figure.kind == Kind::Table || cells_by_metric.len() > ratios.len();
+            let has_both = figure.kind == FigureKind::Table || cells_by_metric.len() > ratios.len();
             statistic =
                 format!("{} {}", if has_both { &statistic } else { "" }, baseline.description(&ratios)).trim().into();
             relative = Some((baseline.label, ratios));
         }
         let notes = distinct(notes.iter().map(String::as_str));
         // Users who export only the data must be warned of a value that is withheld although runs have one.
-        let is_withheld = |slice: &Slice| slice.withholds(&cells[&slice.query]);
+        let is_withheld = |slice: &MetricSlice| slice.withholds_value(&cells[&slice.query]);
         let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
         let notes =
             [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &cells_by_metric, settings))]
                 .concat();
         Ok(Values {
-            open_ended: cells_by_metric
+            unfinished_notes: cells_by_metric
                 .iter()
-                .filter_map(|(metric, values)| open_ended_note(metric, subjects, values))
+                .filter_map(|(metric, values)| unfinished_note(metric, subjects, values))
                 .collect(),
             absolute: cells_by_metric.into_iter().map(|(_, values)| values).collect(),
             relative,
-            statistic,
+            description: statistic,
             notes,
             warnings,
         })
     }
 
     /// Returns the plotted values of the metric at index `y`: its ratios if there is a baseline.
-    pub fn drawn(&self, y: usize) -> &[Cell] {
+    pub fn plotted(&self, y: usize) -> &[Cell] {
         self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
     }
 }
 
 /// Describes the statistic behind the points and intervals, per metric if they differ.
-fn statistic(cells_by_metric: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
+fn describe_statistics(cells_by_metric: &[(&PlottedQuantity, Vec<Cell>)], settings: &Settings) -> String {
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (metric, cells) in cells_by_metric {
-        kinds.entry(settings.description(cells)).or_default().push(metric.to_string());
+        kinds.entry(settings.describe_statistic(cells)).or_default().push(metric.to_string());
     }
     let mut kinds = Vec::from_iter(kinds);
     // A table may have a dozen metrics, most of them of one kind.
@@ -137,7 +140,7 @@ fn statistic(cells_by_metric: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> 
     kinds.extend(usual);
     let sentence = |(text, names): &(String, Vec<String>)| match kinds.len() {
         1 => text.clone(),
-        _ => format!("{}: {}", listed(names), lower(text)),
+        _ => format!("{}: {}", format_list(names), lowercase_first(text)),
     };
     kinds.iter().map(sentence).collect::<Vec<_>>().join(" ")
 }

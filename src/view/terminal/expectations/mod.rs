@@ -6,20 +6,20 @@ mod rows;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::opening::{only_property_of_run, only_property_of_sweep};
-use super::{DIM, RESET, Verbosity, columns, paragraph, sign};
+use super::opening::{sole_run_property, sole_sweep_property};
+use super::{DIM, RESET, Verbosity, display_width, verdict_symbol, write_paragraph};
 use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::runs::notices::kind::HasNotices;
-use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SummaryOfRun, SummaryOfSweep, Value};
-use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
-use passed::{Shown, can_fail};
+use crate::results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
+use crate::view::form::selection::MAX_SHOWN_SETTINGS;
+use passed::{DisplayedMetrics, unguaranteed_note};
 use rows::ExpectationRow;
 
 /// If an expectation has more rows than this, the short output shows only the first and the last.
@@ -28,32 +28,38 @@ const ROWS_MAX: usize = 4;
 const REASONS_MAX: usize = 3;
 
 /// Writes a run's expectations. `queries` are the metrics already displayed.
-pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, queries: &[Query], verbosity: Verbosity, width: usize) {
-    let displayed = Shown { queries, is_declared: run.has_show && !run.columns.is_empty() };
+pub(super) fn write_for_run(
+    out: &mut String,
+    run: &SingleRunSummary,
+    queries: &[Query],
+    verbosity: Verbosity,
+    width: usize,
+) {
+    let displayed = DisplayedMetrics { queries, is_declared: run.has_show && !run.columns.is_empty() };
     let notices = run.typed_notices();
     let mut entries = Vec::new();
     let mut unguaranteed = Vec::new();
     for expectation in &run.expect {
-        let ExpectationOfRun { subject, words, value, .. } = expectation;
-        let can_fail =
-            asserted(subject.as_ref()).and_then(|name| Some((name, can_fail(name, &run.guarantees, &notices)?)));
+        let RunExpectation { subject, words, value, .. } = expectation;
+        let can_fail = asserted_property(subject.as_ref())
+            .and_then(|name| Some((name, unguaranteed_note(name, &run.guarantees, &notices)?)));
         let has_passed = expectation.held == Verdict::Held && expectation.decision != Some(Decision::NotTested);
         if has_passed
-            && verbosity == Verbosity::Answer
-            && displayed.covers(subject.as_ref(), words.as_ref(), value.and_then(Value::number))
+            && verbosity == Verbosity::Summary
+            && displayed.covers(subject.as_ref(), words.as_ref(), value.and_then(Value::as_f64))
         {
             unguaranteed.extend(can_fail.map(|(name, _)| (name, 1)));
             continue;
         }
-        let (row, reason) = rows::of_run(expectation, run);
+        let (row, reason) = rows::run_row(expectation, run);
         let mut details = String::new();
         if !reason.is_empty() {
-            paragraph(&mut details, &" ".repeat(6), 6, &reason, width, "");
+            write_paragraph(&mut details, &" ".repeat(6), 6, &reason, width, "");
         }
         if let Some((_, explanation)) = can_fail
             && expectation.held == Verdict::Broken
         {
-            paragraph(&mut details, &" ".repeat(6), 6, &explanation, width, DIM);
+            write_paragraph(&mut details, &" ".repeat(6), 6, &explanation, width, DIM);
         }
         // An expectation that is given twice is shown once.
         let entry = (row, details);
@@ -62,19 +68,19 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, queries: &[Query], ve
         }
     }
     entries.sort_by_key(|(row, _)| std::cmp::Reverse(row.verdict));
-    if only_property_of_run(run).is_none() {
-        entries.extend(not_violated(&unguaranteed));
+    if sole_run_property(run).is_none() {
+        entries.extend(not_violated_row(&unguaranteed));
     }
-    write(out, &entries, width);
+    write_rows(out, &entries, width);
 }
 
 /// Returns the property that an expectation asserts.
-fn asserted(subject: Option<&ExpectationSubject>) -> Option<&str> {
+fn asserted_property(subject: Option<&ExpectationSubject>) -> Option<&str> {
     if let ExpectationKind::Holds(name) = ExpectationKind::from_subject(subject) { Some(name) } else { None }
 }
 
 /// Builds the row for properties that passed without a guarantee, given each one's run count.
-fn not_violated(properties: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
+fn not_violated_row(properties: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
     let names: Vec<_> = properties.iter().map(|(name, _)| *name).collect();
     let runs = properties.iter().map(|(_, runs)| *runs).min()?;
     let subject = format!("{}: not violated in {}", names.join(", "), pluralize(runs, "run"));
@@ -85,14 +91,14 @@ fn not_violated(properties: &[(&str, usize)]) -> Option<(ExpectationRow, String)
 }
 
 /// Writes a sweep's expectations. `queries` are the metrics already displayed.
-pub(super) fn of_sweep(
+pub(super) fn write_for_sweep(
     out: &mut String,
-    sweep: &SummaryOfSweep,
+    sweep: &SweepSummary,
     queries: &[Query],
     verbosity: Verbosity,
     width: usize,
 ) {
-    let displayed = Shown { queries, is_declared: super::settings::has_own_table(sweep) };
+    let displayed = DisplayedMetrics { queries, is_declared: super::settings::has_custom_table(sweep) };
     let notices = sweep.typed_notices();
     let mut entries = Vec::new();
     let mut omitted_count = 0;
@@ -104,14 +110,14 @@ pub(super) fn of_sweep(
             .find(|verdict| verdict.held == Verdict::Broken)
             .and_then(|verdict| sweep.settings.get(verdict.setting));
         let guarantees = violated.map_or(&[][..], |setting| &setting.guarantees);
-        let can_fail =
-            asserted(verdicts[0].subject.as_ref()).and_then(|name| Some((name, can_fail(name, guarantees, &notices)?)));
-        let is_covered = |verdict: &ExpectationOfSweep| {
+        let can_fail = asserted_property(verdicts[0].subject.as_ref())
+            .and_then(|name| Some((name, unguaranteed_note(name, guarantees, &notices)?)));
+        let is_covered = |verdict: &SweepExpectation| {
             verdict.held == Verdict::Held
                 && verdict.decision != Some(Decision::NotTested)
-                && displayed.covers(verdict.subject.as_ref(), verdict.words.as_ref(), verdict.value.number())
+                && displayed.covers(verdict.subject.as_ref(), verdict.words.as_ref(), verdict.value.as_f64())
         };
-        if verbosity == Verbosity::Answer && verdicts.iter().all(is_covered) {
+        if verbosity == Verbosity::Summary && verdicts.iter().all(is_covered) {
             let runs = verdicts
                 .iter()
                 .filter_map(|verdict| sweep.settings.get(verdict.setting))
@@ -120,39 +126,39 @@ pub(super) fn of_sweep(
             unguaranteed.extend(can_fail.map(|(name, _)| (name, runs)));
             continue;
         }
-        if verbosity == Verbosity::Answer && repeats_table(verdicts, sweep) {
+        if verbosity == Verbosity::Summary && duplicates_settings_table(verdicts, sweep) {
             continue;
         }
         visible.extend(verdicts);
-        let mut rows = rows::of_sweep(verdicts, sweep);
+        let mut rows = rows::sweep_rows(verdicts, sweep);
         rows.sort_by_key(|row| std::cmp::Reverse(row.verdict));
         if rows.len() > verbosity.item_limit(ROWS_MAX) {
             omitted_count += rows.drain(1..rows.len() - 1).count();
         }
         entries.extend(rows.into_iter().map(|row| (row, String::new())));
         if let Some((_, details)) = entries.last_mut() {
-            reasons(details, verdicts, sweep, verbosity, width);
+            write_reasons(details, verdicts, sweep, verbosity, width);
             if let Some((_, explanation)) = &violated.and(can_fail) {
-                paragraph(details, &" ".repeat(6), 6, explanation, width, DIM);
+                write_paragraph(details, &" ".repeat(6), 6, explanation, width, DIM);
             }
         }
     }
     if sweep.answer.is_some() && !entries.is_empty() {
         let _ = writeln!(out, "  {DIM}each run:{RESET}");
     }
-    if only_property_of_sweep(sweep).is_none() {
-        entries.extend(not_violated(&unguaranteed));
+    if sole_sweep_property(sweep).is_none() {
+        entries.extend(not_violated_row(&unguaranteed));
     }
-    write(out, &entries, width);
-    legend(out, &visible, sweep.seeds.len(), omitted_count, width);
+    write_rows(out, &entries, width);
+    write_legend(out, &visible, sweep.seeds.len(), omitted_count, width);
 }
 
 /// Returns whether a bound's per-run verdicts add nothing to the symbols in the settings table.
-fn repeats_table(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> bool {
-    if sweep.has_cases() || !(2..=SETTINGS_ON_A_SCREEN).contains(&sweep.settings.len()) {
+fn duplicates_settings_table(verdicts: &[SweepExpectation], sweep: &SweepSummary) -> bool {
+    if sweep.has_cases() || !(2..=MAX_SHOWN_SETTINGS).contains(&sweep.settings.len()) {
         return false;
     }
-    let fits = fits(sweep.answer.as_ref(), verdicts[0].expectation);
+    let fits = fits_by_setting(sweep.answer.as_ref(), verdicts[0].expectation);
     verdicts.iter().all(|verdict| {
         let Some(&(fit, violated_runs, seeds)) = fits.get(&verdict.setting) else { return false };
         match verdict.held {
@@ -160,7 +166,7 @@ fn repeats_table(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> boo
             // The table may show a median within the bound, which does not explain its symbol.
             Verdict::Broken if violated_runs < seeds => false,
             // With so few seeds, the table shows the per-run verdict.
-            Verdict::Broken => fit == Fit::Fails || fit == Fit::Undecided && seeds < SEEDS_MIN,
+            Verdict::Broken => fit == Fit::Fails || fit == Fit::Undecided && seeds < MIN_SEEDS,
             // Otherwise the reason explains the exit status.
             Verdict::NotJudged => fit != Fit::Meets && sweep.status == Status::Violated,
         }
@@ -168,51 +174,58 @@ fn repeats_table(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> boo
 }
 
 /// Writes the legend for the values of these expectations.
-fn legend(out: &mut String, visible: &[&ExpectationOfSweep], seeds: usize, omitted_count: usize, width: usize) {
+fn write_legend(out: &mut String, visible: &[&SweepExpectation], seeds: usize, omitted_count: usize, width: usize) {
     let has_ranges = visible.iter().any(|verdict| verdict.seeds_range.first() != verdict.seeds_range.last());
     let mut notes = Vec::new();
     if has_ranges {
         notes.push("min–max of the seeds".into());
-    } else if seeds > 1 && visible.iter().any(|verdict| shows_a_median(verdict)) {
+    } else if seeds > 1 && visible.iter().any(|verdict| shows_median(verdict)) {
         notes.push("median of the seeds".into());
     }
     if omitted_count > 0 {
         notes.push(format!("{} with --details", pluralize(omitted_count, "more row")));
     }
     if !notes.is_empty() {
-        paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
+        write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
 }
 
-fn shows_a_median(verdict: &ExpectationOfSweep) -> bool {
+fn shows_median(verdict: &SweepExpectation) -> bool {
     verdict.held == Verdict::Held
         && verdict.seeds_range.is_empty()
-        && verdict.value.number().is_some_and(|value| value != 0.0)
+        && verdict.value.as_f64().is_some_and(|value| value != 0.0)
         && verdict.subject.as_ref().is_some_and(|subject| !subject.is_of_mean)
 }
 
 /// Writes each row with the lines below it. Subjects that are too long are not aligned with the columns.
-fn write(out: &mut String, entries: &[(ExpectationRow, String)], width: usize) {
+fn write_rows(out: &mut String, entries: &[(ExpectationRow, String)], width: usize) {
     let has_numbers = |row: &&ExpectationRow| !row.measured.is_empty() || !row.target.is_empty();
     let rows = || entries.iter().map(|(row, _)| row).filter(has_numbers);
-    let value_width = rows().map(|row| columns(&row.measured)).max().unwrap_or(0);
-    let fixed_width = 8 + value_width + rows().map(|row| columns(&row.target)).max().unwrap_or(0);
+    let value_width = rows().map(|row| display_width(&row.measured)).max().unwrap_or(0);
+    let fixed_width = 8 + value_width + rows().map(|row| display_width(&row.target)).max().unwrap_or(0);
     let subject_column = rows()
-        .map(|row| columns(&row.subject))
+        .map(|row| display_width(&row.subject))
         .filter(|subject_width| subject_width + fixed_width <= width)
         .max()
         .unwrap_or(0);
     for (row @ ExpectationRow { verdict, subject, measured, target }, details) in entries {
-        let (color, symbol) = sign(*verdict);
+        let (color, symbol) = verdict_symbol(*verdict);
         let prefix = format!("  {color}{symbol}{RESET} ");
-        let measured_width = value_width.saturating_sub(columns(subject).saturating_sub(subject_column));
+        let measured_width = value_width.saturating_sub(display_width(subject).saturating_sub(subject_column));
         let line = format!("{prefix}{subject:<subject_column$}  {measured:>measured_width$}  {target}");
-        if columns(line.trim_end()) <= width {
+        if display_width(line.trim_end()) <= width {
             let _ = writeln!(out, "{}", line.trim_end());
         } else {
-            paragraph(out, &prefix, 4, subject, width, "");
+            write_paragraph(out, &prefix, 4, subject, width, "");
             if has_numbers(&row) {
-                paragraph(out, &" ".repeat(6), 6, format!("{measured}, {target}").trim_matches([',', ' ']), width, "");
+                write_paragraph(
+                    out,
+                    &" ".repeat(6),
+                    6,
+                    format!("{measured}, {target}").trim_matches([',', ' ']),
+                    width,
+                    "",
+                );
             }
         }
         out.push_str(details);
@@ -220,21 +233,21 @@ fn write(out: &mut String, entries: &[(ExpectationRow, String)], width: usize) {
 }
 
 /// Writes why settings did not pass an expectation, and where the pooled verdict differs.
-fn reasons(
+fn write_reasons(
     out: &mut String,
-    verdicts: &[ExpectationOfSweep],
-    sweep: &SummaryOfSweep,
+    verdicts: &[SweepExpectation],
+    sweep: &SweepSummary,
     verbosity: Verbosity,
     width: usize,
 ) {
     // A reason that all settings share is printed once.
     if verdicts.iter().all(|verdict| verdict.held != Verdict::Held && verdict.because == verdicts[0].because) {
         if !verdicts[0].short_reason.as_ref().is_some_and(String::is_empty) {
-            paragraph(out, &" ".repeat(6), 6, &reason_with_seed(&verdicts[0], sweep), width, DIM);
+            write_paragraph(out, &" ".repeat(6), 6, &reason_with_seed(&verdicts[0], sweep), width, DIM);
         }
         return;
     }
-    let fits = fits(sweep.answer.as_ref(), verdicts[0].expectation);
+    let fits = fits_by_setting(sweep.answer.as_ref(), verdicts[0].expectation);
     let mut reasons = Vec::new();
     for verdict in verdicts {
         let reason = match (verdict.held, fits.get(&verdict.setting)) {
@@ -250,9 +263,9 @@ fn reasons(
     }
 
     for (verdict, reason) in reasons.iter().take(verbosity.item_limit(REASONS_MAX)) {
-        let (color, symbol) = sign(verdict.held);
-        let text = format!("{}: {reason}", sweep.name_of(verdict.setting));
-        paragraph(out, &format!("      {color}{symbol}{RESET} "), 8, &text, width, "");
+        let (color, symbol) = verdict_symbol(verdict.held);
+        let text = format!("{}: {reason}", sweep.setting_name(verdict.setting));
+        write_paragraph(out, &format!("      {color}{symbol}{RESET} "), 8, &text, width, "");
     }
     if let omitted_count @ 1.. = reasons.len().saturating_sub(verbosity.item_limit(REASONS_MAX)) {
         let _ = writeln!(out, "      {DIM}and {}{RESET}", pluralize(omitted_count, "more setting"));
@@ -260,17 +273,17 @@ fn reasons(
 }
 
 /// Formats a reason. A property's reason describes a single run, so it is prefixed with the seed.
-fn reason_with_seed(verdict: &ExpectationOfSweep, sweep: &SummaryOfSweep) -> String {
+fn reason_with_seed(verdict: &SweepExpectation, sweep: &SweepSummary) -> String {
     // The line above already names the property.
     let text = verdict.short_reason.as_deref().filter(|reason| !reason.is_empty()).unwrap_or(&verdict.because);
     match verdict.seed {
-        Some(seed) if sweep.seeds.len() > 1 && verdict.value.number().is_none() => format!("seed {seed}: {text}"),
+        Some(seed) if sweep.seeds.len() > 1 && verdict.value.as_f64().is_none() => format!("seed {seed}: {text}"),
         _ => text.into(),
     }
 }
 
 /// Maps each setting to its verdict on an expectation's metric bounds, and its violating and total run counts.
-fn fits(answer: Option<&Answer>, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
+fn fits_by_setting(answer: Option<&Answer>, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
     let Some(answer) = answer else { return BTreeMap::new() };
     let fits = answer.settings.iter().filter_map(|setting| {
         let bounds = answer.bounds.iter().zip(&setting.bounds);

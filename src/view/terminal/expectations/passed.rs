@@ -6,22 +6,22 @@ use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::expectation_words::ExpectationWords;
+use crate::results::summary::expectation_words::ExpectationText;
 use crate::scenario::expectations::CAN_FAIL;
 
 /// The metrics that the output already shows.
-pub(super) struct Shown<'a> {
+pub(super) struct DisplayedMetrics<'a> {
     pub queries: &'a [Query],
     /// Whether the scenario declares its metrics of interest with `show`.
     pub is_declared: bool,
 }
 
-impl Shown<'_> {
+impl DisplayedMetrics<'_> {
     /// Returns whether a passed expectation needs no line, because its value is already displayed or it has none.
     pub fn covers(
         &self,
         subject: Option<&ExpectationSubject>,
-        words: Option<&ExpectationWords>,
+        words: Option<&ExpectationText>,
         value: Option<f64>,
     ) -> bool {
         match ExpectationKind::from_subject(subject) {
@@ -35,7 +35,7 @@ impl Shown<'_> {
             Metric::Success(_) => value == Some(1.0),
             Metric::StaleFraction => value == Some(0.0),
             ref metric => {
-                let is_harm = matches!(metric, Metric::Lost(_)) || CheckHarmKind::of_metric(metric).is_some();
+                let is_harm = matches!(metric, Metric::Lost(_)) || CheckHarmKind::from_metric(metric).is_some();
                 is_harm && (value == Some(0.0) || query.narrow == Default::default())
             }
         };
@@ -45,7 +45,11 @@ impl Shown<'_> {
 
 /// Returns `can fail in this configuration: …` if the scenario asserts a property that it does not guarantee.
 /// `guarantees` belong to the setting in question.
-pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices: &[Notice]) -> Option<String> {
+pub(super) fn unguaranteed_note(
+    property: &str,
+    guarantees: &[PropertyGuarantee],
+    notices: &[Notice],
+) -> Option<String> {
     let mut unguaranteed = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
     let fallback_reasons = unguaranteed.find_map(|notice| match &notice.subject {
         Some(NoticeSubject::Property { name, reasons }) if name == property => Some(reasons.as_str()),

@@ -6,14 +6,14 @@ use crate::check::Verdict;
 use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
 use crate::results::summary::expectation_kind::ExpectationKind;
-use crate::results::summary::expectation_words::ExpectationWords;
+use crate::results::summary::expectation_words::ExpectationText;
 use crate::results::summary::{
-    ExpectationOfRun, ExpectationOfSweep, PropertyOutcome, SummaryOfRun, SummaryOfSweep, Value,
+    PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
 };
-use crate::scenario::sweep::written_name;
+use crate::scenario::sweep::original_axis_name;
 
 /// The maximum number of axis values that a row lists.
-const NAMED_MAX: usize = 4;
+const AXIS_VALUES_MAX: usize = 4;
 
 #[derive(Clone, PartialEq)]
 pub(super) struct ExpectationRow {
@@ -25,24 +25,24 @@ pub(super) struct ExpectationRow {
 }
 
 /// Returns the parts of an expectation's text. Earlier result formats store the target only within that text.
-fn words_of(
-    words: Option<&ExpectationWords>,
+fn expectation_parts(
+    words: Option<&ExpectationText>,
     text: &str,
     value: Option<Value>,
     unit: Option<Unit>,
-) -> ExpectationWords {
+) -> ExpectationText {
     words.cloned().unwrap_or_else(|| {
-        let measured = value.and_then(Value::number).map(|value| with_unit(value, unit.unwrap_or(Unit::Ratio)));
-        ExpectationWords { measure: text.into(), measured: measured.unwrap_or_default(), ..ExpectationWords::default() }
+        let measured = value.and_then(Value::as_f64).map(|value| with_unit(value, unit.unwrap_or(Unit::Ratio)));
+        ExpectationText { measure: text.into(), measured: measured.unwrap_or_default(), ..ExpectationText::default() }
     })
 }
 
-fn expected(target: &str) -> String {
+fn format_target(target: &str) -> String {
     if target.is_empty() { String::new() } else { format!("expected {target}") }
 }
 
 /// Returns the row for a run's expectation, and the reason to print below it.
-pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (ExpectationRow, String) {
+pub(super) fn run_row(expectation: &RunExpectation, run: &SingleRunSummary) -> (ExpectationRow, String) {
     let properties = &run.properties;
     let verdict = if expectation.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { expectation.held };
     let row = |subject: String| ExpectationRow { verdict, subject, measured: String::new(), target: String::new() };
@@ -53,11 +53,11 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
     };
     let subject = match (expectation.held, ExpectationKind::from_subject(expectation.subject.as_ref())) {
         (_, ExpectationKind::Metric) => {
-            let ExpectationWords { measure, measured, target, .. } =
-                words_of(expectation.words.as_ref(), &expectation.text, expectation.value, expectation.unit);
+            let ExpectationText { measure, measured, target, .. } =
+                expectation_parts(expectation.words.as_ref(), &expectation.text, expectation.value, expectation.unit);
             let is_plain = expectation.short_reason.as_ref().is_some_and(String::is_empty);
             let reason = if is_plain && !measured.is_empty() { String::new() } else { reason };
-            return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, reason);
+            return (ExpectationRow { measured, target: format_target(&target), ..row(measure) }, reason);
         }
         (Verdict::NotJudged, _) => expectation.text.clone(),
         (Verdict::Broken, ExpectationKind::Holds(name)) => match properties
@@ -70,7 +70,7 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
                     .into_iter()
                     .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|property| property.name() == name));
                 let is_count_shown =
-                    kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm(kind) == Some(*violations));
+                    kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm_count(kind) == Some(*violations));
                 let times = if is_count_shown { String::new() } else { format!(" {}", occurrences(*violations)) };
                 return (row(format!("{name}: violated{times}")), example.clone());
             }
@@ -91,10 +91,10 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
 
 /// Builds the rows for one expectation. Settings with the same verdict, measure and target share a row. If some
 /// settings did not pass, only these get rows.
-pub(super) fn of_sweep(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Vec<ExpectationRow> {
+pub(super) fn sweep_rows(verdicts: &[SweepExpectation], sweep: &SweepSummary) -> Vec<ExpectationRow> {
     let worst = verdicts.iter().map(|verdict| verdict.held).max().unwrap_or(Verdict::Held);
     let property_rows = |text: String| {
-        let subject = format!("{text}: {}", outcome(verdicts, sweep));
+        let subject = format!("{text}: {}", summarize_verdicts(verdicts, sweep));
         let verdict = if verdicts.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)) {
             worst.max(Verdict::NotJudged)
         } else {
@@ -108,9 +108,9 @@ pub(super) fn of_sweep(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) 
         ExpectationKind::Metric => {}
     }
 
-    let mut groups: Vec<Vec<(&ExpectationOfSweep, ExpectationWords)>> = Vec::new();
+    let mut groups: Vec<Vec<(&SweepExpectation, ExpectationText)>> = Vec::new();
     for judgement in verdicts.iter().filter(|judgement| judgement.held != Verdict::Held || worst == Verdict::Held) {
-        let words = words_of(judgement.words.as_ref(), &judgement.text, Some(judgement.value), judgement.unit);
+        let words = expectation_parts(judgement.words.as_ref(), &judgement.text, Some(judgement.value), judgement.unit);
         let similar = groups.iter_mut().find(|group| {
             let (first, first_words) = &group[0];
             first.held == judgement.held && first_words.measure == words.measure && first_words.target == words.target
@@ -120,13 +120,13 @@ pub(super) fn of_sweep(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) 
             None => groups.push(vec![(judgement, words)]),
         }
     }
-    groups.iter().map(|group| row(group, verdicts.len(), sweep)).collect()
+    groups.iter().map(|group| group_row(group, verdicts.len(), sweep)).collect()
 }
 
-fn row(
-    group: &[(&ExpectationOfSweep, ExpectationWords)],
+fn group_row(
+    group: &[(&SweepExpectation, ExpectationText)],
     setting_count: usize,
-    sweep: &SummaryOfSweep,
+    sweep: &SweepSummary,
 ) -> ExpectationRow {
     let (first, words) = &group[0];
     let settings: Vec<_> = group.iter().map(|(verdict, _)| verdict.setting).collect();
@@ -134,7 +134,7 @@ fn row(
         group
             .iter()
             .flat_map(|(verdict, words)| match &verdict.seeds_range[..] {
-                [] => vec![(verdict.value.number(), &words.measured[..])],
+                [] => vec![(verdict.value.as_f64(), &words.measured[..])],
                 ends => ends.iter().map(|end| (end.value, &end.words[..])).collect(),
             })
             .map(|(value, words)| (value.unwrap_or(f64::INFINITY), words))
@@ -154,7 +154,8 @@ fn row(
             format!(": inconclusive in {} of {setting_count} settings", group.len())
         }
         verdict => {
-            let parts = selection(&settings, &words.compared_axes, sweep).into_iter().map(|part| format!(", {part}"));
+            let parts =
+                describe_settings(&settings, &words.compared_axes, sweep).into_iter().map(|part| format!(", {part}"));
             String::from_iter(parts) + if verdict == Verdict::NotJudged { ": inconclusive" } else { "" }
         }
     };
@@ -162,12 +163,12 @@ fn row(
         verdict: first.held,
         subject: format!("{}{scope}", words.measure),
         measured,
-        target: expected(&words.target),
+        target: format_target(&words.target),
     }
 }
 
 /// Returns the axis values that identify `settings`, such as `quorum=strict` or `w=2|3`; empty for all settings.
-fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> Vec<String> {
+fn describe_settings(settings: &[usize], except: &[String], sweep: &SweepSummary) -> Vec<String> {
     let selected: Vec<_> = settings.iter().filter_map(|index| sweep.settings.get(*index)).collect();
     let by_count = vec![format!("in {}", pluralize(settings.len(), "setting"))];
 
@@ -181,16 +182,16 @@ fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> V
         if matching.len() == before || except.contains(&axis.name) {
             continue;
         }
-        if values.len() > NAMED_MAX {
+        if values.len() > AXIS_VALUES_MAX {
             return by_count;
         }
-        conditions.push(format!("{}={}", written_name(&axis.name), values.join("|")));
+        conditions.push(format!("{}={}", original_axis_name(&axis.name), values.join("|")));
     }
     if matching.len() == settings.len() { conditions } else { by_count }
 }
 
 /// Summarizes the verdicts, as in `violated in 2 of 8 settings`.
-fn outcome(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
+fn summarize_verdicts(verdicts: &[SweepExpectation], sweep: &SweepSummary) -> String {
     let is_demonstration =
         matches!(ExpectationKind::from_subject(verdicts[0].subject.as_ref()), ExpectationKind::Breaks(_));
     let verdict_label = |verdict| match (verdict, is_demonstration) {
@@ -220,7 +221,7 @@ fn outcome(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
     match verdicts {
         [first, ..] if untested == total => first.because.clone(),
         [only] if settings == 1 => verdict_label(only.held).into(),
-        [only] => format!("{} with {}", verdict_label(only.held), sweep.name_of(only.setting)),
+        [only] => format!("{} with {}", verdict_label(only.held), sweep.setting_name(only.setting)),
         _ if counts.is_empty() && total < settings => format!("{passed} in {quantifier} settings that it applies to"),
         _ if counts.is_empty() => format!("{passed} in {quantifier} settings"),
         _ => format!("{} of {total} settings", counts.join(" and ")),

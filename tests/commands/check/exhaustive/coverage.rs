@@ -7,26 +7,26 @@ use crate::common::{folder, status, text};
 
 #[test]
 #[ignore = "slow"]
-fn a_write_may_reach_only_a_quorum_of_the_nearer_region() {
+fn explores_write_reaching_only_nearer_region_quorum() {
     let dir = gate_scenarios();
-    dir.exits("run each-quorum-scripted.json", 1, &["stale.reads"]);
+    dir.assert_exit("run each-quorum-scripted.json", 1, &["stale.reads"]);
     let check = "check each-quorum.json --exhaustive --faults";
-    dir.exits(&format!("{check} 1"), 1, &["1 fault"]);
-    dir.ok(&format!("{check} 0"));
-    dir.ok(&format!("{check} 1 --set cluster.storage.flush=before_ack"));
+    dir.assert_exit(&format!("{check} 1"), 1, &["1 fault"]);
+    dir.run_ok(&format!("{check} 0"));
+    dir.run_ok(&format!("{check} 1 --set cluster.storage.flush=before_ack"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn an_outage_outlasts_the_hint_window_if_those_of_the_file_do() {
+fn outage_outlasts_hint_window_only_if_chaos_allows() {
     let check = "check hint-window.json --exhaustive --faults 1";
-    assert!(!gate_scenarios().exits(check, 1, &["hint window"]).contains("outlast hints"));
-    gate_scenarios().exits(
+    assert!(!gate_scenarios().assert_exit(check, 1, &["hint window"]).contains("outlast hints"));
+    gate_scenarios().assert_exit(
         &format!("{check} --set cluster.hints.window=8min --set chaos.crash.for=9min"),
         1,
         &["hint window"],
     );
-    gate_scenarios().exits(&format!("{check} --set chaos.crash.for=10s"), 0, &["outages that outlast hints"]);
+    gate_scenarios().assert_exit(&format!("{check} --set chaos.crash.for=10s"), 0, &["outages that outlast hints"]);
 }
 
 /// R + W ≤ N, so a read can be stale without any fault. No write can be lost without one.
@@ -35,7 +35,7 @@ const PARTIAL_QUORUMS: &str = r#"{ "version": 2, "duration": "1s",
   "clients": [ { "rate": "10/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "stale.reads = 0", "lost.writes = 0" ] }"#;
 
 #[test]
-fn a_violation_is_announced_once_on_standard_error() {
+fn violation_is_announced_once_on_stderr() {
     let dir = folder(&[("s.json", PARTIAL_QUORUMS)]);
     for (option, count) in [("", 1), ("--quiet", 0)] {
         let errors = text(&dir.run(&format!("check s.json --exhaustive --faults 0 {option}")).stderr);
@@ -45,7 +45,7 @@ fn a_violation_is_announced_once_on_standard_error() {
 }
 
 #[test]
-fn fail_fast_names_the_unfinished_properties_with_any_number_of_jobs() {
+fn fail_fast_lists_unfinished_properties_for_any_job_count() {
     let dir = folder(&[("s.json", PARTIAL_QUORUMS)]);
     let check = "check s.json --exhaustive --axis w=1,2 --fail-fast";
     let [serial, parallel] = [1, 5].map(|jobs| dir.run(&format!("{check} 1 --format json -j {jobs}")));
@@ -58,8 +58,8 @@ fn fail_fast_names_the_unfinished_properties_with_any_number_of_jobs() {
     assert_eq!(statuses, json!(["broken", "inconclusive", "inconclusive", "inconclusive"]));
     assert_eq!(report["interrupted"], false);
     for format in ["text", "markdown", "junit"] {
-        let output = dir.exits(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
+        let output = dir.assert_exit(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
         assert!(!output.contains("budget"), "{output}");
     }
-    assert!(!dir.exits(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));
+    assert!(!dir.assert_exit(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));
 }

@@ -5,53 +5,55 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, assert_one_with_terms, assert_terms, folder, printed, read, status, tested_program};
+use crate::common::{
+    Folder, assert_one_with_terms, assert_terms, combined_output, folder, read, status, tested_program,
+};
 
-fn with(name: &str) -> Folder {
+fn fixture_folder(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/stories/{name}")))])
 }
 
-fn command(dir: &Folder, arguments: &str) -> std::process::Command {
+fn exhaustive_command(dir: &Folder, arguments: &str) -> std::process::Command {
     let mut command = std::process::Command::new(tested_program());
     command.args(["check", "--exhaustive"]).args(arguments.split(' ')).current_dir(dir.path());
     command
 }
 
 fn report_in(dir: &Folder, arguments: &str) -> Json {
-    let output: Output = command(dir, arguments).args(["--format", "json"]).output().unwrap();
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", printed(&output)))
+    let output: Output = exhaustive_command(dir, arguments).args(["--format", "json"]).output().unwrap();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", combined_output(&output)))
 }
 
 /// Runs the search and returns its JSON report. `arguments` must start with the name of a fixture.
 fn report(arguments: &str) -> Json {
-    report_in(&with(arguments.split(' ').next().unwrap()), arguments)
+    report_in(&fixture_folder(arguments.split(' ').next().unwrap()), arguments)
 }
 
-fn fewest(arguments: &str) -> Option<u64> {
+fn min_faults(arguments: &str) -> Option<u64> {
     report(arguments)["findings"][0]["faults"].as_u64()
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_is_tried_also_where_cuts_are() {
-    let found = ["", " --set chaos=[\"pause\"]"].map(|more| fewest(&format!("pause.json --faults 1{more}")));
+fn pauses_are_explored_alongside_partitions() {
+    let found = ["", " --set chaos=[\"pause\"]"].map(|more| min_faults(&format!("pause.json --faults 1{more}")));
     assert_eq!(found, [Some(1); 2]);
 }
 
 #[test]
-fn a_fault_that_may_hit_only_some_nodes_gets_a_key_that_they_own() {
+fn node_restricted_fault_gets_key_owned_by_its_targets() {
     for rack in ["r1", "r2", "r3", "r4"] {
-        assert_eq!(fewest(&format!("among.json --faults 1 --set chaos.wipe.among=rack:{rack}")), Some(1), "{rack}");
+        assert_eq!(min_faults(&format!("among.json --faults 1 --set chaos.wipe.among=rack:{rack}")), Some(1), "{rack}");
     }
 }
 
 #[test]
-fn a_skew_that_ends_loses_a_write_of_one_session() {
-    assert_eq!(fewest("skew.json --faults 1"), Some(1));
+fn temporary_skew_loses_write_of_single_session() {
+    assert_eq!(min_faults("skew.json --faults 1"), Some(1));
 }
 
 #[test]
-fn two_groups_with_a_lock_each_lose_an_update_that_one_lock_keeps() {
+fn per_group_locks_do_not_prevent_lost_updates() {
     for (names, expected) in [(&["a"][..], None), (&["a", "b"], Some(0))] {
         let group = |name| json!({ "name": name, "count": 2, "rate": "9/s", "keys": 1, "one_at_a_time": true, "mix": { "update": 1 } });
         let file = json!({
@@ -66,29 +68,29 @@ fn two_groups_with_a_lock_each_lose_an_update_that_one_lock_keeps() {
 
 #[test]
 #[ignore = "slow"]
-fn a_chance_has_both_outcomes_whatever_the_seed() {
+fn random_choice_explores_both_outcomes_for_any_seed() {
     for seed in 1..=4 {
-        assert_eq!(fewest(&format!("chance.json --faults 0 --set seed={seed}")), Some(0), "{seed}");
+        assert_eq!(min_faults(&format!("chance.json --faults 0 --set seed={seed}")), Some(0), "{seed}");
     }
-    assert_eq!(fewest("chance.json --faults 0 --set cluster.read_repair.chance=1"), None);
+    assert_eq!(min_faults("chance.json --faults 0 --set cluster.read_repair.chance=1"), None);
 }
 
 #[test]
-fn a_partition_is_one_fault_and_a_second_join_is_named_as_not_tried() {
-    assert_eq!(fewest("partition.json --faults 1"), Some(1));
+fn partition_is_one_fault_and_second_join_is_untried() {
+    assert_eq!(min_faults("partition.json --faults 1"), Some(1));
     assert!(report("two-joins.json --faults 1")["faults"]["not_tried"].to_string().contains("a second join"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn ordinary_files_finish_one_fault_within_a_tenth_of_the_usual_budget() {
+fn typical_single_fault_search_needs_tenth_of_budget() {
     for file in ["crash.json", "all.json", "regions.json"] {
         assert_eq!(report(&format!("{file} --faults 1 --budget 20000"))["status"], "held", "{file}");
     }
 }
 
 #[test]
-fn tried_has_only_the_faults_of_stories_that_ran() {
+fn tried_lists_only_executed_faults() {
     let faults = &report("regions.json --budget 40")["faults"];
     assert!(faults["tried"] == json!([]) && faults["not_tried"].to_string().contains("crashes"), "{faults}");
 }
@@ -97,11 +99,11 @@ fn tried_has_only_the_faults_of_stories_that_ran() {
 #[test]
 #[cfg(unix)]
 #[ignore = "slow"]
-fn an_interrupted_search_reports_what_it_has_found() {
+fn interrupted_search_reports_findings_so_far() {
     let mut file: Json = serde_json::from_str(&read("tests/data/check/stories/all.json")).unwrap();
     (file["expect"], file["sweep"]) = (json!(["regular", "convergence"]), json!({ "axes": { "r": [1, 2] } }));
     let dir = folder(&[("a.json", &file.to_string())]);
-    let mut command = command(&dir, "a.json --faults 5 --format junit");
+    let mut command = exhaustive_command(&dir, "a.json --faults 5 --format junit");
     command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::null());
     let interrupted_after = |seconds| {
         let mut process = crate::common::Process::start(&mut command);
@@ -110,20 +112,21 @@ fn an_interrupted_search_reports_what_it_has_found() {
         process.output()
     };
     // A busy machine needs longer for the first finding.
-    let has_finding = |output: &Output| printed(output).contains("regular with r=1 is violated without any fault");
+    let has_finding =
+        |output: &Output| combined_output(output).contains("regular with r=1 is violated without any fault");
     let output = [2, 8, 32].into_iter().map(interrupted_after).find(has_finding).unwrap();
-    let has_all = ["convergence with r=2", "</testsuite"].map(|words| printed(&output).contains(words));
-    assert_eq!(printed(&output).matches("<?xml").count(), 1);
-    assert!(status(&output) == 130 && has_all == [true; 2], "{}", printed(&output));
+    let has_all = ["convergence with r=2", "</testsuite"].map(|words| combined_output(&output).contains(words));
+    assert_eq!(combined_output(&output).matches("<?xml").count(), 1);
+    assert!(status(&output) == 130 && has_all == [true; 2], "{}", combined_output(&output));
 }
 
-fn told(arguments: &str) -> String {
+fn explanation(arguments: &str) -> String {
     let finding = &report(arguments)["findings"][0];
     format!("{} {}", finding["steps"], finding["cause"])
 }
 
 #[test]
-fn each_lost_message_is_a_fault_and_is_told_in_its_direction() {
+fn lost_message_is_one_fault_reported_with_direction() {
     let finding = &report("lost-forward.json --faults 2 --set chaos=[\"link\"]")["findings"][0];
     let steps = finding["steps"].to_string();
     assert!(finding["faults"] == 1 && steps.matches(" is lost").count() == 1, "{finding}");
@@ -133,7 +136,7 @@ fn each_lost_message_is_a_fault_and_is_told_in_its_direction() {
 
 #[test]
 #[ignore = "slow"]
-fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
+fn fallback_on_owner_node_is_reported_as_stand_in() {
     let script = json!([
         { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1" } },
         { "at": "1s", "cut": [["n1"], ["n2", "n3", "n4", "n5"]] },
@@ -145,25 +148,25 @@ fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
     });
     let dir = folder(&[("a.json", &file.to_string())]);
     let mut trace = std::process::Command::new(tested_program());
-    let trace = printed(&trace.args(["trace", "a.json"]).current_dir(dir.path()).output().unwrap());
+    let trace = combined_output(&trace.args(["trace", "a.json"]).current_dir(dir.path()).output().unwrap());
     assert!(trace.contains("a stand-in on n1 answered; a stand-in counted"), "{trace}");
-    assert!(told("riak-r1.json --faults 1").contains("a stand-in counted"));
+    assert!(explanation("riak-r1.json --faults 1").contains("a stand-in counted"));
 }
 
 #[test]
-fn each_hint_that_expires_is_a_step() {
+fn each_expired_hint_is_a_step() {
     let finding = &report("hint-ttl.json")["findings"][0];
     assert_eq!(finding["steps"].to_string().matches(" expires.").count(), 3, "{finding}");
     assert_terms(finding["cause"].as_str().expect("a cause"), &["hint", "expired", "delivered"]);
 }
 
-fn finding_of(file: &Json) -> Json {
+fn first_finding(file: &Json) -> Json {
     report_in(&folder(&[("a.json", &file.to_string())]), "a.json --faults 1")["findings"][0].take()
 }
 
 /// The only node in the east acknowledges the write, which reaches the west late.
 #[test]
-fn a_client_whose_region_is_down_reads_in_another() {
+fn client_fails_over_when_its_region_is_down() {
     for (failover, faults) in [("nearest", Some(1)), ("never", None)] {
         let replication =
             json!({ "n": { "per_region": 1 }, "r": "local_quorum", "w": "local_quorum", "quorum": "strict" });
@@ -174,13 +177,13 @@ fn a_client_whose_region_is_down_reads_in_another() {
             "clients": [{ "rate": "9/s", "mix": { "put": 1, "get": 1 }, "location": "region:east",
                 "routing": { "load_balancer": { "failover": failover } } }],
         });
-        assert_eq!(finding_of(&file)["faults"].as_u64(), faults, "{failover}");
+        assert_eq!(first_finding(&file)["faults"].as_u64(), faults, "{failover}");
     }
 }
 
 /// Only the node of the second writer can be skewed, so its clock must be behind.
 #[test]
-fn a_clock_that_is_behind_undoes_a_delete_and_one_that_is_ahead_buries_a_new_value() {
+fn clock_skew_resurrects_delete_or_hides_recreated_key() {
     let group = |name, mix, node| json!({ "name": name, "rate": "9/s", "mix": mix, "routing": { "load_balancer": { "among": node } } });
     for (property, direction) in [("no_resurrected_deletes", "behind"), ("recreated_keys_survive", "ahead")] {
         let file = json!({
@@ -188,7 +191,7 @@ fn a_clock_that_is_behind_undoes_a_delete_and_one_that_is_ahead_buries_a_new_val
             "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } },
             "clients": [group("a", json!({ "put": 1, "get": 1 }), "n1"), group("b", json!({ "delete": 1 }), "n2")],
         });
-        let finding = finding_of(&file);
+        let finding = first_finding(&file);
         let is_reported = finding["steps"].to_string().contains(direction)
             && finding["cause"].to_string().contains("higher timestamp");
         assert!(finding["faults"] == 1 && is_reported, "{finding}");
@@ -196,13 +199,13 @@ fn a_clock_that_is_behind_undoes_a_delete_and_one_that_is_ahead_buries_a_new_val
 }
 
 #[test]
-fn a_forward_that_is_repeated_is_told_before_the_result_of_its_write() {
+fn retried_forward_is_listed_before_write_result() {
     let steps = report("pause.json --faults 1")["findings"][0]["steps"].to_string();
     assert!(steps.find("gets no confirmation").unwrap() < steps.find("is acknowledged").unwrap(), "{steps}");
 }
 
 #[test]
-fn picks_decide_whom_a_read_asks_and_have_a_notice_where_chance_decides_nothing() {
+fn picks_select_read_replicas_and_warn_if_ineffective() {
     let script = |node| {
         json!([
             { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1", "reaches": ["n1", "n2"] } },
@@ -213,14 +216,14 @@ fn picks_decide_whom_a_read_asks_and_have_a_notice_where_chance_decides_nothing(
     for (node, result) in [("n2", "get K: v1"), ("n3", "get K: not found")] {
         let dir =
             folder(&[("a.json", &json!({ "version": 2, "cluster": cluster, "script": script(node) }).to_string())]);
-        (1..=4).for_each(|seed| drop(dir.exits(&format!("trace a.json --seed {seed}"), 0, &[result])));
-        dir.exits("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
+        (1..=4).for_each(|seed| drop(dir.assert_exit(&format!("trace a.json --seed {seed}"), 0, &[result])));
+        dir.assert_exit("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
     }
 }
 
 /// 64 partitions do not divide evenly among three nodes, so one node owns two of the three at the ring's wrap-around.
 #[test]
-fn a_node_with_two_replicas_of_the_key_is_a_step() {
+fn explanation_mentions_node_with_two_replicas() {
     let file = json!({
         "version": 2, "duration": "10s", "store": "riak-3", "cluster": { "nodes": 3 }, "chaos": ["wipe"],
         "clients": [{ "rate": "9/s", "mix": { "put": 1 } }], "expect": ["no_lost_acknowledged_writes"],
@@ -232,24 +235,24 @@ fn a_node_with_two_replicas_of_the_key_is_a_step() {
 /// The joining node gets the write and misses the delete, whose tombstones are gone when it receives its ranges.
 #[test]
 #[ignore = "slow"]
-fn a_read_may_ask_a_node_that_has_joined_whatever_the_seed() {
+fn read_can_reach_joined_node_for_any_seed() {
     let file = json!({
         "version": 2, "seed": 77, "duration": "5s", "store": "cassandra-4.1", "chaos": ["join"],
         "cluster": { "nodes": 4, "spares": 1, "replication": { "r": 2, "w": 3 }, "deletes": { "tombstone": { "keep": "2s" } } },
         "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1, "delete": 1 } }], "expect": ["no_resurrected_deletes"],
     });
-    let finding = finding_of(&file);
+    let finding = first_finding(&file);
     assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("the pending replica n5"), "{finding}");
 }
 
 /// The read misses the first write, so the second has no context that would replace it.
 #[test]
-fn a_stale_read_between_two_writes_of_a_session_is_tried() {
+fn explores_stale_read_between_session_writes() {
     let file = json!({
         "version": 2, "duration": "5s", "chaos": ["wipe"], "expect": ["monotonic_writes"],
         "cluster": { "nodes": 3, "replication": { "r": 1, "w": 3, "quorum": "strict" }, "read_repair": "off" },
         "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
     });
-    let finding = finding_of(&file);
+    let finding = first_finding(&file);
     assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("ann's get"), "{finding}");
 }

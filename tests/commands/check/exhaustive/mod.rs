@@ -11,13 +11,13 @@ use dynamo_sim::scenario::swarm;
 use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 
-use super::exit_status::{said, with};
+use super::exit_status::{check_fixture, status_and_output};
 use crate::common::{
-    Dice, assert_terms, count_with_terms, first_lines, folder, has_terms, printed, read, read_json, status,
+    TestRng, assert_terms, combined_output, count_with_terms, first_lines, folder, has_terms, read, read_json, status,
     tested_program,
 };
 
-fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
+fn check_exhaustively(file: &Json, faults: u32) -> ExhaustiveCheck {
     let mut options = ExhaustiveOptions::default();
     options.faults = faults;
     Scenario::from_text(&file.to_string()).unwrap().check_exhaustively_with(&options).unwrap()
@@ -25,23 +25,23 @@ fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
 
 #[test]
 #[ignore = "slow"]
-fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
-    let dir = with("power.json");
-    assert!(said(&dir, "check power.json --seeds 3").1.contains("--exhaustive"));
-    let (code, text) = said(&dir, "check power.json --exhaustive");
+fn cassandra_loses_write_with_three_faults_and_counterexample_replays() {
+    let dir = check_fixture("power.json");
+    assert!(status_and_output(&dir, "check power.json --seeds 3").1.contains("--exhaustive"));
+    let (code, text) = status_and_output(&dir, "check power.json --exhaustive");
     assert_eq!(code, 1, "{text}");
     assert!(count_with_terms(text.lines(), &["3 faults", "no_lost_acknowledged_writes", "2"]) > 0, "{text}");
     let repeat = text.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).unwrap();
-    let (code, replayed) = said(&dir, repeat);
+    let (code, replayed) = status_and_output(&dir, repeat);
     assert!(code == 1 && replayed.contains("no_lost_acknowledged_writes: violated"), "{replayed}");
-    assert_eq!(said(&dir, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
-    assert_eq!(said(&dir, "check power.json --exhaustive --faults 2").0, 0);
-    assert_eq!(said(&dir, "check power.json --exhaustive -j 1").1, text);
+    assert_eq!(status_and_output(&dir, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
+    assert_eq!(status_and_output(&dir, "check power.json --exhaustive --faults 2").0, 0);
+    assert_eq!(status_and_output(&dir, "check power.json --exhaustive -j 1").1, text);
 }
 
 #[test]
-fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
-    let dir = with("power.json");
+fn exhausted_budget_is_inconclusive_in_every_format() {
+    let dir = check_fixture("power.json");
     let marks = [
         ("text", "raise --budget"),
         ("json", r#""status": "inconclusive""#),
@@ -49,26 +49,31 @@ fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
         ("markdown", "Inconclusive"),
     ];
     for (format, mark) in marks {
-        let (code, text) = said(&dir, &format!("check power.json --exhaustive --budget 40 --format {format}"));
+        let (code, text) =
+            status_and_output(&dir, &format!("check power.json --exhaustive --budget 40 --format {format}"));
         assert!(code == 3 && text.contains(mark), "{text}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
-    let dir = with("riak.json");
-    let (code, text) = said(&dir, "check riak.json --exhaustive -o out");
+fn sloppy_quorum_counterexample_passes_with_strict_quorum() {
+    let dir = check_fixture("riak.json");
+    let (code, text) = status_and_output(&dir, "check riak.json --exhaustive -o out");
     assert_eq!(code, 1, "{text}");
     assert!(count_with_terms(text.lines(), &["stand-in", "counted", "sloppy"]) > 0, "{text}");
-    assert_eq!(said(&dir, "run out/riak-read_your_writes.json -o before").0, 1);
-    assert_eq!(said(&dir, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0, 0);
+    assert_eq!(status_and_output(&dir, "run out/riak-read_your_writes.json -o before").0, 1);
+    assert_eq!(
+        status_and_output(&dir, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict")
+            .0,
+        0
+    );
 }
 
 #[test]
 #[ignore = "slow"]
-fn three_lost_disks_make_a_read_of_three_replicas_stale() {
-    let check = stories(&read_json("tests/data/check/five.json"), 3);
+fn three_lost_disks_make_three_replica_read_stale() {
+    let check = check_exhaustively(&read_json("tests/data/check/five.json"), 3);
     let [finding] = check.findings() else { panic!("{}", check.text()) };
     assert_eq!((finding.faults, finding.survives), (Some(3), Some(2)));
     let story = Scenario::from_text(finding.story.as_ref().unwrap()).unwrap();
@@ -78,7 +83,7 @@ fn three_lost_disks_make_a_read_of_three_replicas_stale() {
 /// Losing a write takes the disks of all its replicas. A read is stale if all replicas in both quorums have lost it.
 #[test]
 #[ignore = "slow"]
-fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
+fn minimum_lost_disks_match_quorum_arithmetic() {
     for (n, r, w) in (1..=5u32).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
         let file = json!({
             "version": 2, "duration": "10s", "chaos": ["wipe"],
@@ -86,7 +91,7 @@ fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
             "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
             "expect": ["no_lost_acknowledged_writes", "stale.reads = 0"],
         });
-        let fewest: Vec<_> = stories(&file, 5).findings().iter().map(|finding| finding.faults).collect();
+        let fewest: Vec<_> = check_exhaustively(&file, 5).findings().iter().map(|finding| finding.faults).collect();
         assert_eq!(fewest, [Some(n), Some((r + w).saturating_sub(n))], "N={n} R={r} W={w}");
     }
 }
@@ -94,7 +99,7 @@ fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
 /// Naming the property keeps the search short. The eighth example needs eleven coordinators.
 #[test]
 #[ignore = "slow"]
-fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
+fn rediscovers_shipped_counterexamples_from_cluster_config() {
     let lost = "no_lost_acknowledged_writes";
     let harms = [
         ("ce-1-new-old-inversion", "put", "monotonic_reads", 0, &["failed", "some replicas"][..]),
@@ -114,7 +119,7 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
             "cluster": read_json(format!("scenarios/{example}.json"))["cluster"],
             "clients": [{ "count": sessions, "arrival": "closed", "mix": { "get": 1, write: 1 } }],
         });
-        let check = stories(&file, 1);
+        let check = check_exhaustively(&file, 1);
         let found = &check.findings()[0];
         let has_cause = found.cause.as_ref().is_some_and(|actual| has_terms(actual, cause));
         assert!(found.faults == Some(faults) && has_cause, "{example}: {}", check.details());
@@ -124,8 +129,8 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
 /// Each replica that two quorums would share must be replaced by a stand-in in one of them.
 #[test]
 #[ignore = "slow"]
-fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
-    let check = stories(&read_json("tests/data/check/crashes.json"), 3);
+fn course_fault_table_matches_search_and_arithmetic() {
+    let check = check_exhaustively(&read_json("tests/data/check/crashes.json"), 3);
     for (quorum, findings) in ["strict", "sloppy"].into_iter().zip(check.findings().chunks(9)) {
         let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
         let fewest: Vec<_> = shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)).collect();
@@ -137,12 +142,12 @@ fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
 
 /// Searches the configurations that the default `check` profile generates, with no store and with each store.
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how far each search has come")]
-fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) {
+fn assert_guarantees_hold(configurations: u64, budget: &str) {
     let (dir, mut violated) = (folder(&[]), Vec::new());
     for seed in 1..=configurations {
         let store =
             [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
-        let set: Vec<_> = store.map(|store| ("store".to_string(), store.to_string())).collect();
+        let set: Vec<_> = store.map(|store| ("store".to_string(), store.to_string())).into_iter().collect();
         let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
         let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
         file["expect"] = json!(["all"]);
@@ -158,9 +163,9 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
             .current_dir(dir.path())
             .output()
             .unwrap();
-        println!("seed {seed}: {}", first_lines(1, &printed(&output)));
+        println!("seed {seed}: {}", first_lines(1, &combined_output(&output)));
         if ![0, 3].contains(&status(&output)) {
-            violated.push(format!("seed {seed}: {file}\n{}", printed(&output)));
+            violated.push(format!("seed {seed}: {file}\n{}", combined_output(&output)));
         }
     }
     assert!(violated.is_empty(), "{}", violated.join("\n"));
@@ -168,53 +173,53 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
 
 #[test]
 #[ignore = "slow: a search"]
-fn no_story_violates_a_guarantee_of_a_few_drawn_configurations() {
-    assert_that_no_story_violates_a_guarantee(5, "400");
+fn guarantees_hold_in_few_random_configurations() {
+    assert_guarantees_hold(5, "400");
 }
 
 #[test]
 #[ignore = "too slow for CI: 600,000 stories; DYNAMO_SIM may name a release build"]
-fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
-    assert_that_no_story_violates_a_guarantee(200, "3000");
+fn guarantees_hold_in_many_random_configurations() {
+    assert_guarantees_hold(200, "3000");
 }
 
-fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &[&str]) {
+fn assert_single_join_violates(property: &str, cluster: &Json, cause: &[&str]) {
     let file = json!({
         "version": 2, "duration": "10s", "chaos": ["join"], "expect": [property], "cluster": cluster,
         "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
     });
-    let check = stories(&file, 1);
+    let check = check_exhaustively(&file, 1);
     assert_eq!(check.findings()[0].faults, Some(1), "{}", check.text());
     assert_terms(check.findings()[0].cause.as_deref().expect("a cause"), cause);
 }
 
 /// A node that joins without data answers for its keys before the former owner has handed them over.
 #[test]
-fn one_join_without_data_makes_a_read_of_one_replica_stale() {
+fn empty_join_makes_single_replica_read_stale() {
     let replication = json!({ "n": 2, "r": 1, "w": 2, "quorum": "strict" });
     let cluster = json!({ "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": replication });
-    assert_that_one_join_violates("read_your_writes", &cluster, &["owners", "changed"]);
+    assert_single_join_violates("read_your_writes", &cluster, &["owners", "changed"]);
 }
 
 /// The new ring's write quorum and the old ring's read quorum need not overlap while only some nodes know that the join
 /// is complete.
 #[test]
 #[ignore = "slow"]
-fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
+fn join_propagation_makes_strict_quorum_read_stale() {
     let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
-    assert_that_one_join_violates("regular", &cluster, &["only one", "coordinators"]);
+    assert_single_join_violates("regular", &cluster, &["only one", "coordinators"]);
 }
 
 /// With N = 2 and W = 1, a write depends on hints alone only if both owners are down.
 #[test]
-fn two_crashes_lose_a_write_whose_hints_expire() {
+fn two_crashes_lose_write_whose_hints_expire() {
     for (ttl, faults) in [("2s", Some(2)), ("never", None)] {
         let file = json!({
             "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["no_lost_acknowledged_writes"],
             "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "n": 2, "r": 1, "w": 1 }, "hints": { "ttl": ttl } },
             "clients": [{ "arrival": "closed", "mix": { "put": 1 } }],
         });
-        let check = stories(&file, 2);
+        let check = check_exhaustively(&file, 2);
         assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
         let is_reported = ["a hint that expired", "is down during the following put and wait"]
             .map(|phrase| check.text().contains(phrase));
@@ -226,7 +231,7 @@ fn two_crashes_lose_a_write_whose_hints_expire() {
 /// and
 /// could return the old value without being stale.
 #[test]
-fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
+fn counterexample_read_waits_for_slower_write() {
     let file = json!({
         "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["stale.reads = 0"],
         "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1, "quorum": "strict" } },
@@ -234,7 +239,7 @@ fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
             { "name": "writers", "arrival": "closed", "mix": { "put": 1 } },
             { "name": "readers", "arrival": "closed", "mix": { "get": 1 } }],
     });
-    let dir = folder(&[("story.json", stories(&file, 0).findings()[0].story.as_ref().unwrap())]);
-    dir.exits("trace story.json", 0, &["get K: v0"]);
-    dir.exits("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
+    let dir = folder(&[("story.json", check_exhaustively(&file, 0).findings()[0].story.as_ref().unwrap())]);
+    dir.assert_exit("trace story.json", 0, &["get K: v0"]);
+    dir.assert_exit("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
 }

@@ -8,31 +8,31 @@ use std::process::{Command, Output};
 use serde_json::Value as Json;
 
 use super::generator;
-use crate::common::{Folder, folder, printed, search_size, status, tested_program};
+use crate::common::{Folder, combined_output, folder, search_size, status, tested_program};
 
 /// A search that needs more executions than this is skipped as too large.
 const BUDGET: &str = "6000";
 
 /// The fault count used for a search that found no violation with up to one fault.
-const MORE: u64 = 2;
+const MORE_THAN_ONE: u64 = 2;
 
 fn run(dir: &Folder, file: &Json, arguments: &[&str]) -> Output {
     dir.write("a.json", file.to_string());
     let mut command = Command::new(tested_program());
     let output = command.args(arguments).args(["a.json", "-j", "1"]).current_dir(dir.path()).output().unwrap();
-    assert!(status(&output) <= 3, "{file}\n{}", printed(&output));
+    assert!(status(&output) <= 3, "{file}\n{}", combined_output(&output));
     output
 }
 
 /// Returns the minimum fault count (searching up to one) and the untried faults, or the reason there is no result.
-fn fewest(dir: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
+fn min_faults(dir: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
     let output = run(dir, file, &["check", "--exhaustive", "--faults", "1", "--budget", BUDGET, "--format", "json"]);
     let report: Json = serde_json::from_slice(&output.stdout).map_err(|_| "invalid")?;
     let finding = &report["findings"][0];
     let fewest = match (finding["faults"].as_u64(), finding["survives"].as_u64()) {
         (Some(faults), _) => faults,
-        (None, Some(1)) => MORE,
-        _ if finding["not_tested"].is_string() => MORE,
+        (None, Some(1)) => MORE_THAN_ONE,
+        _ if finding["not_tested"].is_string() => MORE_THAN_ONE,
         _ => return Err("too large"),
     };
     Ok((fewest, report["faults"]["not_tried"].to_string()))
@@ -65,7 +65,7 @@ fn variants(file: &Json) -> Vec<(&'static str, Json, bool)> {
 
 /// Finds a violation with random faults. Returns its script if `shrink` reduces it to one key and at most three
 /// operations.
-fn small_violation(dir: &Folder, file: &Json) -> Result<Vec<Json>, &'static str> {
+fn shrink_random_violation(dir: &Folder, file: &Json) -> Result<Vec<Json>, &'static str> {
     let output = run(dir, file, &["check", "--seeds", "20", "--fail-fast", "1", "--format", "json"]);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
     let seed = report["failing"][0]["seed"].as_u64().ok_or("no violation")?.to_string();
@@ -84,7 +84,7 @@ fn operation(step: &Json) -> Option<&Json> {
     ["get", "put", "delete", "update"].iter().find_map(|kind| step.get(kind))
 }
 
-fn faults_of(script: &[Json]) -> u64 {
+fn count_faults(script: &[Json]) -> u64 {
     let step_faults =
         |step: &Json| match (operation(step), step.get("crash").or(step.get("wipe")).or(step.get("pause"))) {
             (Some(request), _) => {
@@ -97,7 +97,7 @@ fn faults_of(script: &[Json]) -> u64 {
 }
 
 /// Returns whether `script` needs a fault that the report lists as not tried.
-fn is_named(script: &[Json], not_tried: &str) -> bool {
+fn needs_untried_fault(script: &[Json], not_tried: &str) -> bool {
     let is_partial = |step: &Json| step["cut"].get("from").is_some() || step["name"].to_string().contains("bridge");
     let has = |action: &str| script.iter().filter(|step| step.get(action).is_some()).count();
     let needs = [
@@ -110,20 +110,20 @@ fn is_named(script: &[Json], not_tried: &str) -> bool {
 
 #[test]
 #[ignore = "slow: a search"]
-fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
+fn minimum_fault_counts_satisfy_sound_search_relations() {
     let (dir, mut counts, mut breaches) = (folder(&[]), BTreeMap::<String, u32>::new(), Vec::new());
     let mut count = |what: String| *counts.entry(what).or_default() += 1;
-    for number in generator::numbers(search_size(6, 20)) {
+    for number in generator::scenario_numbers(search_size(6, 20)) {
         let file = generator::scenario(number, false);
-        let found = fewest(&dir, &file);
+        let found = min_faults(&dir, &file);
         count(found.as_ref().map_or_else(|why| format!("scenarios: {why}"), |_| "scenarios: finished".into()));
         let Ok((minimum, not_tried)) = found else { continue };
         let mut breach = |what: String| {
-            generator::show(&format!("{number}: {minimum} faults, but {what}\n{file}\n"));
+            generator::print_progress(&format!("{number}: {minimum} faults, but {what}\n{file}\n"));
             breaches.push(number);
         };
         for (name, changed, may_rise) in variants(&file) {
-            let found = fewest(&dir, &changed);
+            let found = min_faults(&dir, &changed);
             count(format!("{name}: {}", found.as_ref().map_or_else(|why| *why, |_| "compared")));
             match found {
                 Ok((other, _)) if other < minimum || other > minimum && !may_rise => {
@@ -132,16 +132,16 @@ fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
                 _ => {}
             }
         }
-        let Ok(script) = small_violation(&dir, &file).inspect_err(|why| count(format!("random: {why}"))) else {
+        let Ok(script) = shrink_random_violation(&dir, &file).inspect_err(|why| count(format!("random: {why}"))) else {
             continue;
         };
-        let is_missed = faults_of(&script) < minimum;
+        let is_missed = count_faults(&script) < minimum;
         count(format!("random: {}", if is_missed { "named as not tried" } else { "found" }));
-        if is_missed && !is_named(&script, &not_tried) {
+        if is_missed && !needs_untried_fault(&script, &not_tried) {
             breach(format!("random faults find {}", Json::from(script)));
         }
     }
-    generator::show(&format!("{counts:#?}"));
+    generator::print_progress(&format!("{counts:#?}"));
     assert_eq!(breaches, [0; 0]);
     assert!(counts["random: found"] > 0 && counts["names: compared"] > 0);
 }

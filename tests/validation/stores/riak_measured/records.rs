@@ -13,7 +13,7 @@ use super::*;
 
 pub const SEEDS: RangeInclusive<u64> = 1..=10;
 
-fn cells(side: &str, file: &str) -> Vec<Vec<String>> {
+fn read_csv(side: &str, file: &str) -> Vec<Vec<String>> {
     read(format!("tests/data/riak/{side}/{file}.csv"))
         .lines()
         .map(|line| line.split(',').map(String::from).collect())
@@ -21,16 +21,16 @@ fn cells(side: &str, file: &str) -> Vec<Vec<String>> {
 }
 
 /// Sums a column over all runs, for one window and the groups whose names start with any of `groups`.
-pub fn recorded(side: &str, file: &str, groups: &[&str], window: &str, column: &str) -> f64 {
-    let rows = cells(side, file);
+pub fn recorded_sum(side: &str, file: &str, groups: &[&str], window: &str, column: &str) -> f64 {
+    let rows = read_csv(side, file);
     let index = rows[0].iter().position(|name| name == column).unwrap();
     let matching = rows.iter().filter(|row| groups.iter().any(|group| row[1].starts_with(group)) && row[2] == window);
     matching.map(|row| row[index].parse::<f64>().unwrap()).sum()
 }
 
 /// Returns the mean of an experiment's timings whose names contain `pattern`.
-pub fn timing(side: &str, experiment: &str, pattern: &str) -> f64 {
-    let rows = cells(side, "timings");
+pub fn mean_timing(side: &str, experiment: &str, pattern: &str) -> f64 {
+    let rows = read_csv(side, "timings");
     mean(
         rows.iter()
             .filter(|row| row[0].starts_with(experiment) && row[1].contains(pattern))
@@ -45,7 +45,7 @@ pub fn mean(values: impl Iterator<Item = f64>) -> f64 {
 
 struct Operation {
     group: usize,
-    began: f64,
+    started_at: f64,
     counts: Vec<(&'static str, usize)>,
 }
 
@@ -54,8 +54,8 @@ struct Operation {
 pub struct Runs {
     groups: Vec<String>,
     operations: Vec<Operation>,
-    pub suspected: Vec<f64>,
-    pub trusted: Vec<f64>,
+    pub suspicion_times: Vec<f64>,
+    pub trust_times: Vec<f64>,
     /// Per run: the time of the last hint delivery for each stand-in and range.
     handoffs: Vec<BTreeMap<(u32, u32), f64>>,
     pub ends: Vec<RunEnd>,
@@ -73,18 +73,19 @@ impl Observer for Runs {
     fn observe(&mut self, at: SimTime, observation: &Observation<'_>) {
         let now = at.as_ms() / 1e3;
         match observation {
-            Observation::Node { note: NodeEvent::Suspected { .. }, .. } => self.suspected.push(now),
-            Observation::Node { note: NodeEvent::Trusted { .. }, .. } => self.trusted.push(now),
+            Observation::Node { note: NodeEvent::Suspected { .. }, .. } => self.suspicion_times.push(now),
+            Observation::Node { note: NodeEvent::Trusted { .. }, .. } => self.trust_times.push(now),
             Observation::Node { node, note: NodeEvent::HintDelivered { key, .. }, nodes } => {
                 self.handoffs.last_mut().unwrap().insert((node.0, nodes.keys.segment(*key).0), now);
             }
             Observation::Node { note: NodeEvent::Coordinated { version, context, .. }, .. }
-                if self.has_initial(context) =>
+                if self.descends_from_initial(context) =>
             {
                 self.descendants.insert(version.write());
             }
             Observation::Over(ending) => {
-                let is_missing = |&key: &KeyId| !ending.nodes.iter().any(|node| self.has_initial(node.versions(key)));
+                let is_missing =
+                    |&key: &KeyId| !ending.nodes.iter().any(|node| self.descends_from_initial(node.versions(key)));
                 self.initial_values_missing += (0..ending.nodes.keys.len()).map(KeyId).filter(is_missing).count();
                 self.descendants.clear();
             }
@@ -101,7 +102,7 @@ impl Observer for Runs {
                     ("not_found", (is_get && is_ok && op.read.is_empty()).into()),
                     ("stale", op.verdict.is_some_and(|verdict| verdict.is_stale()).into()),
                 ];
-                self.operations.push(Operation { group: op.group.index(), began, counts });
+                self.operations.push(Operation { group: op.group.index(), started_at: began, counts });
             }
             _ => {}
         }
@@ -109,14 +110,14 @@ impl Observer for Runs {
 }
 
 impl Runs {
-    pub fn of(scenario: &Json) -> Runs {
-        Runs::of_seeds(scenario, SEEDS)
+    pub fn simulate(scenario: &Json) -> Runs {
+        Runs::simulate_seeds(scenario, SEEDS)
     }
 
-    pub fn of_seeds(scenario: &Json, seeds: RangeInclusive<u64>) -> Runs {
+    pub fn simulate_seeds(scenario: &Json, seeds: RangeInclusive<u64>) -> Runs {
         let (loaded, mut runs) = (load_text(&scenario.to_string(), &[]), Runs::default());
         for seed in seeds {
-            let config = config_of(&loaded, 0, seed);
+            let config = build_run_config(&loaded, 0, seed);
             runs.groups = config.groups.iter().map(|group| group.name.clone()).collect();
             runs.handoffs.push(BTreeMap::new());
             let end = cluster::run(&config, &mut [&mut runs]);
@@ -125,21 +126,21 @@ impl Runs {
         runs
     }
 
-    fn has_initial(&self, versions: &[Version]) -> bool {
+    fn descends_from_initial(&self, versions: &[Version]) -> bool {
         versions.iter().any(|version| version.is_initial() || self.descendants.contains(&version.write()))
     }
 
     /// Sums a column over the simulated operations, like [`recorded_sum`] does for the files.
     pub fn count(&self, groups: &[&str], window: &Range<f64>, column: &str) -> f64 {
         let is_in = |op: &&Operation| {
-            window.contains(&op.began) && groups.iter().any(|name| self.groups[op.group].starts_with(name))
+            window.contains(&op.started_at) && groups.iter().any(|name| self.groups[op.group].starts_with(name))
         };
         let counts = self.operations.iter().filter(is_in).flat_map(|op| &op.counts);
         counts.filter(|(name, _)| *name == column).map(|(_, count)| *count as f64).sum()
     }
 
     /// Returns the time by which `percent` of a run's handoffs have ended, averaged over runs.
-    pub fn handed_off(&self, percent: usize) -> f64 {
+    pub fn handoff_time(&self, percent: usize) -> f64 {
         mean(self.handoffs.iter().map(|ends| {
             let mut ends: Vec<f64> = ends.values().copied().collect();
             ends.sort_by(f64::total_cmp);

@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Returns;
+use super::ReturnCounts;
 use crate::kernel::time::Span;
 use crate::scenario::files::latencies::columns::RawSeries;
 use crate::scenario::files::latencies::report::Report;
 
 /// Merges the timings of requests for missing keys into their operations, except for a series that `tag` selects.
-pub(super) fn count_as_answers(
+pub(super) fn merge_into_operations(
     report: &mut Report,
-    returns: &BTreeMap<String, Returns>,
+    returns: &BTreeMap<String, ReturnCounts>,
     min_latency: &mut BTreeMap<String, Span>,
     tag: Option<&str>,
 ) {
@@ -35,7 +35,7 @@ pub(super) fn count_as_answers(
         }
 
         let (_, not_found) = report.operations.remove(index);
-        let found = report.operation(operation).expect("removing an operation has made room for one");
+        let found = report.series_mut(operation).expect("removing an operation has made room for one");
         if not_found.quantiles.is_empty() || !not_found.samples.is_empty() {
             found.samples.extend(not_found.samples);
             continue;

@@ -143,7 +143,7 @@ fn memory_mb() -> f64 {
     line.split_whitespace().nth(1).and_then(|kb| kb.parse::<f64>().ok()).unwrap_or(0.0) / 1024.0
 }
 
-/// Returns the CPU time of this process. Wall-clock time would also include other processes.
+/// Returns the CPU time of this process. Wall-clock time would depend on the load from other processes.
 fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").expect("this bench runs on Linux");
     let after_name = stat.rsplit(')').next().expect("a name in parentheses");
@@ -190,7 +190,7 @@ fn run(node_count: u32, changes_per_second: u32, seconds: u64) {
         let start = SimTime::ZERO + Span::from_secs(second);
         for _ in 0..changes_per_second {
             let receiver = NodeId(rng.below(u64::from(node_count)) as u32);
-            // Nodes leave, and rejoin once every node has heard of their departure.
+            // Nodes leave, and rejoin about 30 seconds later, when every node has heard of their departure.
             let candidate = NodeId(rng.below(u64::from(node_count)) as u32);
             let admin = if departed.len() as u32 > 30 * changes_per_second {
                 Admin::Join(departed.pop_front().expect("some have left"))

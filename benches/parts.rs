@@ -2,8 +2,8 @@
 //!
 //! Targets for a pop and a push, with exponential delays on an idle machine: 15, 19 and 40 ns with 100, 10 000 and
 //! 1 000 000 pending events. On a busy machine, compare with the binary heap that is measured alongside: 31, 56 and
-//! 460 ns. A send takes 14 ns in a simple cluster, and twice as long with loss, a link rule, a partition or a bandwidth
-//! limit.
+//! 460 ns. A send takes 14 ns in a simple cluster, and twice as long with loss, a link rule, a network partition or a
+//! bandwidth limit.
 
 #![expect(clippy::disallowed_macros, clippy::disallowed_types, reason = "a bench tells the time")]
 

@@ -62,8 +62,8 @@ struct BareMessage {
     is_response: bool,
 }
 
-/// Runs the upper bound on throughput and returns its operation count. The sessions of the reference case query three
-/// replicas and wait for two, with a timeout, a digest and a histogram, but without any protocol.
+/// Runs a bare event loop as an upper bound on throughput, and returns its operation count. The sessions of the
+/// reference case query three replicas and wait for two, with a timeout, a digest and a histogram, but no protocol.
 fn bare_loop() -> u64 {
     const OPERATIONS: u64 = 2_000_000;
     const KEYS: usize = 10_000;

@@ -140,7 +140,7 @@ impl Plan {
         SpotCheck(py.detach(|| self.plan.spot_check(directory)))
     }
 
-    /// Starts the sweep in a directory, or resumes it if it was interrupted there.
+    /// Starts the sweep in a directory, or resumes it if it was interrupted there. `force` overwrites existing results.
     fn begin(&self, py: Python<'_>, directory: &str, force: bool) -> PyResult<Ongoing> {
         let existing = if force { Existing::Overwrite } else { Existing::ResumeIfInterrupted };
         let writer = without_gil(py, || self.plan.begin_sweep(Destination::new(directory).existing(existing)))?;

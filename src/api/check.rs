@@ -267,7 +267,7 @@ impl Check {
 
     /// Returns the anomalies that clients suffered, such as lost writes, by kind and then by setting. A harm changes
     /// the [`status`](Check::status) only if an expectation forbids that harm. The list is empty for the built-in
-    /// profile, which draws a different cluster for each seed.
+    /// profile, which generates a different cluster for each seed.
     pub fn harms(&self) -> &[CheckHarm] {
         &self.harms
     }

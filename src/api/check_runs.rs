@@ -21,7 +21,7 @@ impl Scenario {
     ///
     /// # Errors
     ///
-    /// Returns any error of [`Scenario::run`]. [`Error::Input`] includes the case of several seeds.
+    /// Returns any error of [`Scenario::run`], or [`Error::Input`] if several seeds were selected.
     #[doc(hidden)]
     pub fn run_of_check(&self) -> Result<String, Error> {
         let selection = self.clone().chaos(true).select(usize::MAX)?;

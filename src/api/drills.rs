@@ -163,7 +163,7 @@ impl Scenario {
     }
 }
 
-/// Lists the expectations and steps of a scenario that its drills omit.
+/// Lists the expectations of a scenario that its drills omit, including those on script steps.
 fn omitted_expectations(loaded: &Loaded) -> Result<Vec<Omission>, String> {
     const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
     let dropped = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(spec, _)| !is_bound(spec));

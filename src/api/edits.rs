@@ -130,7 +130,7 @@ fn with_step_label(rule: &str, figures: &[&mut Figure]) -> Option<String> {
     Some(format!("{label}={new}"))
 }
 
-/// Applies the changes, and leaves only those that matched no line in `changes`.
+/// Applies the style changes, and removes from `changes` those that matched a line.
 pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleOverride>) {
     changes.retain(|change| {
         let mut has_matched = false;

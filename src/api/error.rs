@@ -117,7 +117,8 @@ impl Error {
         problems.collect()
     }
 
-    /// Returns the error message without the leading file name.
+    /// Returns the error message without the `file` prefix that `Display` adds. The messages of [`Error::Scenario`] and
+    /// [`Error::Output`] still name their files.
     pub fn reason(&self) -> String {
         match self {
             Error::Scenario(errors) => errors.to_string(),

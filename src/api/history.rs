@@ -126,7 +126,7 @@ impl History {
     ///
     /// # Errors
     ///
-    /// Returns [`Error::Input`] if the history's values are numbers and the initial value is not.
+    /// Returns [`Error::Input`] if the history has numeric values and `initial` is neither a number nor `any`.
     pub fn check_with(self, options: &HistoryOptions) -> Result<HistoryCheck, Error> {
         let number = |value: &String| {
             let invalid =

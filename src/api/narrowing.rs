@@ -227,7 +227,7 @@ fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
 struct PointMapping<'a> {
     axis: &'a str,
     original: Vec<Scalar>,
-    /// For each point that the axis will have, its index in `all`; `None` for a new point.
+    /// For each point that the axis will have, its index in `original`; `None` for a new point.
     kept: Vec<Option<usize>>,
 }
 

@@ -284,7 +284,7 @@ impl NinesSetting<'_> {
         self.0.loss_size
     }
 
-    /// Returns the mean time from the failure of a disk until all copies are restored.
+    /// Returns the mean time from the failure of a disk until all replicas are restored.
     pub fn repair_time(&self) -> Option<Duration> {
         self.0.repair_time.map(|time| Duration::from_nanos(time.0))
     }

@@ -108,7 +108,7 @@ impl Plan {
         !self.campaign.loaded.base.clients.is_empty()
     }
 
-    /// Returns whether the plan's runs store numbers beyond the default ones.
+    /// Returns whether the plan's runs store metrics beyond the default ones.
     #[cfg(feature = "cli")]
     pub(crate) fn stores_extra_metrics(&self) -> bool {
         let shown = &self.campaign.loaded.show_config;

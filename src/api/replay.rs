@@ -73,8 +73,8 @@ impl Scenario {
         Ok(Replay { selection, run, judgements, stored_digest })
     }
 
-    /// Returns the digest of the replayed run, computed with the other method of hashing large contexts. A bare digest
-    /// does not say which version produced it.
+    /// Returns the digest of the replayed run with the `ContextHash` variant that [`Scenario::replay`] does not use.
+    /// Versions hash large causal contexts differently, and a bare digest does not say which version produced it.
     #[cfg(feature = "cli")]
     pub(crate) fn digest_with_other_context_hash(&self) -> Result<u128, Error> {
         let mut selection = self.select(1)?;

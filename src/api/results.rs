@@ -122,7 +122,7 @@ impl Results {
         Results::from_tables(files::Results::from_directory(path.as_ref())?)
     }
 
-    /// Opens all results in or below a directory, such as `results/NAME`.
+    /// Opens the results in a directory or, if it has none of its own, all results below it, as in `results/NAME`.
     ///
     /// # Errors
     ///

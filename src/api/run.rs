@@ -176,7 +176,8 @@ impl Run {
     ///
     /// # Errors
     ///
-    /// - [`Error::Stored`] if recording was not enabled with [`Scenario::history`], or if the file has changed.
+    /// - [`Error::Stored`] if neither [`Scenario::history`] nor the field `measure.history` enabled recording, or if
+    ///   the file has changed.
     /// - [`Error::Input`] if the history is too large to read.
     pub fn history(&self) -> Result<History, Error> {
         History::from_bytes(HISTORY_FILE, self.file(HISTORY_FILE)?, Some(HistoryFormat::Jsonl))

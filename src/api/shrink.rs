@@ -137,8 +137,8 @@ impl Scenario {
     ///
     /// - Any error of [`shrink`](Scenario::shrink). If the host cancels the search, the smallest scenario so far is
     ///   written and the host is notified before [`Error::Interrupted`] is returned.
-    /// - [`Error::Input`] if `path` ends in `.svg`, or if a file would overwrite finished results or a file that the
-    ///   scenario needs.
+    /// - [`Error::Input`] if `path` ends in `.svg`, if a test would overwrite the scenario that it extends, or if a
+    ///   file would overwrite finished results or a file that the scenario needs.
     /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     pub fn shrink_into(
         &self,

@@ -38,9 +38,9 @@ impl Results {
     ///
     /// # Errors
     ///
-    /// - [`Error::Input`] if there are no bounds, if a bound or the ranking is invalid, if the results are a single
-    ///   run, or if the runs did not record what a bound needs. In the last two cases, the message includes the command
-    ///   to run.
+    /// - [`Error::Input`] if there are no bounds, or if a bound or the ranking is invalid.
+    /// - [`Error::Input`] with the command to run instead, if the results are a single run, lack their journal or what
+    ///   a bound needs, or have other settings than this version reads from their scenario.
     /// - [`Error::Scenario`] if the stored scenario is invalid with these bounds, or lacks a data file or policy.
     /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     ///

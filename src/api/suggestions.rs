@@ -45,8 +45,8 @@ impl Results {
         Some(format!("Tail: {verb} again with --show tail to see where the slowest requests spent their time"))
     }
 
-    /// Suggests the command that shows the mechanisms of a sweep with a load, unless the user already chose metrics to
-    /// show.
+    /// Suggests `--show` with the topics of a sweep that has client load. Returns `None` for a choice, for a sweep with
+    /// cases, or if the user already selected metrics to show.
     fn topics_hint(&self) -> Option<String> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
         let has_requested_metrics = sweep.columns.iter().any(|column| column.asked);

@@ -226,8 +226,8 @@ impl Plan {
     ///
     /// # Errors
     ///
-    /// - [`Error::Stored`] if a shard is missing or damaged, is incomplete under [`Coverage::Complete`], or differs in
-    ///   scenario, data files, seeds or build.
+    /// - [`Error::Stored`] if a directory holds no shard or a damaged one, or if the shards differ in scenario, data
+    ///   files, seeds or build. With [`Coverage::Complete`], also if a shard is missing or incomplete.
     /// - [`Error::Input`] if the destination is one of the shards, or if the results would overwrite the scenario or a
     ///   file that it needs.
     /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may

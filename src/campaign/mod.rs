@@ -4,7 +4,7 @@
 //!
 //! | layer | responsibility |
 //! |---|---|
-//! | `check`, `stories`, `shrink`, `fit`, `predict` | the searches and models behind these commands |
+//! | `check`, `exhaustive`, `shrink`, `fit`, `predict` | the searches and models behind the commands |
 //! | `plan` | planning a scenario's runs and combining their results |
 //! | `advice` | which settings meet the bounds, and which are best |
 //! | `nines` | durability and availability from failure rates |

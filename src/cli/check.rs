@@ -169,7 +169,7 @@ fn write_counterexamples(
         // Tests share one directory, so that a pattern such as `scenarios/*.json` finds them.
         check.write_tests(directory)
     } else if let Some(name) = name_in_suite {
-        // New counterexamples replace earlier ones, and two scenarios may have the same name.
+        // Use a folder per scenario, because counterexamples replace earlier ones and two scenarios may share a name.
         check.write_stories(directory.join(name))
     } else {
         check.write_stories(directory)
@@ -180,7 +180,7 @@ fn write_counterexamples(
     })
 }
 
-/// Prints the write error, if any, and each path that `printed_text` does not already mention.
+/// Prints the write error, if any. Unless `quiet`, also prints each path that `printed_text` does not already mention.
 fn report_written_files(check: &ExhaustiveCheck, paths: &[PathBuf], printed_text: &str, quiet: bool) {
     if let Some(error) = &check.report.output_error {
         print_message(error);

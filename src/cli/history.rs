@@ -52,7 +52,7 @@ pub(super) struct HistoryArguments {
     /// Maximum number of states to search per key before giving up
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count_parser::<u64>(1..=1 << 30))]
     budget: u64,
-    /// Initial value of registers; `any` allows a different one for each [default: none]
+    /// Initial value of registers, which start empty by default; `any` allows a different one for each
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     initial: Option<String>,
     /// Format of standard output

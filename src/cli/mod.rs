@@ -388,7 +388,7 @@ pub fn main_with_interpreter(
     if expanded != arguments {
         matches = parse_or_exit(&mut program, &expanded);
     }
-    // Child processes get the expanded arguments: all of a suite must see the same files, although each may add some.
+    // Pass on the expanded arguments, so that all processes of a suite see the same files even if one creates more.
     apart::init(launcher.clone(), &expanded);
     let load_policies = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \

@@ -185,7 +185,7 @@ impl FindArguments {
     }
 }
 
-/// Prints a run event by event.
+/// Prints or writes the events of a run in the requested format.
 pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     let TraceArguments { selector, key, node, op, from, to, kind, all, format, find_arguments, export } = arguments;
     let layout = export.layout_args.layout(None);

@@ -41,8 +41,8 @@ pub(super) struct ReferenceRun<'a> {
     pub setting: usize,
 }
 
-/// Simulates a run and calls `on_line` with one line per event, until it fails. Returns the number of events and the
-/// digest.
+/// Simulates a run and calls `on_line` with one line per event, stopping if it returns an error. Returns the number of
+/// events and the digest.
 fn simulate<E>(trace: &Trace, mut on_line: impl FnMut(&str) -> Result<(), E>) -> Result<(u64, u128), E> {
     trace.step_through(|events, digest, lines| {
         on_line(&format!("{events}\t{digest:032x}\t{}", lines.join(LINE_SEPARATOR)))

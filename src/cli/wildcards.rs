@@ -29,7 +29,7 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
     expanded
 }
 
-/// Returns the paths that match `argument`, in alphabetical order. Returns none if it is itself an existing path.
+/// Returns the paths that match `argument`, in alphabetical order, or an empty list if it is itself an existing path.
 fn matching_paths(argument: &str) -> Vec<OsString> {
     if Path::new(argument).exists() {
         return Vec::new();

@@ -82,8 +82,8 @@ fn non_application_keyspaces(contents: &Contents) -> BTreeSet<&str> {
     names.chain(NAMES.split(' ')).collect()
 }
 
-/// Applies the statements about a keyspace or table. Returns the resulting options, and the location of a counter
-/// column.
+/// Applies the statements about a keyspace or table. Returns the resulting options, and the location of the statement
+/// that declares a counter column, if any.
 fn apply_statements<'a>(
     statements: impl Iterator<Item = &'a Statement>,
     writer: &mut ScenarioWriter,

@@ -35,7 +35,7 @@ use writer::{ScenarioWriter, format_list};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ImportOptions {
-    /// The store, `cassandra` or `scylladb`; by default what the files suggest.
+    /// The store: `cassandra`, `cassandra-5.0` or `scylladb`. By default, it is inferred from the files.
     pub store: Option<String>,
     /// The keyspace, if the schema has several.
     pub keyspace: Option<String>,
@@ -203,7 +203,7 @@ fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Fin
     let mut in_schema = schema_options.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
     let scylladb_clue = in_settings.or_else(|| in_schema.next().map(|(_, (location, _))| location));
-    // Only Cassandra has the new names, and ScyllaDB's own file has settings that Cassandra's lacks.
+    // ScyllaDB's own file has settings that Cassandra's lacks, so a complete file without them is Cassandra's.
     let complete_settings = contents.settings.iter().find(|settings| settings.is_complete);
     // ScyllaDB also has a release 5, but its manifests already identify the store as ScyllaDB.
     let cassandra_5_clue = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));

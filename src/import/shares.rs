@@ -38,7 +38,7 @@ pub(super) struct Ownership<'a> {
 }
 
 impl<'a> Ownership<'a> {
-    /// Returns `None` unless each member has a printed share.
+    /// Returns `None` unless each member has a printed share and holds data.
     ///
     /// # Errors
     /// Returns an error if no run can be built from the scenario.

@@ -158,7 +158,8 @@ impl<'a> Topology<'a> {
         shares < 250.0 && self.members().all(|node| node.row.load.is_some_and(|bytes| bytes < 1e6))
     }
 
-    /// Names the regions, and assumes nodes if the files show none.
+    /// Names the regions, and writes them and the nodes. If the files show no nodes, their number comes from `--nodes`
+    /// or is assumed.
     pub fn write_regions_and_nodes(
         &mut self,
         replication: &Replication,

@@ -80,7 +80,7 @@ record! {
         pub stale_total: u64,
         /// The stale reads that missed only writes from clients in other regions.
         pub stale_remote: u64,
-        /// The P99 of successful reads in the worst phase; null in a sampled run.
+        /// The P99 of successful reads in the worst phase; null in a sampled run. The next field covers writes.
         pub read_p99_ms: Option<f64>,
         pub write_p99_ms: Option<f64>,
         pub moved_bytes: Option<f64>,

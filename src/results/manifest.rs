@@ -235,8 +235,7 @@ impl ManifestFile {
     }
 
     /// Returns whether the stored results have the same scenario as `runs` but a different build. Always false for a
-    /// newer
-    /// format, which may have files that this build would not find.
+    /// newer format, which may have files that this build would not find.
     pub(super) fn is_superseded_by(&self, runs: &Provenance) -> bool {
         runs.has_scenario_hash(&self.scenario_hash) && self.build() != runs.build() && self.format() <= FORMAT
     }

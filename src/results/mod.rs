@@ -1,6 +1,6 @@
 //! Reads and writes result files (JSON, CSV and HDR histograms).
 //!
-//! The same seed always produces the same bytes. No file contains a wall-clock time, host name or path.
+//! A given seed always produces the same bytes. No file contains a wall-clock time, host name or path.
 
 mod axis_paths;
 pub(crate) mod cases;

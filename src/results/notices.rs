@@ -20,7 +20,7 @@ use crate::scenario::sweep::axis_paths;
 const LISTED_MAX: usize = 8;
 /// The maximum number of settings that one notice names.
 const NAMED_MAX: usize = 3;
-/// A longer notice would exceed two terminal lines, so it names fewer settings.
+/// The length in bytes above which a notice names fewer settings, so that it fits on two terminal lines.
 const TEXT_LEN_MAX: usize = 180;
 
 /// The notices of all settings of a sweep, grouped by topic.
@@ -113,7 +113,7 @@ impl SettingNotices {
                 }
             }
         })?;
-        // Each case must be tested by its own fault.
+        // A case is never a control: its own fault must have an effect.
         collected.ineffective_only_in_controls = !campaign.loaded.base.has_cases()
             && ineffective_faults::have_effect_elsewhere(&campaign.loaded.settings, &ineffective);
         Ok(collected)
@@ -158,8 +158,7 @@ impl SettingNotices {
     }
 
     /// Adds the notices to `summary` and its settings. Notices in `general` that concern only some settings are
-    /// qualified
-    /// with those settings' `names`. `runs` is the run count of each setting.
+    /// qualified with those settings' `names`. `runs` is the run count of each setting.
     pub fn add_to(&self, summary: &mut SweepSummary, general: Vec<Notice>, names: &[String], runs: &[usize]) {
         for (setting, setting_notices) in self.by_setting.iter().enumerate() {
             summary.settings[setting].notices = summary.texts_for_part(setting_notices.clone());

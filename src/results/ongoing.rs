@@ -176,8 +176,7 @@ impl OpenSweep {
     }
 
     /// Adds a run that another process simulated, given as a journal line. Returns whether the run belongs to this
-    /// sweep
-    /// and is new.
+    /// sweep and is new.
     ///
     /// # Errors
     /// Fails if the journal cannot be written.

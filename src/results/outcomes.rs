@@ -28,7 +28,8 @@ pub(crate) const ALL_CLIENTS: &str = "";
 
 /// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
 pub(crate) const OPERATIONS_MIN: u64 = 20;
-/// The minimum number of samples beyond a percentile. This many failures there establish that failures reach it.
+/// The minimum number of samples above a percentile. It is also the number of failures needed to report that failures
+/// reach a percentile, however few operations there were.
 pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
 
 record! {
@@ -69,7 +70,8 @@ record! {
         pub latencies_ms: Vec<Option<f64>> [Sparse],
         /// In a sweep with failures, the percentiles with failures ranked last; also null where failures reach them.
         pub with_failures_ms: Vec<Option<f64>> [Sparse],
-        /// If some seeds are far from one of `latencies_ms`, the lowest and highest per-seed value of each, or nothing.
+        /// For each percentile in `latencies_ms`, the lowest and highest per-seed value if the seeds are far apart, and
+        /// otherwise an empty list. Missing if all lists would be empty.
         pub seeds_ms: Vec<Vec<Option<f64>>> [Sparse],
         /// The maximum latency of a successful operation. This and the fields below exist since format 14.
         pub max_ms: Option<f64> [Sparse],
@@ -114,8 +116,7 @@ impl Outcome {
     }
 
     /// Returns a percentile or the maximum of successful operations. If most fail, the rest are unrepresentative, so
-    /// this
-    /// returns the failure rate instead.
+    /// this returns the failure rate instead.
     pub fn latency(&self, class: OpClass, stat: Stat) -> Cell {
         match self.operation(class) {
             None => gap_cell(MissingReason::NoEvent),
@@ -125,8 +126,7 @@ impl Outcome {
     }
 
     /// Returns a percentile with failures ranked last. The median substitutes for a tail with too few samples, so
-    /// failures
-    /// that reach P99 replace the median too.
+    /// failures that reach P99 replace the median too.
     pub fn tail_latency(&self, class: OpClass, stat: Stat) -> Cell {
         let Some(operations) = self.operation(class) else { return gap_cell(MissingReason::NoEvent) };
         let failed = operations.failure_rate();
@@ -207,7 +207,8 @@ pub(crate) fn find<'a>(table: &'a [Outcome], setting: usize, window: Window, cli
     for_setting(table, setting).iter().find(|outcome| outcome.window == window && outcome.clients == clients)
 }
 
-/// Returns the windows to display: the phases if at least two have operations, and otherwise the whole run.
+/// Returns the windows to display: the phases if at least two have operations and one has at least [`OPERATIONS_MIN`],
+/// and otherwise the whole run.
 pub(crate) fn windows(table: &[Outcome]) -> Vec<Window> {
     let mut phases = Window::PHASES.to_vec();
     phases.retain(|phase| table.iter().any(|outcome| outcome.window == *phase));

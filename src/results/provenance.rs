@@ -50,7 +50,7 @@ impl Build {
         self.program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect()
     }
 
-    /// Returns whether `on` resets a mechanism's settings in this build.
+    /// Returns whether `on` resets a mechanism's settings in this build, as it did before version 0.14.
     pub(crate) fn resets_switched_mechanisms(&self) -> bool {
         self.version()[..] < [0, 14][..]
     }
@@ -122,7 +122,7 @@ impl Header {
     }
 }
 
-/// Everything that determines the runs in a journal or results directory.
+/// The origin of the runs in a journal or results directory: the scenario, seeds, build and data files.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Provenance {

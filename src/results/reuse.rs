@@ -24,7 +24,8 @@ pub struct ReusableRuns {
 }
 
 impl ReusableRuns {
-    /// Opens the runs in `path` if they are intact, have the campaign's provenance, and the campaign extends them.
+    /// Opens the runs in `path` if they are intact, have the campaign's scenario, build and data files, and the
+    /// campaign extends them.
     pub fn open(path: &Path, campaign: &Campaign) -> Option<ReusableRuns> {
         if mutant::planted().is_some() {
             return None;

@@ -63,7 +63,8 @@ impl RunDir {
     ///
     /// # Errors
     /// Fails if `path` is a file, cannot be created or written, or is locked by another process. Unless `policy` allows
-    /// overwriting, also fails if it holds anything but earlier results of the same runs.
+    /// overwriting, also fails if it holds anything but earlier results of the same runs. Another build's results for
+    /// the same scenario are backed up instead.
     pub fn prepare(path: &Path, runs: &Header, policy: OverwritePolicy) -> Result<RunDir, OutputError> {
         RunDir::prepare_with_provenance(path, &runs.clone().into(), policy.permission())
     }

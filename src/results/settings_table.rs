@@ -55,7 +55,7 @@ record! {
         pub limit: Option<f64> [Sparse],
         /// Whether `show` or `--show` requested the column.
         pub asked: bool [Sparse],
-        /// The part of a count that falls into `settle` and is excluded, if large: the maximum over all settings. Since
+        /// Counts exclude `settle`. If the excluded part is large, this is its maximum over all settings. Since
         /// format 10.
         pub in_settle: Option<f64> [Sparse],
         /// The window and clients where settings or groups differ most, if that is why the column was added. Since

@@ -78,8 +78,7 @@ fn setting_values(numbers: &Numbers, setting: u32) -> &[Option<f64>] {
 
 impl Sweep<'_> {
     /// Writes all files except the scenario and the manifest. `long` adds `long.csv` and `slices.csv`; results without
-    /// a
-    /// journal always get the latter.
+    /// a journal always get the latter.
     ///
     /// # Errors
     /// Fails if a file cannot be written or the run data cannot be read back. The error names the path.
@@ -362,8 +361,7 @@ impl Sweep<'_> {
     }
 
     /// Writes `long.csv`, with one row per run, window and metric. The `all` window has every metric; other windows
-    /// have
-    /// only the main ones.
+    /// have only the main ones.
     fn write_long_csv(&self, out: &mut dyn Write) -> io::Result<()> {
         let loaded = &self.campaign.loaded;
         let mut writer = CsvWriter::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));

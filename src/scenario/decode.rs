@@ -555,8 +555,7 @@ pub fn is_plain(node: &Node, forms: &[&str]) -> bool {
 /// Maps enum variants to string keywords.
 ///
 /// `Boundary { AtOrAfter = "at_or_after", After = "after" }` implements `Decode` for an existing enum of the core
-/// crate.
-/// The `pub enum` syntax also declares the enum, for types that only scenario files use.
+/// crate. The `pub enum` syntax also declares the enum, for types that only scenario files use.
 macro_rules! words {
     (
         $(#[doc = $doc:literal])+

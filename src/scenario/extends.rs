@@ -156,8 +156,8 @@ fn remove_fields(tree: &mut Node, names: &[&str]) {
     }
 }
 
-/// Resolves `path` relative to the directory of `file`. Joins with forward slashes on every platform, because the
-/// result becomes part of the merged text.
+/// Resolves `path` relative to the directory of `file`. Avoids `Path::join`, because the result becomes part of the
+/// merged text, which must use forward slashes on every platform.
 fn resolve_relative(file: &str, path: &str) -> String {
     let folder = match file.rfind(['/', '\\']) {
         Some(end) if !Path::new(path).has_root() => &file[..=end],

@@ -7,7 +7,7 @@ fn is_lossy(link: &&Link) -> bool {
 }
 
 impl Spec {
-    /// Returns the scenario with all faults removed.
+    /// Returns the scenario without faults and without the script's membership commands.
     pub(crate) fn without_faults(&self) -> Spec {
         let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());

@@ -25,7 +25,7 @@ pub(super) struct Overrides {
     verbatim: Vec<u8>,
     /// Whether an override replaces all expectations, as `--require` does.
     pub replaces_expectations: bool,
-    /// The user-supplied paths and values, excluding those that `check` generates.
+    /// The user-supplied paths and values, excluding overrides of `show` and those that `check` generates.
     pub user_supplied: Vec<(String, String)>,
 }
 

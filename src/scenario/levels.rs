@@ -310,8 +310,8 @@ impl<'a> QuorumRequirements<'a> {
     }
 }
 
-/// Returns the minimum number of replicas that a write of `group` waits for, or a scripted write if `group` is `None`.
-/// Returns `None` if there are no writes.
+/// Returns the minimum number of replicas that a write waits for before it is acknowledged. Considers the writes of
+/// `group`, or those of the script if `group` is `None`. Returns `None` if there are no such writes.
 pub fn min_replicas_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
     let levels = match group {
         Some(group) => group.writes().then(|| QuorumOverride::all_from_group(group))?,

@@ -2,8 +2,8 @@
 //!
 //! The estimate is the same on every machine. It covers what the configuration determines: declared, used and moved
 //! keys, sessions and their contexts, requests in flight, nodes and their views of each other, tokens, and
-//! measurements.
-//! It ignores unbounded growth, such as sets that are never emptied and the backlog of an overloaded cluster.
+//! measurements. It ignores unbounded growth, such as sets that are never emptied and the backlog of an overloaded
+//! cluster.
 
 mod load;
 mod popularity;

@@ -110,7 +110,7 @@ pub(crate) fn parse_query(text: &str) -> Result<Query, InputError> {
     text.parse().map_err(error_with_hint)
 }
 
-/// Like [`parse_query`], but does not check that runs measure the metric.
+/// Like [`parse_query`], but does not check that the metric supports the filters.
 pub(crate) fn parse_query_unchecked(text: &str) -> Result<Query, InputError> {
     Query::as_written(text).map_err(error_with_hint)
 }
@@ -152,8 +152,8 @@ pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
 }
 
 impl Expectation {
-    /// Replaces all bounds with one that requires exactly `value`, given in `unit`. Durations and sizes are rounded to
-    /// whole nanoseconds and bytes.
+    /// Replaces all bounds with one that requires `value`, given in `unit`. Durations and sizes are rounded to whole
+    /// nanoseconds and bytes, with a tolerance of 1 ns or 1 B. Other values must match exactly.
     pub fn expect_value(&mut self, value: f64, unit: Unit) {
         let text = |text: String| Some(Scalar::Text(text));
         let (bound, within) = match unit {

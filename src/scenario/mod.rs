@@ -139,12 +139,12 @@ impl Loaded {
         file.take_object("cluster").into_iter().flatten().map(|(field, _)| field.to_string()).collect()
     }
 
-    /// Returns the path and value of each user-supplied override, in order.
+    /// Returns the path and value of each user-supplied override, in order. Overrides of `show` are excluded.
     pub(crate) fn user_overrides(&self) -> &[(String, String)] {
         &self.overrides.user_supplied
     }
 
-    /// Returns whether any overrides were applied.
+    /// Returns whether any overrides were applied, other than those of `show`.
     pub(crate) fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()
     }

@@ -9,7 +9,7 @@ use crate::protocol::disk::{DiskFate, FailingAccess};
 /// The maximum number of selector terms listed in a description.
 const MAX_LISTED_TERMS: usize = 6;
 
-/// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a step that does not affect the cluster.
+/// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a client operation, `inspect` or `run`.
 pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
     let (description, suffix) = match &step.action {
@@ -27,7 +27,8 @@ pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     Some(format!("{name}{description} {}{suffix}", describe_timing(step, is_open_ended)))
 }
 
-/// Returns a short table label for the duration of a step, such as `n2 down`, if there is one.
+/// Returns a table label for the period in which a crash or pause lasts, such as `n2 down`. Returns `None` unless the
+/// step selects a single node, rack or region with a short name.
 pub(crate) fn phase_name(step: &Step) -> Option<String> {
     let (nodes, state) = match &step.action {
         Action::Crash(crash) => (&crash.nodes, "down"),

@@ -75,7 +75,7 @@ pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
     entries
 }
 
-/// Returns the name of the axis that sets the field at `path`, in the form that `--axis` accepts.
+/// Returns the name of the axis that sets the field at `path`. The path may be abbreviated, as for `--axis`.
 pub(crate) fn find_axis_by_dotted_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
     // Text without a dot is a name, not a path.
     if path.contains('.') { find_axis_by_path(path, axes) } else { None }

@@ -35,7 +35,7 @@ pub enum Style {
 }
 
 impl Style {
-    /// Builds the JSON fields of a line, or returns none for text output. This saves work on frequent lines.
+    /// Builds the JSON fields of a line, or returns an empty list for text output. This saves work on frequent lines.
     pub(super) fn json_fields(self, build: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
         if self == Style::Json { build() } else { Vec::new() }
     }

@@ -67,7 +67,7 @@ pub struct Trace<'a> {
     /// Losses that a search found and that have not been emitted yet, in chronological order.
     pub(crate) losses: VecDeque<Loss>,
     style: Style,
-    /// Whether related events are merged into one line. With `all`, each event gets its own line.
+    /// Whether related events are merged into one line. With `all` or JSON output, each event gets its own line.
     merges_lines: bool,
     column_widths: ColumnWidths,
     lines: Lines,
@@ -77,19 +77,19 @@ pub struct Trace<'a> {
     recent: RecentOps,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
-    /// The start line of a put or get. It is deferred because the line of its request, if shown, makes it redundant.
+    /// The start line of a get, put or delete, deferred because the line of its request, if shown, makes it redundant.
     deferred_line: Option<(OpId, Line)>,
     /// Consecutive changes of one node's failure detector, which are merged into one line.
     suspicion_batch: Option<SuspicionBatch>,
     /// Messages queued at paused nodes.
     queued_messages: BTreeSet<MessageKey>,
-    /// The number of active partitions. Counted only if the network has connections, which delay messages instead of
-    /// dropping them.
+    /// The number of active network partitions. Counted only if the network has connections, which delay messages
+    /// instead of dropping them.
     active_cuts: u32,
     /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
     /// connections.
     arrival_times: crate::kernel::map::Map<u32, SimTime>,
-    /// The step of the most recently started fault, which is the cause of any node that stops now.
+    /// The step of the most recently started fault, which is assumed to be the cause when a node stops.
     last_fault: Option<u32>,
     paused: Vec<bool>,
     /// Each node's view of the membership.

@@ -124,8 +124,8 @@ fn is_about_offered_load(notice: &Notice) -> bool {
     notice.subject == Some(NoticeSubject::OfferedLoad)
 }
 
-/// Returns whether the notice only says that a harm count is a lower bound. The count itself is printed with "at
-/// least", but expectations and requested metrics are not.
+/// Returns whether the notice is redundant because the harm count is already printed with "at least". Expectations and
+/// requested metrics have no such qualifier, so the notice is still needed if `has_queries` is true.
 fn is_implied_by_harm_count(notice: &Notice, has_queries: bool) -> bool {
     notice.kind == NoticeKind::ForgottenSessions && !has_queries
 }

@@ -66,7 +66,7 @@ pub(super) fn per_run_sentence(setting: &SettingSummary, kind: CheckHarmKind, to
     }
 }
 
-/// The number of runs with a harm that occurred in only some runs. A rate over all operations would hide this.
+/// How many runs had a harm, when some but not all did. A rate over all operations would hide that difference.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct AffectedRuns {
     affected: usize,

@@ -36,7 +36,8 @@ mod topics;
 #[doc(hidden)]
 pub use crate::released::view::*;
 
-/// Formats a notice that latencies depend on the assumed delays in `paths`, or returns `None` if there are none.
+/// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
+/// Returns `None` if there are none.
 fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> {
     let list = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), max_listed);
     if paths.is_empty() {

@@ -88,7 +88,7 @@ pub(crate) struct Report {
     has_one_setting: bool,
     /// How each expectation is handled, by setting number.
     handlings: BTreeMap<u32, Vec<Handling>>,
-    /// The fault classes that were not tried, for settings whose `chaos` has no other kind.
+    /// The enabled `chaos` classes of the settings in which the search covers none of them.
     untried_classes: BTreeSet<&'static str>,
     checklist: Checklist,
 }

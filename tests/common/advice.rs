@@ -30,7 +30,8 @@ pub fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     rest.split(end).next().unwrap()
 }
 
-/// Asserts that `before` prints `complaint`, and that `after` passes without printing it and shows no more harm.
+/// Asserts that `before` prints `complaint`, and that `after` passes without printing it and is no worse in success
+/// rate, stale reads or lost writes.
 #[track_caller]
 pub fn assert_advice_resolves(complaint: &str, before: &Invocation, after: &Invocation) {
     before.assert_prints(complaint);

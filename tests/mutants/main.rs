@@ -118,7 +118,8 @@ fn check_property(config: &RunConfig, property: Property) -> Finding {
     simulate(config, 0, &checks, false).findings.remove(&property).expect("it was asked for")
 }
 
-/// Asserts that the property holds without the mutant, and that one of the first `seeds` seeds violates it with it.
+/// Asserts that the mutant causes a violation of the property in one of the first `seeds` seeds. Without the mutant,
+/// neither that seed nor the first 16 (all seeds in a full search) may violate it.
 fn search_for_violation(guard: &MutantGuard, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let configs = configs(overrides_for(mutant), seeds);

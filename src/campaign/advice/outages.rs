@@ -26,7 +26,8 @@ struct Outage {
     failure_rate: f64,
 }
 
-/// Appends the worst outage of the recommended settings to the statement, and suggests a bound that would exclude it.
+/// Appends the recommended settings' worst outage that no bound explicitly allows to the answer's statement, and adds
+/// a warning that suggests a bound to exclude it.
 pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
     let mut candidates = Vec::new();
     for setting in advice.recommended_settings() {

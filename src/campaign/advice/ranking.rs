@@ -99,7 +99,7 @@ impl RankBy {
     }
 }
 
-/// A total order of the settings.
+/// An ordering of the settings, in which ties are possible.
 pub(crate) struct Ranking<'a> {
     /// The requested ranking; `None` if there is none, or if no run has its metric.
     pub by: Option<&'a RankBy>,
@@ -109,7 +109,7 @@ pub(crate) struct Ranking<'a> {
 
 #[derive(Clone, Copy, PartialEq)]
 struct SortKey {
-    /// The position in the requested ranking, from [`Cell::rank`](crate::campaign::statistics::cell::Cell::rank).
+    /// The position in the requested ranking, in the form that `Cell::rank_key` returns.
     rank: (u8, f64),
     cost: (u32, u32),
     lacks_samples: bool,
@@ -148,7 +148,8 @@ impl<'a> Ranking<'a> {
         Ranking { by, keys }
     }
 
-    /// Returns the setting's value in the requested ranking, where lower is better, or 0 if no ranking was requested.
+    /// Returns the setting's value in the requested ranking, where lower is better. It is infinite if the exact value
+    /// is unknown, and 0 if no ranking was requested.
     pub(super) fn key(&self, setting: usize) -> f64 {
         if let (0, value) = self.keys[setting].rank { value } else { f64::INFINITY }
     }

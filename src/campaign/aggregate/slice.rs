@@ -143,9 +143,8 @@ impl MetricSlice {
         Harm::from_runs(setting, kind, &Vec::from_iter(runs), slice.sample_factor)
     }
 
-    /// Returns the largest mean count that a setting omits because it falls into `settle`, among the settings where
-    /// that
-    /// exceeds a quarter of the reported count.
+    /// Returns the largest mean number of events per run that a setting's count omits because they fall into `settle`.
+    /// Only settings that omit more than a quarter of their reported count are considered.
     pub fn omitted_settle_count(&self) -> Option<f64> {
         let total = |setting: &SettingSlice| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
         let large = self.settings.iter().filter(|setting| setting.settle_events > 0.25 * total(setting));

@@ -94,7 +94,7 @@ pub(super) fn configuration_weaknesses(
 }
 
 /// Returns the candidate for operations that fail without any fault. It is not tried otherwise, because longer timeouts
-/// would also outlast faults and be mistaken for the cause.
+/// would also outlast faults, so that short timeouts would be blamed for what the faults caused.
 pub(super) fn short_timeouts(spec: &Spec) -> CandidateCause {
     let client_timeouts =
         spec.clients.iter().flat_map(|group| single_override(&format!("clients.{}.timeout", group.name), "1min"));

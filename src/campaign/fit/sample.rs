@@ -33,7 +33,7 @@ pub struct RequestFilter {
 }
 
 /// One unit of parallel work: runs a scenario until each series has `size` latencies and there are at least `2 * size`
-/// requests in total.
+/// requests in total. A rare kind of request may get fewer latencies.
 #[derive(Clone, Debug)]
 pub struct Batch<'a> {
     pub(super) spec: Spec,

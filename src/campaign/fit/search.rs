@@ -34,7 +34,7 @@ pub struct SearchResult {
     pub evaluations: usize,
     /// The parameters of each fit, best first.
     pub(super) fits: Vec<Vec<f64>>,
-    /// The tolerance for the logarithmic error of each measured quantile.
+    /// The tolerance for the logarithmic error of each measured quantile and mean.
     pub(super) tolerances: Vec<f64>,
     /// The Jacobian of the errors (in tolerances) near the best fit; empty if the search ended before computing it.
     pub(super) jacobian: Matrix,

@@ -25,7 +25,7 @@ pub enum WarningKind {
     Pauses,
     /// The search ended early because it exhausted its budget or was interrupted.
     Unfinished,
-    /// A delay, consistency level or load is only assumed, and the ranges do not cover its uncertainty.
+    /// A delay, the cluster size, N, R, W or the load is only assumed, and the ranges do not cover its uncertainty.
     Assumed,
     /// Latency differs between regions, but a measured series is compared with the requests of all regions.
     Regions,

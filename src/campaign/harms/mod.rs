@@ -121,7 +121,7 @@ harms! {
     ReturningDeletes {
         key: "returning_deletes", label: "deletes that return", noun: ["undone delete", "undone deletes"],
         metric: Metric::ResurrectedLasting, related: Some(Metric::ResurrectedItems), denominator: Denominator::StoredData,
-        // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
+        // `no_resurrected_deletes` covers only whole keys, not the items of a set.
         ruled_out_by: None, risk: "deleted data can come back",
         is_permanent: true, needs_settle: false, is_special_case: false,
         sentence: ("removed item", "came back"),

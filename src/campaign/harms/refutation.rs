@@ -43,7 +43,7 @@ pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn F
 
 pub(crate) fn wrong_rule_message(property: Property) -> String {
     match property {
-        // The rules leave queues to the run.
+        // The rules do not model queueing delays, which only a run reveals.
         Property::Convergence => {
             "replicas still differed at the end, although `settle` usually suffices for anti-entropy".into()
         }

@@ -68,8 +68,8 @@ impl Risks {
         Ok(Risks(rows))
     }
 
-    /// Returns a risk's value and whether it may be too low. Returns `None` if it is inconclusive, or may be too low by
-    /// any factor.
+    /// Returns a risk's value and whether it may be too low. Returns `None` if it is inconclusive, may be too low by
+    /// any factor, or is a loss that no failure can cause.
     pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
         let row = self.0.get(&setting).filter(|row| !row.is_only_lower_bound[kind as usize])?;
         match row.outcomes[kind as usize] {

@@ -1,5 +1,5 @@
-//! Counts covers by their shape. A cover is a set of nodes, racks and regions whose failure takes down all owners of a
-//! range.
+//! Counts covers by their shape. A cover is a set of nodes, racks and regions, called its parts, whose failure takes
+//! down all owners of a range.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -214,8 +214,8 @@ impl RepairTimes {
             (0..groups).map(|group| holders[(2 * group + 1) * holders.len() / groups / 2]).collect();
         let nodes: Vec<usize> = median_nodes.iter().copied().cycle().take(count).collect();
 
-        // Many sources copy faster than the initial estimate, which would make the scaled copy too short relative to
-        // the timers.
+        // With several sources, copying is faster than the initial estimate, which would make the scaled copy too short
+        // relative to the timers. Trial pilots therefore refine the time scale.
         let factor_for = |copy: f64| {
             ((wait + copy) / MIN_SCALED_REPAIR_NS)
                 .min(copy / MIN_SCALED_COPY_NS)

@@ -62,8 +62,8 @@ impl RateEstimator {
         }
     }
 
-    /// Runs rounds of episodes until all rates reach `precision`, or the budget is spent. The size of a round depends
-    /// only on earlier rounds, so it does not matter how `run` distributes the work.
+    /// Runs rounds of episodes until all rates reach `precision`, the budget is spent, or an episode is cut off. The
+    /// size of a round depends only on earlier rounds, so it does not matter how `run` distributes the work.
     pub fn run<E>(
         &mut self,
         precision: f64,

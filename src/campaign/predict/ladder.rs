@@ -139,7 +139,7 @@ fn use_dedicated_coordinators(spec: &mut Spec, full_spec: &Spec, name_table: &Na
             NodeEntry(NodeSpec { region, rack, capacity: 0.0, ..NodeSpec::new(name) })
         }));
     }
-    // Regions keep their numbers although nodes name them now.
+    // List the regions explicitly, so that they keep their indices now that each node names its region.
     if name_table.regions.len() > 1 {
         spec.cluster.regions = name_table.regions.iter().cloned().map(Name).collect();
     }

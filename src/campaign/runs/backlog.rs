@@ -41,7 +41,7 @@ pub(super) fn measure_growth(config: &RunConfig, measured: &Measured) -> Backlog
     Backlog::Grew(started as f64 * requests - ended as f64)
 }
 
-/// Returns the last time at which a fault, a membership change or a client rate started or ended.
+/// Returns the last time before `load_ends` at which a fault, a membership change or a client rate started or ended.
 fn last_change_time(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
     let end = measured.end();
     let faults = end.faults.iter().flat_map(|fault| [Some(fault.from), fault.to]);

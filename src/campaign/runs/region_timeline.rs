@@ -1,5 +1,5 @@
-//! Stores the notices of one run of a sweep. If the sweep has cases or bounds on a region, also stores a timeline of
-//! the operations of each region's clients.
+//! Stores the notices of one run of a sweep. If the sweep has cases, or an expectation is limited to a region, also
+//! stores a timeline of the operations of each region's clients.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -63,7 +63,7 @@ record! {
         pub window: String,
         pub operations: u64,
         pub failed: u64,
-        /// The number of reads that received a response.
+        /// The number of successful reads.
         pub reads: u64,
         pub stale: u64,
         /// The 99th percentile of the latency of successful reads, however few there are.
@@ -133,7 +133,8 @@ impl RegionTimeline {
         self.regions.iter().flat_map(|region| &region.windows)
     }
 
-    /// Returns whether each region's lists have equal lengths, which a corrupt file may violate.
+    /// Returns whether each region's per-bucket lists have equal lengths, which a corrupt file may violate. Ignores
+    /// `stale_remote`, which older journals lack.
     pub(crate) fn is_well_formed(&self) -> bool {
         self.regions.iter().all(has_equal_lengths)
     }

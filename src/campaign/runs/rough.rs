@@ -22,7 +22,8 @@ const TOLERANCE: f64 = 0.15;
 /// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
-/// Returns the quantities that may be off by more than 15 % because the run is sampled. A zero is never reported.
+/// Returns the quantities that may be off by more than 15 % because the run is sampled. A harm that never occurred is
+/// not reported.
 pub fn imprecise_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();

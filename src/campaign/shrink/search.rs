@@ -16,7 +16,8 @@ pub enum Verdict {
     Fails,
     /// The candidate does not have the original violation.
     Holds,
-    /// The candidate is invalid, and was not run.
+    /// The candidate is invalid, changes something that shrinking must preserve, or had its run cancelled. It does not
+    /// count against the budget.
     NoScenario,
 }
 

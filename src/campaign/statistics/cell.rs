@@ -61,7 +61,7 @@ impl UnfinishedDuration {
 pub(crate) struct Cell {
     pub value: Result<f64, MissingReason>,
     pub statistic: Statistic,
-    /// The confidence interval of a pooled value or a median, or the range of the seeds around a mean.
+    /// The confidence interval. For a mean it is the range of the seeds instead, unless `ReduceOptions::tail` was set.
     pub interval: Option<(f64, f64)>,
     /// The lowest and the highest value of any seed.
     pub range: Option<(f64, f64)>,

@@ -32,9 +32,10 @@ pub(crate) struct RunContribution {
 pub(crate) struct ReduceOptions {
     /// Whether to use the median of the runs for every kind of metric.
     pub use_median: bool,
-    /// Whether to skip the confidence intervals of fractions, to save time.
+    /// Whether to skip the confidence intervals of pooled fractions, rates and means, to save time.
     pub skip_intervals: bool,
-    /// The error probability at each end of an interval, set for verdicts. A mean then has a confidence interval too.
+    /// The error probability at each end of an interval. If it is set, as for a verdict, a mean also gets a confidence
+    /// interval.
     pub tail: Option<f64>,
 }
 
@@ -117,7 +118,8 @@ fn min_max(values: &[f64]) -> Option<(f64, f64)> {
 
 /// Reduces the per-run values. Only a maximum can be pooled this way.
 fn reduce_values(metric: &Metric, runs: &[RunContribution], statistic: Statistic, rule: ReduceOptions) -> Cell {
-    // Results omit a count that a run had no occasion to measure. Lasting divergence is omitted where it is unknown.
+    // A missing count means zero, since results omit a count that a run had no occasion to measure. The exception is
+    // lasting divergence, which is omitted when it is unknown.
     let is_count = metric.kind() == Kind::Count && *metric != Metric::DivergentKeysLasting;
     // Each value with its lower bound.
     let mut pairs = Vec::new();

@@ -1,6 +1,7 @@
 //! The cases of a search: each key with a distinct placement, paired with each combination of clients.
 //!
-//! Two cases are equivalent if they only swap nodes or regions that have the same faults and the same clients.
+//! Two cases are equivalent if they only swap nodes or regions that the same faults can affect and the same clients can
+//! contact.
 
 use std::collections::BTreeSet;
 
@@ -132,8 +133,7 @@ impl CaseBuilder<'_> {
                 keys.push(KeyPlacement { position, owners, others, displaced });
             }
         }
-        // A join does not affect the other keys, and each of those is equivalent to a moving key unless its owners
-        // differ.
+        // A key that the join does not move adds nothing if a key with equivalent owners does move.
         let owners = |key: &KeyPlacement| {
             key.owners.iter().map(|owner| (signatures[owner.index()], key.replica_count(*owner))).collect::<Vec<_>>()
         };

@@ -172,7 +172,7 @@ impl Scope {
         group_quorum.unwrap_or(self.spec.cluster.replication.quorum) == Quorum::Sloppy
     }
 
-    /// Returns whether any set of owners that satisfies a read's level can be the one that answers it, without a fault.
+    /// Returns whether every set of owners that satisfies a read's level could be the one to answer it without a fault.
     pub(super) fn any_quorum_may_answer(&self, case: &SearchCase, operation: Operation) -> bool {
         let reads = &self.spec.cluster.reads;
         !self.is_sloppy(case, operation)
@@ -217,7 +217,7 @@ impl Scope {
     }
 
     /// Returns the enabled `chaos` classes if executions cover none of them, and otherwise an empty list. Slow nodes
-    /// and bad links count as covered to the extent that messages are late.
+    /// and bad links always count as covered, because executions include late messages.
     pub(crate) fn untried_classes(&self, chaos: Option<&Chaos>) -> Vec<&'static str> {
         let Some(chaos) = chaos.filter(|chaos| chaos.present.0 > 0.0) else { return Vec::new() };
         let is_tried = self.fault_kinds() != FaultKindSet::default()

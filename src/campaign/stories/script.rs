@@ -135,7 +135,7 @@ impl Scope {
     }
 
     /// Returns the far and near sides of the partition that begins in `phase`. Non-participants can stand in for
-    /// owners, so they join the partitioned stand-ins, if there are any.
+    /// owners, so they are on the far side if a stand-in is, or if only one participant is on the near side.
     pub(crate) fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[execution.case];
         let partitioned: Vec<_> = execution.phases[phase]

@@ -396,7 +396,8 @@ impl<'a> Search<'a> {
         lookahead: &Lookahead,
     ) {
         for &operation in &lookahead.next_operations {
-            // The write is only late, but the checker would consider it lost if another write began now.
+            // A write that exists only in messages in flight is merely late, but the checker would consider it lost if
+            // another write began now.
             if operation.kind != OpKind::Get && successors.report.has_write_only_in_flight {
                 continue;
             }

@@ -318,7 +318,7 @@ impl Runs for ClientRuns<'_> {
         self.runs.finding(setting, seed, property)
     }
 
-    /// Explains that a value has too few samples, or that failures make it slower than the stored metric.
+    /// Explains that a value has too few samples, or that counting failures as slow raised it above the stored metric.
     fn explain(&self, setting: u32, seed: u32, reason: String) -> String {
         let metric = &self.query.metric;
         if let Some([reads, needed]) = self.read_shortfall(setting, seed) {

@@ -92,7 +92,7 @@ pub(super) fn skip_reason(loaded: &Loaded, expectation: &Expectation, setting: u
     lacks_load.then(|| SamplingCaveat::NoQueues.message().into())
 }
 
-/// Returns a notice for each expectation that lists the sampled cases which passed with a caveat.
+/// Returns a notice for each expectation that some sampled cases passed with a caveat. The notice lists those cases.
 pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],

@@ -21,7 +21,7 @@ use crate::scenario::{Loaded, Setting, spec};
 /// Resolves all expectations of a valid scenario, in order.
 ///
 /// # Errors
-/// Returns the index of an expectation that this build cannot evaluate, with the reason.
+/// Fails if this build cannot evaluate an expectation. The message gives its index and the reason.
 pub fn expectations(loaded: &Loaded) -> Result<Vec<Expectation>, String> {
     let numbered = loaded.base.expect.iter().enumerate();
     numbered

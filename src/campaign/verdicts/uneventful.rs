@@ -70,7 +70,7 @@ fn absence_reason(loaded: &Loaded, expectation: &Expectation, run: &RunRef<'_>) 
     if run.value(query) != Some(MetricValue::NothingToMeasure) {
         return None;
     }
-    // A sample can miss rare events.
+    // A sampled run can miss rare events.
     if let Some(count) = event_count_query(expectation)
         && run.value_for_bound(&count.metric, &count.narrow) == Some(MetricValue::Number(0.0))
         && !is_sampled(&loaded.settings[run.setting as usize].spec)
@@ -144,8 +144,8 @@ impl<'a> RelevantRuns<'a> {
         self.included.get(&setting).map_or(IncludedRun { seed, absence: None }, |included| included[seed as usize])
     }
 
-    /// Maps a judgement's run index back to all runs, and explains a verdict that is inconclusive for lack of faults
-    /// that end.
+    /// Maps a judgement's run index back to all runs. Also sets the reason of an inconclusive verdict if no run had a
+    /// fault, or if none of some run's faults ended.
     pub fn remap_judgement(&self, judgement: &mut Judgement) {
         let Some(included) = self.included.get(&judgement.setting) else { return };
         judgement.broken_by = judgement.broken_by.map(|seed| included[seed as usize].seed);

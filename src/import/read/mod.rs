@@ -19,7 +19,7 @@ use crate::scenario::files::nodetool::{self, Histograms};
 use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
-/// The kinds of content that [`Contents::add`] recognises.
+/// The kinds of content that the importer recognises.
 pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool \
                            status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator; \
                            workload files of YCSB";

@@ -34,7 +34,8 @@ const STATES: [(&str, State); 5] = [
 pub struct NodeRow {
     /// The one-based line number.
     pub line: usize,
-    /// The address, used only to tell nodes apart. Empty for the nodes of a manifest.
+    /// The address, which identifies and orders the nodes and is written to the scenario's `addresses`. Empty for the
+    /// nodes of a manifest.
     pub(in crate::import) address: String,
     /// The data centre; empty if the text does not name it.
     pub data_centre: String,

@@ -1,6 +1,6 @@
 //! Parses `cassandra.yaml` and `scylla.yaml`, accepting the setting names of Cassandra 4.1 and of earlier releases.
 //!
-//! Only the settings in `KNOWN_SETTINGS` are kept, so passwords and addresses never leave this module.
+//! Values are kept only for the settings in `KNOWN_SETTINGS`, so passwords and addresses never leave this module.
 
 use std::collections::BTreeMap;
 

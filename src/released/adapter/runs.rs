@@ -168,7 +168,7 @@ impl Kept {
         Kept { setting, seed, digest, broken_step, answers, findings, failed }
     }
 
-    /// Converts to a summary with no checks attached yet. `from_today` reverses this conversion.
+    /// Converts to a summary with no checks attached yet. `from_current` reverses this conversion.
     pub(super) fn into_current_without_checks(self) -> RunSummary {
         let Kept { setting, seed, digest, broken_step, answers, findings, failed } = self;
         RunSummary {

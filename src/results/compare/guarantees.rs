@@ -36,7 +36,8 @@ impl Weakening<'_> {
     }
 }
 
-/// Returns the guarantees that the new scenario loses even at equal speeds, with reasons, by `clients` index.
+/// Returns the guarantees that the new scenario loses even if both sides run at the same speeds. Maps an index into
+/// `clients` and a property to the reason for the loss.
 ///
 /// Queues are unbounded, so even a very fast CPU invalidates any timing argument. That is not a protocol change, and it
 /// must not hide one either.

@@ -108,7 +108,8 @@ fn drill_region(setting: &StoredSetting) -> Option<String> {
     if setting.values.contains_key(DRILL_AXIS) { target_region(setting.spec.as_ref()?) } else { None }
 }
 
-/// Returns the target regions if they differ. Only one of several equivalent regions is drilled, depending on the ring.
+/// Returns the target regions of two drills if they differ and both scenarios have both regions. Only one of several
+/// equivalent regions is drilled, and the ring determines which.
 fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
     let targets = [drill_region(settings[0])?, drill_region(settings[1])?];
     if targets[0] == targets[1] {

@@ -123,7 +123,7 @@ record! {
         pub reason: String,
         /// Whether `reason` starts with the size of the change and continues the verdict, as in `worse by 20%`.
         pub(crate) reason_is_size: bool [Sparse],
-        /// The mean difference in standard errors, which must exceed `t_critical`.
+        /// The mean difference in standard errors. It is significant if its magnitude exceeds `t_critical`.
         pub t: Option<f64>,
         pub t_critical: Option<f64>,
         /// For a percentile with no change seen, the upper bound on its relative growth.
@@ -197,7 +197,8 @@ type NoteIndex = BTreeMap<String, (usize, BTreeSet<String>)>;
 const DRILLS_NOTE: &str = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
 
 impl Changes {
-    /// Returns violated if any row is worse, and otherwise inconclusive if any is undecided.
+    /// Returns violated if any row is worse. Otherwise returns inconclusive if any row is undecided, there are no rows
+    /// or a sweep is unfinished, and passed if not.
     pub fn status(&self) -> Status {
         let row_status = self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive);
         row_status.max(if self.unfinished_sweep().is_some() { Status::Inconclusive } else { Status::Passed })

@@ -46,7 +46,7 @@ pub(super) struct Measurement {
     pub differences: Vec<f64>,
     /// The values must differ by more than this to be worse or better.
     pub resolution: f64,
-    /// For a duration, whether it never ended in some run of each side. The test omits those pairs.
+    /// For a duration, whether it never ended in some run, as `[old, new]`. The test omits those pairs.
     pub has_unfinished: [bool; 2],
     pub has_same_events: bool,
     /// The seed of the worst new run, and a description of that run.

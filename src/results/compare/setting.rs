@@ -294,7 +294,7 @@ impl<'a> SettingComparison<'a> {
         self.rows.push(measurement);
     }
 
-    /// Reports the guarantees that reverting the change would lose. Milder faults therefore gain none.
+    /// Reports a guarantee as gained only if reverting the change would lose it, so milder faults alone gain none.
     fn add_gained_guarantees(&mut self, old: &Spec, new: &Spec) {
         let faults_differ = self.conditions.faults_differ;
         let lost_if_reverted = LazyCell::new(|| lost_guarantees([new, old], &[vec![None], vec![None]], faults_differ));

@@ -56,8 +56,8 @@ pub(super) struct MetricChange {
     pub never_ended: [usize; 2],
     /// For each side, the mean number of operations in the subset.
     pub operations: [f64; 2],
-    /// The mean over pairs of (new − old) / (new + old), signed so that positive is worse; `error` is its standard
-    /// error. Each term is within ±1, so no extreme or infinite value outweighs the others.
+    /// The mean over pairs of (new − old) / (new + old), signed so that positive is worse. Each term is within ±1, so
+    /// no extreme or infinite value outweighs the others.
     pub mean_change: f64,
     pub standard_error: f64,
     pub worst_seed: u64,
@@ -181,8 +181,8 @@ impl MetricChange {
         })
     }
 
-    /// Returns the factor by which the metric changed in the direction of `mean`. For a count, this is the smaller of
-    /// the total and per-operation factors.
+    /// Returns the factor by which the metric changed in the direction of `mean_change`. For a count, this is the
+    /// smaller of the total and per-operation factors.
     pub fn factor(&self) -> f64 {
         let (better, worse) = if self.mean_change > 0.0 { (0, 1) } else { (1, 0) };
         if self.never_ended[worse] > self.never_ended[better] {

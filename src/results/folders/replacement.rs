@@ -34,7 +34,8 @@ pub(in crate::results) struct FolderContents<'a> {
     manifest: Option<ManifestFile>,
     /// The files of earlier results, manifest first. They would be stale next to new ones.
     pub files_to_remove: Vec<String>,
-    /// Whether the folder is empty apart from the leftovers of an interrupted command.
+    /// Whether the folder is empty apart from the leftovers of an interrupted command, or that command was for the
+    /// same runs and so was already allowed to write here.
     is_effectively_empty: bool,
     has_interrupted_sweep: bool,
 }

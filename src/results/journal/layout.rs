@@ -132,7 +132,7 @@ impl Layout {
 ///
 /// `released` lists that release's properties, of which it checked those that the scenario requested. Under `"all"` it
 /// may have considered more or fewer of them guaranteed than this build does. A property then has several possible
-/// positions, and gets a finding only if the findings at all of them agree.
+/// positions, and is inconclusive unless the findings at all of them are `Held`.
 fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
     let shared: Vec<usize> = (0..released.len()).filter(|index| wanted.contains(&released[*index].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {

@@ -1,4 +1,5 @@
-//! Latency CCDFs of successful operations. Each point is a latency in milliseconds and the fraction that is slower.
+//! Complementary cumulative distribution functions (CCDFs) of the latency of successful operations. Each point is a
+//! latency in milliseconds and the fraction of operations that are slower.
 
 use super::{MetricReader, ResultFiles};
 use crate::results::reader::{Row, RunFiles, Table};

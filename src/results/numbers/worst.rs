@@ -10,7 +10,8 @@ use crate::measure::metrics::{Metric, OpClass};
 const BUILT_IN_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
 
 impl<'a> MetricReader<'a> {
-    /// Returns whether this is a sweep with at most one fault per setting, so that `during` covers exactly that fault.
+    /// Returns whether this is a sweep with faults but at most one per setting, so that `during` covers exactly that
+    /// fault. Always `false` for a sweep that was restricted to one window.
     pub fn has_single_fault(&self) -> bool {
         let ResultFiles::Sweep(sweep) = self.files else { return false };
         let Some(setup) = &sweep.values.setup else { return false };

@@ -78,8 +78,8 @@ pub(in crate::results) fn build_sweep_table(
     Ok(table)
 }
 
-/// Builds the table from the runs that `visit_runs` yields. With `compares_phases`, a second call computes the
-/// intervals for figures.
+/// Builds the table from the runs that `visit_runs` yields. With `compares_phases`, calls `visit_runs` a second time to
+/// compute the confidence intervals for figures.
 ///
 /// # Errors
 /// Propagates errors from `visit_runs`.
@@ -132,8 +132,7 @@ fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<boo
     Ok(aggregate.window_metrics().is_empty() && aggregate.seeds().len() > 1)
 }
 
-/// Builds the table from the aggregate's in-memory data. Rereading every run would add a tenth to a sweep of short
-/// runs.
+/// Builds the table from the aggregate's in-memory data. Rereading every run would slow a sweep of short runs by 10 %.
 fn build_whole_run_table(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
     let mut metrics = vec![Metric::StaleFraction, Metric::PeerTimeoutReads, Metric::PeerTimeoutWrites];
     for class in [OPERATIONS, UPDATES].into_iter().chain(CLASSES) {

@@ -35,7 +35,7 @@ pub(in crate::results) fn mechanism_columns(
 
     let mut columns = Vec::new();
     for (query, mut column) in queries.iter().zip(asked::sweep_columns(loaded, &queries, aggregate)?) {
-        // Runs count attempts only if their clients can retry.
+        // Runs count attempts only if their clients can retry or hedge.
         if query.metric == Metric::Tries(MetricOp::Ops) {
             for cell in column.cells.iter_mut().filter(|cell| cell.value.is_none()) {
                 *cell = StoredCell::from_value(Some(1.0));

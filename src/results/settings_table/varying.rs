@@ -10,7 +10,7 @@ use crate::measure::metrics::{MetricFamily, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
-/// The lower threshold for a mechanism that an axis sets, where even a small difference is informative.
+/// Replaces `DISTINCT_RATIO` for a mechanism that an axis sets, where even a small difference is informative.
 const AXIS_DISTINCT_RATIO: f64 = 1.05;
 /// Added to counts before comparing them, so that 0 and 1 do not differ greatly.
 const COUNT_FLOOR: f64 = 10.0;

@@ -40,7 +40,8 @@ record! {
 }
 
 impl SeedValue {
-    /// Returns the lowest and highest values across seeds. Empty if the verdict is on a mean or median, which it shows.
+    /// Returns the lowest and highest values across seeds. Empty for a single seed, and for an expectation on a mean or
+    /// median, whose verdict already shows the checked value.
     pub fn min_and_max(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
         let Some(expectation) = campaign.expectations.get(judgement.expectation as usize) else { return Vec::new() };
         let Some([mut low, mut high]) = bound_rule::range_across_seeds(expectation, judgement.setting, runs) else {

@@ -139,8 +139,8 @@ record! {
         pub hits: u64,
         /// Whether this is a crash that loses data, so that `hits` includes keys. Since format 7.
         pub loses_data: bool [Sparse],
-        /// Whether this is a network partition with connections, so that affected messages may arrive later. Since
-        /// format 7.
+        /// Whether this is a partition of a network that models connections, so that the messages counted in `hits` may
+        /// have arrived later. Since format 7.
         pub holds_messages: bool [Sparse],
         /// The number of operations that failed during the fault.
         pub failures: Option<u64> [Sparse],
@@ -265,8 +265,8 @@ record! {
         pub columns: Vec<Column> [Sparse],
         /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
         pub tail_latencies: Vec<Column> [Sparse],
-        /// If R or W varies and there are faults, each setting without faults and from the first fault on. Since
-        /// format 12.
+        /// If R or W varies and there are faults, each setting's outcomes before the first fault and from that fault
+        /// on. Since format 12.
         pub(crate) phases: Vec<Phase> [Sparse],
         /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
         pub(crate) seeds_for_p999: Option<u64> [Sparse],

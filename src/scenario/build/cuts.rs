@@ -1,5 +1,5 @@
-//! Resolves the endpoint groups of network partitions and link faults. No endpoint is in two groups, whether it is
-//! listed or chosen at random.
+//! Resolves the endpoint groups of network partitions and link faults. No endpoint is in two groups of a `between`
+//! list, whether it is listed or chosen at random.
 
 use std::collections::BTreeSet;
 

@@ -23,7 +23,7 @@ pub const YEAR: Span = Span::from_secs(365 * 86_400);
 const MAX_FAILURES: usize = 1 << 17;
 /// The maximum number of replacements in a run. Each is a separate node that exists from the start.
 const MAX_REPLACEMENTS: usize = 1 << 10;
-/// The base of the random stream ids for node failures, which lie above those of `chaos`.
+/// The base of the random stream ids for node failures, which lie above those of the fault classes of `chaos`.
 const STREAM_BASE: u64 = 1 << 32;
 
 /// One kind of failure, with its rate and its duration.

@@ -100,8 +100,8 @@ impl Builder<'_> {
         delays.into_iter().map(link).collect()
     }
 
-    /// Adds notices for surprising delays between regions: direct links that are slower than a detour, and round trips
-    /// that exceed the peer timeout.
+    /// Adds notices for surprising delays between regions: direct links that are slower than a detour, writes that are
+    /// needlessly forwarded to a remote region, and round trips that reach the peer timeout.
     pub(super) fn check_region_delays(&mut self, network: &Config) {
         /// Shorter round trips, such as those between zones, are comparable to other delays.
         const MIN_REMOTE_RTT_NS: u64 = 10_000_000;

@@ -136,9 +136,8 @@ impl Builder<'_> {
         ))
     }
 
-    /// Adds the members without a side to the side of the last role. A partition that covers all roles is meant to
-    /// cover
-    /// the whole cluster, including nodes that were added to the scenario later.
+    /// If every role is on a side, adds the remaining members to the side of the role with the last place. Such a
+    /// partition is meant to cover the whole cluster, including nodes that were added to the scenario later.
     pub(super) fn add_unassigned_nodes(&self, sides: &mut [EndpointSet]) {
         let Some(roles) = &self.spec.roles else { return };
         let side_of = |node: &NodeId| sides.iter().position(|side| side.nodes.contains(node));

@@ -149,8 +149,8 @@ fn use_fixed_hedge_delays(config: &mut RunConfig) {
     }
 }
 
-/// Returns a notice if the failure detector counts unanswered requests, since a sample sends far fewer requests than
-/// the real load.
+/// Returns a notice if a run with faults relies only on a failure detector that counts unanswered requests, since a
+/// sample sends far fewer requests than the real load.
 fn starved_detector_notice(config: &RunConfig) -> Option<String> {
     let counts_requests = matches!(config.node.detector, Detector::Local { .. } | Detector::Gossiped { .. });
     let has_fault = config.steps.iter().any(|step| matches!(step.action, Action::Fault(_)));

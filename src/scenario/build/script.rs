@@ -60,8 +60,7 @@ impl Builder<'_> {
     }
 
     /// Returns an anti-entropy configuration without periodic rounds if a step starts an exchange. `"off"` disables
-    /// only
-    /// the rounds: a step can still run one, just as an operator can run a repair.
+    /// only the rounds: a step can still start an exchange, just as an operator can run a repair.
     pub(super) fn scripted_anti_entropy(&self) -> Option<AntiEntropy> {
         self.spec.script.iter().any(starts_anti_entropy).then(|| AntiEntropy { every: None, ..defaults() })
     }
@@ -198,9 +197,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Builds an admin command issued at `via`. By default it is issued at a seed node that is not in `affected`, or
-    /// else
-    /// at a member.
+    /// Builds an admin command issued at `via`. By default it is issued at the first node that is not in `affected`,
+    /// trying seed nodes before other members.
     fn build_admin_action(&self, command: Admin, via: &Option<Name>, affected: &[NodeId]) -> to::Action {
         let via = match via {
             Some(via) => self.node_id(via),

@@ -11,8 +11,7 @@ const RECOVERY: &str = "recovery";
 
 impl Builder<'_> {
     /// Builds the windows in this order: `all` and `settle`, the fault phases if there are faults, the scenario's
-    /// windows,
-    /// the named steps with a duration among the first `script_steps`, and `recovery`.
+    /// windows, the named steps with a duration among the first `script_steps`, and `recovery`.
     pub(super) fn build_windows(&mut self, steps: &[Step], script_steps: usize) -> Vec<Window> {
         let window = |name: &str, span| Window { name: name.to_string(), span };
         let mut windows = vec![window("all", WindowSpan::All), window("settle", WindowSpan::Settle)];

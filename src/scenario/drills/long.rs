@@ -50,8 +50,8 @@ fn streaming_secs(subject: &DrillContext<'_>) -> Result<f64, &'static str> {
     Ok(data * subject.victim_share / rate.ok_or("without `cluster.transfer.throttle`")?)
 }
 
-/// Returns the seconds that a single node would need to deliver all hints after an outage of `outage` seconds, or
-/// `None` if hints are not throttled.
+/// Returns the seconds that a single node would need to deliver all hints after an outage of `outage` seconds: zero if
+/// hints are disabled, and `None` if they are not throttled.
 fn hint_replay_secs(subject: &DrillContext<'_>, outage: f64) -> Option<f64> {
     let Some(hints) = subject.config.node.hints else { return Some(0.0) };
     let bytes_per_second =

@@ -228,7 +228,7 @@ fn remove_fields(object: &mut Json, fields: &[&str]) {
     }
 }
 
-/// Encodes a duration in the largest unit that represents it as an integer.
+/// Encodes a duration as JSON. Whole multiples of an hour or a minute, from two upwards, use that unit.
 fn duration_json(span: Span) -> Json {
     let units = [(3_600, "h"), (60, "min")].map(|(seconds, name)| (Span::from_secs(seconds).0, name));
     match units.into_iter().find(|(unit, _)| span.0 > *unit && span.0.is_multiple_of(*unit)) {

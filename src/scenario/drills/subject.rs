@@ -81,8 +81,7 @@ impl<'a> DrillContext<'a> {
     }
 
     /// Returns the node with the largest share of the ring among those that satisfy `predicate`, and that share.
-    /// Returns
-    /// `None` if they hold no data.
+    /// Returns `None` if they hold no data.
     pub(super) fn largest_owner(&self, predicate: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
         max_by_share(self.shares.iter().copied().filter(|(node, _)| predicate(*node)))
     }

@@ -117,14 +117,14 @@ impl<'a> Timeline<'a> {
         self.ends[step].map_or(UNKNOWN, |end| end.latest)
     }
 
-    /// Returns whether every fault certainly ends while clients are still running. Without a `duration`, the run waits
-    /// for all faults that have an end.
+    /// Returns whether every fault other than a clock skew certainly ends while clients are still running. Without a
+    /// `duration`, the run waits for all faults that have an end.
     pub fn all_faults_heal(&self) -> bool {
         let is_in_time = |end: StepTime| self.spec.duration.is_none_or(|duration| end.latest <= duration.0);
         self.spec.script.iter().zip(&self.ends).all(|(step, end)| !must_end(step) || end.is_some_and(is_in_time))
     }
 
-    /// Returns whether some fault never ends, or ends only after the run.
+    /// Returns whether some fault other than a clock skew never ends, or ends only after the run.
     pub fn has_endless_fault(&self) -> bool {
         let run_end = self.spec.duration.map_or(UNKNOWN, |duration| duration.0.saturating_add(self.spec.settle.0));
         let mut faults = self.spec.script.iter().zip(&self.ends).filter(|(step, _)| must_end(step));
@@ -184,8 +184,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns each target of a per-node action with its delay from the step's start. Returns `None` for other steps,
-    /// or
-    /// if the times of the turns are unknown.
+    /// or if the times of the turns are unknown.
     pub(super) fn target_offsets(&self, step: usize) -> Option<Vec<(String, u64)>> {
         let step = &self.spec.script[step];
         let selector = node_selector(&step.action)?;

@@ -1,8 +1,8 @@
 //! Bounds on how long things take without faults. All reasoning about time takes its bounds from here.
 //!
-//! The patterns list all fields, without `..`, so a new field does not compile until it is classified. Queueing delay
-//! is
-//! unbounded. Whether a queue has drained by the end is checked in the run itself, which is inconclusive otherwise.
+//! The destructuring patterns list all fields, without `..`, so a new field does not compile until it is classified.
+//! Queueing delay is unbounded. Whether a queue has drained by the end is checked in the run itself, which is
+//! inconclusive otherwise.
 
 use crate::kernel::math::ln;
 use crate::kernel::time::Span;
@@ -193,7 +193,8 @@ impl<'a> Timing<'a> {
             coordination,
             storage,
             cpu,
-            // Background periods are compared with `round_duration`, and node capacities divide its accesses.
+            // Callers compare the periods of background work with `round_duration`, and divide its storage accesses by
+            // the node capacities.
             membership: _,
             anti_entropy: _,
             hints: _,
@@ -264,8 +265,8 @@ impl<'a> Timing<'a> {
         self.requests.max_response_times[1]
     }
 
-    /// Returns how long a connection may stay stalled after a cut, or else a packet loss, that began at most `since`
-    /// ago.
+    /// Returns how long a connection may stay stalled after a fault that began at most `since` ago: a network partition
+    /// if `is_cut`, and otherwise packet loss.
     pub fn max_stall(&self, is_cut: bool, since: Span) -> Span {
         let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
         rules.map_or(Span::ZERO, |rules| rules.max_recovery_delay(since).max(self.messages.reconnect_every))
@@ -313,8 +314,7 @@ pub(crate) fn detection_time(detector: Detector) -> Span {
 
 impl Spec {
     /// Returns this scenario with timing that satisfies every timing assumption: nodes take no time, and clients are
-    /// far
-    /// away.
+    /// far away.
     pub(crate) fn with_ideal_timing(&self) -> Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);

@@ -6,7 +6,7 @@ use super::{QuorumOverride, QuorumRequirement, QuorumRequirements, ReplicationFa
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
-/// The condition under which read and write quorums must intersect, ordered from weakest to strongest guarantee.
+/// When read and write quorums are certain to intersect, ordered from weakest to strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Overlap {
     None,

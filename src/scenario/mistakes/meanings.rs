@@ -77,7 +77,8 @@ fn parse_weight(name: &str, node: &Node) -> Option<f64> {
     parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
 }
 
-/// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remainder needs one too.
+/// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remaining operations need a
+/// weight too.
 fn infer_mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     let kind = mix_field(name)?;
     let Value::Map(entries) = &group.value else { return None };

@@ -123,9 +123,8 @@ impl Fix {
     }
 }
 
-/// Merges `new` into `existing`. Returns false if they conflict. Any value replaces an example, and an override
-/// replaces
-/// any value.
+/// Merges `new` into `existing`. Returns false if they conflict. Any value replaces an example, and an override that is
+/// not an object replaces any value.
 fn merge(existing: &mut Node, new: Node) -> bool {
     let is_override =
         matches!(new.origin, Origin::Command(_) | Origin::Point { .. }) && !matches!(new.value, Value::Map(_));

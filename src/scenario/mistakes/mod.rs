@@ -38,7 +38,8 @@ const TRIAL_OVERHEAD: u64 = 500;
 const WINDOW_HINT: &str =
     r#"a window is a named fault, or one of `"windows": { "late": { "from": "5s", "to": "9s" } }`"#;
 
-/// Records the errors of a tree that does not decode. Returns the fixed tree if it preserves all that the user wrote.
+/// Records the errors of a tree that does not decode. Returns the fixed tree if every error was fixed using only values
+/// that the user wrote.
 pub(super) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
     let errors = if tree.value_count() < MAX_WORK / 10 { Some(decode_errors(tree)) } else { None };
     let Some(errors) = errors.filter(|found| found.len() <= 5 * SHOWN_AT_MOST) else {
@@ -313,8 +314,7 @@ impl Fixer<'_> {
     }
 
     /// Returns the message for an unknown field in a file whose most likely path, in another object, already has a
-    /// value.
-    /// A less likely path would accept the value, but with a different meaning.
+    /// value. A less likely path would accept the value, but with a different meaning.
     fn repeated_field_message(&self, error: &DecodeError) -> Option<String> {
         let is_override = matches!(error.problem.origin, Origin::Command(_) | Origin::Point { .. });
         if error.kind != DecodeErrorKind::UnknownField || is_override {

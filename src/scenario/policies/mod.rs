@@ -46,8 +46,8 @@ impl Policies {
     /// Creates an empty set of policies.
     ///
     /// `program` is the name of your program in the commands that reproduce a run. `code` is the source of your
-    /// policies,
-    /// or any text that changes with it. Results record its hash, so runs of different code are never merged or reused.
+    /// policies, or any text that changes with it. Results record its hash, so runs of different code are never merged
+    /// or reused.
     pub fn new(program: &str, code: &str) -> Policies {
         Policies {
             program: program.into(),
@@ -75,8 +75,7 @@ impl Policies {
     }
 
     /// Registers a policy for the `levels` of a client group. See [`replica_selection`](Policies::replica_selection)
-    /// for
-    /// details.
+    /// for details.
     pub fn levels<P: Levels + 'static>(
         mut self,
         name: &str,

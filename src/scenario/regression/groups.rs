@@ -116,7 +116,7 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
     }
 }
 
-/// Copies the current settings of their groups in `base` to the clients of `test`, except those that they override.
+/// Fills in the settings that each client of `test` leaves unset with the current values of its group in `base`.
 /// Returns a notice for each kind of request that had to be replaced.
 pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
     let Some(links) = test.get(FIELD).and_then(|marker| marker.get_non_null("groups")).cloned() else {

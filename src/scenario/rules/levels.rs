@@ -59,8 +59,8 @@ fn check_region_names(rules: &mut RuleChecker<'_>, path: &str, per_region: &PerR
     }
 }
 
-/// Checks that a new replication factor has the same form as the old one, and is large enough for the quorums of
-/// operations.
+/// Checks that a new replication factor is in range and has the same form (total or per region) as the old one. Warns
+/// if it is too small for the R or W of some operations.
 fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replicate) {
     let spec = rules.spec;
     let name_table = rules.name_table;

@@ -1,7 +1,6 @@
 //! Cross-field validation of a scenario, which runs before the simulation starts.
 //!
-//! Each error names the fields or steps that conflict. Findings that are only informational become notices. The rules
-//! run in the order of the file's sections.
+//! Each error names the fields or steps that conflict. Findings that are only informational become notices.
 
 mod cluster;
 mod failures;

@@ -301,7 +301,7 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
     }
 }
 
-/// Returns whether a step, if named, defines a window: a fault other than a wipe, a membership change, or a repair.
+/// Returns whether a step, if named, defines a window. Membership changes, repairs and all faults except wipes do.
 pub(in crate::scenario) fn defines_window(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,

@@ -1,4 +1,4 @@
-//! Validates `sample`, and warns if `cluster.data` is set without it.
+//! Validates `sample`. Without it, warns that scripted membership changes do not move the full `cluster.data`.
 
 use super::RuleChecker;
 use crate::scenario::spec::*;

@@ -79,8 +79,8 @@ pub(crate) struct CustomFigure {
     pub kind: FigureKind,
     /// The axis values of the setting that all values are divided by. Empty if there is no baseline.
     pub baseline: Vec<(String, String)>,
-    /// All combinations of the dimensions in `x` and `by` that subdivide a run. Holds one empty split if there are
-    /// none.
+    /// All combinations of values of the built-in dimensions (region, client, window, node) in `x` and `by`. Holds one
+    /// empty split if neither names such a dimension.
     pub splits: Vec<Split>,
 }
 

@@ -220,7 +220,8 @@ impl StyleOverride {
     }
 }
 
-/// Parses a percentile such as `99.9`, `P99.9` or `p999` into its spelling in metric names.
+/// Parses a percentile such as `99.9`, `P99.9` or `p999` into its spelling in metric names. Accepts only 50, 99 and
+/// 99.9.
 pub(crate) fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
     let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
     match number.replace(',', ".").parse::<f64>() {

@@ -289,7 +289,7 @@ object! {
         /// A coordinator's next counter is one more than its largest counter in the stored versions and the context, in
         /// the context alone, or in their merged clock.
         next: NextCounter = "local_max",
-        /// The oldest entry is dropped from a clock with more entries than this.
+        /// The maximum number of entries in a clock; the oldest entries are dropped first.
         max_entries: OrUnlimited<u32> = 10,
         /// Whether a node that lost its disk takes a new identity in clocks.
         new_id_after_wipe: bool = true,

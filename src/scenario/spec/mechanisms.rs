@@ -278,7 +278,7 @@ object! {
         replaced_nodes: ReplacedNodePolicy = "admitted",
         /// Whether a restarted node trusts members that it has not heard from yet, or suspects them until they respond.
         after_restart: InitialPeerStatus = "trusts",
-        /// How long a restarted node serves only its peers before client groups can connect to it.
+        /// How long a restarted node serves its peers before client groups can connect to it.
         admits_clients_after: Span = "0s",
         /// Whether a join, leave, replace or repair is always executed, or is refused whenever Cassandra (`"checked"`)
         /// or ScyllaDB (`"queued"`) would refuse it.

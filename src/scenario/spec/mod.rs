@@ -105,7 +105,7 @@ object! {
         roles: Option<Roles>,
         /// Random faults.
         chaos: Option<Chaos>,
-        /// Failure rates of individual nodes. Default: none.
+        /// Failure rates of nodes, racks, regions and bursts. Default: none.
         failures: Option<Failures>,
         /// Named measurement intervals.
         windows: Map<Window> = {},
@@ -174,7 +174,8 @@ impl Spec {
         self.sweep.axes.iter().any(|axis| axis.cases)
     }
 
-    /// Returns whether client metrics are recorded per region, which slows down a run.
+    /// Returns whether full client metrics, including timelines, are recorded per region, which slows down a run.
+    /// Per-region totals may be recorded without this.
     pub(crate) fn records_region_metrics(&self) -> bool {
         self.has_cases() || self.expect.iter().any(|expectation| expectation.region.is_some())
     }

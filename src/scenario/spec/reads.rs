@@ -30,8 +30,8 @@ mod written {
             /// Whether one replica sends the value and the others its hash. If they differ, all send the value in a
             /// second round.
             digests: bool = false,
-            /// Whether a "not found" response counts towards R, the read waits for values, or it waits until a majority
-            /// has not found the key (Riak's `notfound_ok` and `basic_quorum`).
+            /// How a read treats a "not found" response: count it towards R, keep waiting for values, or wait until a
+            /// majority has not found the key (Riak's `notfound_ok` and `basic_quorum`).
             not_found: NotFoundPolicy = "counts",
             /// Whether another replica is contacted when one responds with an error, or the read ends as `refused` once
             /// too few of the contacted replicas remain.

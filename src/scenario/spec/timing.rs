@@ -12,7 +12,8 @@ use crate::kernel::time::Span;
 object! {
     /// The moment at which the cluster has recovered from a step.
     pub struct AfterRecovery {
-        /// The step to wait for: until it has ended, its nodes are trusted again, and no hints for it remain.
+        /// The step to wait for. Recovery is complete once the step has ended, its nodes are no longer suspected, and
+        /// no hints for it remain.
         recovered: Name,
     }
 }

@@ -183,7 +183,7 @@ fn merge_defaults(node: &mut Node, default: &Node, field: &str) {
     let variant =
         if VARIANT_FIELDS.contains(&field) { defaults.first().map(|variant| variant.name.as_str()) } else { None };
     let is_shorthand = |text: &str| variant.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
-    // Such a store schedules no repairs by default. `"off"` only confirms that, so the store's settings still apply to
+    // If the store schedules no repairs by default, `"off"` only confirms that, so the store's settings still apply to
     // repair steps.
     if field == "anti_entropy" && default.get("every").and_then(Node::as_text) == Some("never") {
         return merge_repair_defaults(node, default);

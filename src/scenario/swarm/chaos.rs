@@ -148,7 +148,7 @@ fn fault_classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
     ]
 }
 
-/// Samples the weights of the partition shapes. At least one weight is positive.
+/// Samples a weight for each shape of network partition. At least one weight is positive.
 fn sample_cut_shapes(sampler: &FieldSampler) -> ShapeWeights {
     let weight = |shape: &str| [0.0, 1.0, 3.0][sampler.stream(&format!("cut.{shape}")).below(3) as usize];
     let [halves, isolate, one_way, bridge, majorities_ring] =

@@ -83,7 +83,7 @@ impl FaultKind {
         }
     }
 
-    /// Returns the name of the form of this fault that an exhaustive check tries.
+    /// Returns the label for exhaustive checks, which try some kinds only in a restricted form, such as a single join.
     pub const fn exhaustive_label(self) -> &'static str {
         match self {
             Cut => "partitions",

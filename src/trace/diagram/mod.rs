@@ -251,8 +251,8 @@ impl<'a> DiagramBuilder<'a> {
         }
     }
 
-    /// Returns the latest earlier write to the same key that the write `later` had not seen. Returns `None` under last
-    /// write wins, where concurrency is not tracked.
+    /// Returns the diagram's latest earlier write to the same key that the write `later` had not seen. Returns `None`
+    /// under last write wins, where concurrency is not tracked.
     fn concurrent_predecessor(&self, later: u32) -> Option<(u32, Slot)> {
         if self.names.config.node.versioning.scheme == Scheme::LastWriteWins {
             return None;
@@ -267,7 +267,7 @@ impl<'a> DiagramBuilder<'a> {
             .map(|(earlier, slot)| (*earlier, *slot))
     }
 
-    /// Adds notes for the outcomes that no response shows: failures, and the writes that reads missed.
+    /// Adds notes for the outcomes that no response shows: client timeouts, and the writes that reads missed.
     fn add_outcome_notes(&mut self) {
         for &index in &self.scope.operations {
             let operation = &self.recording.operations[index as usize];

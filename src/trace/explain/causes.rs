@@ -73,7 +73,7 @@ impl WriteTracker<'_> {
                     returned.map(move |write| (write, Some(earlier))).chain(written)
                 },
             );
-        // Any older write has been replaced or hidden by one of these.
+        // The most recent writes suffice, because any older write has been replaced or hidden by one of them.
         required.take(64).find(|(write, _)| write.version.is_some() && !self.read_reflects(read, write))
     }
 
@@ -121,7 +121,8 @@ impl WriteTracker<'_> {
             || self.uses_timestamps() && !later.is_part && later.ended_at() > earlier.started_at
     }
 
-    /// Returns the write that displaced the last copy of `write`. A copy that a fault destroyed has no replacement.
+    /// Returns the write that displaced `write`: the first legitimate successor to replace a held copy, or else the
+    /// first displacing write that was not a successor. A copy that a fault destroyed has no replacement.
     pub(super) fn replacing_write(&self, write: &TrackedOp) -> Option<&TrackedOp> {
         let replacements = write.replica_events.iter().enumerate().filter_map(|(index, (_, node, fate))| {
             let ReplicaEvent::Displaced(winner) = fate else { return None };
@@ -178,7 +179,7 @@ impl WriteTracker<'_> {
             return StaleReadCause::StandIn;
         }
 
-        // Waiting for that replica too would not have saved the write.
+        // If a replica in the read quorum has lost the write, including it in the write quorum would not have helped.
         let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
         if read.quorum_replicas.iter().any(has_lost_write) {
             StaleReadCause::LostOutsideOverlap

@@ -67,7 +67,7 @@ pub(super) struct TrackedOp {
     pub ended: Option<(SimTime, Outcome)>,
     pub coordinator: Option<NodeId>,
     pub owners: Vec<NodeId>,
-    /// The nodes that lost the key in the latest membership change, which a coordinator may not know about yet.
+    /// The nodes that stopped owning the key in the latest membership change, which a coordinator may not know yet.
     pub former_owners: Vec<NodeId>,
     /// The nodes that are about to own the key.
     pub pending: Vec<NodeId>,
@@ -81,7 +81,7 @@ pub(super) struct TrackedOp {
     pub version: Option<Version>,
     /// The writes in the operation's context.
     pub parents: Vec<OpId>,
-    /// The latest skew fault on the clock that timestamped the write.
+    /// The latest active skew fault on the clock that timestamped the write, or else the latest that has ended.
     pub skew: Option<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
     /// retried.

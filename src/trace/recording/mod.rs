@@ -352,7 +352,7 @@ pub enum HintOutcome {
     /// A newer hint for the same owner and key replaced the hint.
     Replaced,
     Expired,
-    /// The hint store was full.
+    /// The hint was never stored, because the hint store was full.
     Full,
     /// The hint was lost with its holder's disk.
     Lost,

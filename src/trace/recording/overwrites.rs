@@ -10,7 +10,7 @@ use super::Recording;
 use crate::kernel::time::SimTime;
 use crate::version::Version;
 
-/// Logical times for each write, keyed by the index of its operation.
+/// Logical times for each write, keyed by the index of its operation. A logical time counts the operations started.
 #[derive(Debug, Default)]
 pub(super) struct Overwrites {
     /// When each write was acknowledged or first read.
@@ -31,7 +31,7 @@ impl Overwrites {
         }
     }
 
-    /// Records that a replica dropped a version without replacing it by a newer one.
+    /// Records that a replica dropped a tombstone without replacing it by a newer version. Other versions are ignored.
     pub fn record_discarded(&mut self, recording: &Recording, version: &Version) {
         if version.is_tombstone()
             && let Some(operation) = operation_index(recording, version)

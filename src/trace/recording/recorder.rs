@@ -44,7 +44,7 @@ pub(crate) struct Recorder<'a> {
     operations: Map<(OpId, bool), u32>,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
-    /// For each node and key, the index of its latest entry in `stored`.
+    /// For each node and key, the index of its latest entry in `storage_changes`.
     latest_changes: BTreeMap<(NodeId, KeyId), u32>,
     /// The indices of the hints that nodes currently hold. Sorted by key first, because every hint event looks up the
     /// hints of one key.

@@ -10,7 +10,7 @@ use crate::scenario::load;
 use crate::scenario::source::Disk;
 use crate::scenario::swarm;
 
-/// The stored versions, hints and suspicions of all nodes at one instant.
+/// The state of all nodes at one instant: versions by node and key, hints by holder, owner and key, and suspicions.
 #[derive(PartialEq, Debug, Default)]
 struct Snapshot {
     stored: BTreeMap<(NodeId, KeyId), BTreeSet<u64>>,

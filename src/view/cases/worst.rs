@@ -29,8 +29,8 @@ pub(crate) fn headline(sweep: &SweepSummary) -> Option<String> {
         .reduce(|text, next| format!("{text} {next}"))
 }
 
-/// Describes the client group with the highest failure rate. The table aggregates by region, which would hide a group
-/// whose operations all fail.
+/// Describes the window and clients with the highest failure rate. The table aggregates by region, which would hide a
+/// group whose operations all fail.
 fn describe_worst_scope(sweep: &SweepSummary) -> Option<String> {
     let columns =
         sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key() && sweep.has_cases());
@@ -73,7 +73,7 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
         sentences.push(format!("Greatest outage: {}. {}.", case_name(sweep, table, row), describe_failures(row)));
     }
 
-    // A single failure outranks any number of stale reads, so the case with most stale reads is reported as well.
+    // A single failure outranks any number of stale reads, so the highest stale read rate is reported as well.
     let shown = faults.filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest_phase(row)?)));
     let significant = shown.filter(|(.., reads)| reads.stale >= MIN_RELIABLE_EVENTS);
     if let Some((table, row, reads)) = significant.max_by(|(.., a), (.., b)| a.fraction().total_cmp(&b.fraction()))

@@ -283,7 +283,7 @@ fn is_about_lost_writes(expectation: &Expectation) -> bool {
     }
 }
 
-/// Describes how often a harm occurred, as in `stale reads in 17 of 20 runs (4.2%)`.
+/// Describes how often a harm occurred, as in `stale reads in 17 of 20 runs (4.2% of reads)`.
 fn describe_frequency(harm: &CheckHarm) -> String {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
     let size = match harm.operations {

@@ -17,7 +17,7 @@ record! {
     pub(crate) struct Suite {
         pub(super) name: String,
         pub(super) cases: Vec<TestCase>,
-        /// Metadata for scripts, like `output`. CI systems display neither field.
+        /// Metadata for scripts. CI systems display neither this field nor `output`.
         pub(super) properties: Vec<(String, String)>,
         pub(super) output: String,
     }
@@ -78,7 +78,8 @@ impl Suite {
         Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
     }
 
-    /// Adds a case for each omission. If omissions alone make `status` inconclusive, they are reported as errors.
+    /// Adds a case for each omission. Checks that the command cannot evaluate by design are normally skipped, but
+    /// become errors if nothing else explains an inconclusive `status`.
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
         let are_sole_cause = status == Status::Inconclusive && self.count("error") == 0;
         self.cases.extend(omissions.iter().map(|omission| match omission.excuse {

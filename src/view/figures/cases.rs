@@ -11,7 +11,7 @@ const SHORT_CASE_MAX_SECS: f64 = 3_600.0;
 const STRIPS_MAX: usize = 30;
 
 /// Plots the cases of the recommended setting, or else of the first setting. Of cases with the same name, only the
-/// worst is drawn.
+/// worst is drawn, unless the request filters on a case axis.
 pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));

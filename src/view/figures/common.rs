@@ -146,7 +146,7 @@ fn parse_metric(column: &str) -> Option<Metric> {
     Metric::from_column(column).or_else(|| Metric::from_path(column))
 }
 
-/// Returns whether a metric is formatted as a percentage or a plain number.
+/// Returns a metric's number format: a percentage for fractions, otherwise a plain number.
 fn metric_format(column: &str) -> Form {
     let is_fraction = match parse_metric(column) {
         Some(metric) => metric.unit() == Unit::Fraction,

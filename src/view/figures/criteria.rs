@@ -97,7 +97,8 @@ pub struct Criterion {
     pub violation_label: String,
 }
 
-/// Builds the columns for the `visible` settings. A bound that no run came near is omitted as uninformative.
+/// Builds the columns for the `visible` settings. An upper bound on lost writes or on an uncategorized metric is
+/// omitted as uninformative if its value is zero in all of them.
 pub fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
     let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
     if bounds.is_empty() {

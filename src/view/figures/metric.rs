@@ -279,7 +279,7 @@ pub fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
     }
 }
 
-/// Returns the numeric axis with the most values, if it has at least three and is not N, R or W.
+/// Returns the numeric axis with the most values, ignoring N, R, W and axes with fewer than three values.
 fn longest_numeric_axis(settings: &Settings) -> Option<String> {
     let quorum_axes = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
     let axes = settings.axes.iter().filter(|axis| !quorum_axes.contains(&axis.as_str()));

@@ -73,7 +73,7 @@ const CURVES_BY_PHASE: (&str, SweepFigureBuilder) =
 const GRIDS_BY_PHASE: (&str, SweepFigureBuilder) =
     (FAULT_GRIDS, |sweep| into_drawings(quorums::fault_figures(sweep, FAULT_GRIDS), Drawing::Grids));
 
-/// The figures that have one file per combination of the axes other than N, R and W.
+// The next four figures have one file per combination of the axes other than N, R and W.
 const CURVES: &str = "trade-off";
 const GRIDS: &str = "quorums";
 const FAULT_CURVES: &str = "fault-trade-off";

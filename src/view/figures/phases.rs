@@ -86,7 +86,8 @@ fn select_percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Sta
     QUORUM_OPS.map(|class| requested.or(evidence::common_percentile(outcomes, class)))
 }
 
-/// Returns whether writes fail in the tail although their own consistency level may not be the cause.
+/// Returns whether there are updates and failures reach both the read and the write P99.9. An update's write fails if
+/// its read does, so the write consistency level may not be the cause.
 fn updates_may_fail_on_read(outcome: &Outcome) -> bool {
     outcome.has_updates
         && QUORUM_OPS.into_iter().all(|class| outcome.tail_latency(class, Stat::P999).dominant_failure_rate().is_some())

@@ -46,7 +46,8 @@ fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     rows.filter_map(point).collect()
 }
 
-/// Intervals in result format 1 treat correlated reads as independent, so they are too narrow to show.
+/// Returns whether a row's interval can be shown. Intervals in result format 1 treat correlated reads as independent,
+/// so they are too narrow.
 fn has_band(row: &Row<'_>) -> bool {
     !row.text("independent").is_empty()
 }

@@ -53,7 +53,7 @@ impl<'a> RowSource<'a> {
 pub(super) fn harm_measures(outcomes: &[&Outcome]) -> Vec<Measure> {
     let mut harms = Vec::new();
     if outcomes.iter().any(|outcome| outcome.failed > 0 && outcome.operations.is_empty()) {
-        // Early formats store only the total number of operations of a group.
+        // Early formats do not break down a group's operations by class.
         harms.push(Measure::FailedOperations);
     } else if outcomes.iter().any(|outcome| outcome.failed > 0) {
         harms.extend(operation_classes(outcomes).into_iter().map(Measure::Failed));

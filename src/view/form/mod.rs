@@ -69,7 +69,8 @@ pub(super) struct SheetColumn {
     pub cells: Vec<String>,
     /// The indices of the rows that show a harm.
     pub harmed_rows: Vec<usize>,
-    /// The run count of the first harm that affected only some runs. The legend uses it as the example for all of them.
+    /// The affected runs of the first cell whose harm occurred in only some runs. The legend uses them as its example
+    /// of the `(6/12)` notation.
     pub affected_runs: Option<AffectedRuns>,
     /// The queries with which a user can request this column's values.
     pub queries: Vec<Query>,

@@ -82,7 +82,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
     });
     // These large values are assigned separately, because `json!` would copy them.
     data["summary"] = shown.encode();
-    // The page already has the formatted tables for the parts of these that it shows.
+    // The page uses the formatted outcome and tail tables, so it does not need their raw data.
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("tail"));
     data["tail"] = tail_tables_json(form::tail::sweep_tables(&shown));

@@ -91,7 +91,8 @@ fn requested_entry(column: &Column, files: ResultFiles<'_>) -> Json {
     json
 }
 
-/// Encodes the latencies of each window. The result files count a failed operation with the time that it took.
+/// Encodes the latencies of each window, or nothing if no operation failed. They are needed only then, because the
+/// stored percentiles count a failed operation with the time that it took.
 fn run_latencies(run: &RunFiles, numbers: &MetricReader) -> Map<String, Json> {
     if !numbers.files.has_failures() {
         return Map::new();
@@ -181,7 +182,7 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
             let cells = numbers.column(&kind.column_name(), window);
             let mut json = metric_entry(&cells, Unit::Ms, files);
             json["label"] = format!("{op} {}", kind.label("")).into();
-            // The result files have paired differences only for latencies of whole runs, over all operations.
+            // The result files have paired differences only for whole-run latencies that include failed operations.
             let is_paired = window == "all" && (with_failures || !files.has_failures());
             json["paired"] = json!(if is_paired { differences.consistent_with(&name, &cells) } else { Vec::new() });
             entries.insert(key, json);

@@ -13,8 +13,8 @@ pub(super) fn anomaly_count(recording: &Recording) -> usize {
     ANOMALIES.iter().filter(|kind| recording.highlights.iter().any(|find| find.kind == **kind)).count()
 }
 
-/// Returns the index of the anomaly that illustrates a violation: one on the same key, preferably at the same time, or
-/// else the most severe.
+/// Returns the index of the anomaly that illustrates a violation: the most severe one on one of its keys, preferring
+/// those at the time of the violation.
 pub(super) fn anomaly_for_violation(recording: &Recording, violation: &Violation) -> Option<usize> {
     let first = |predicate: &dyn Fn(&Highlight) -> bool| {
         let position_of = |kind| {

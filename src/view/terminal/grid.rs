@@ -43,7 +43,7 @@ pub(super) struct Grids<'a> {
     shows_run_counts: bool,
 }
 
-/// Finds the axis whose label is N, R or W in every setting.
+/// Finds the axis that varies `quorum` (N, R or W): the one whose label equals that value in every setting.
 fn quorum_axis(sweep: &SweepSummary, quorum: Quorum) -> Option<&AxisSummary> {
     let is_match = |axis: &AxisSummary, setting: &SettingSummary| {
         setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&quorum.value(setting)))

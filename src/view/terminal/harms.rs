@@ -116,7 +116,8 @@ fn describe_causes(sweep: &SweepSummary) -> Vec<String> {
     reasons.map(|(label, reasons)| format!("{label} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
 }
 
-/// Returns a sentence such as `1 removed item came back, over 5 runs with R=1.`, or `None` for a single setting.
+/// Describes the setting with the most of a harm, as in `1 removed item came back, over 5 runs with R=1.` Returns
+/// `None` if there is only one setting or no per-setting count.
 fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<String> {
     if sweep.settings.len() < 2 {
         return None;

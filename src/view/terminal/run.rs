@@ -46,7 +46,8 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
         write_operations(&mut out, run, overview, width);
     }
     let mut displayed: Vec<_> = outcomes.columns.into_iter().flat_map(|column| column.queries).collect();
-    // Metrics requested with `--show` get a line even if the table has them.
+    // Metrics requested with `--show` get a line even if the table has them, except in the short output of a scenario
+    // that declares `show`.
     let requested =
         settings::run_metric_lines(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
     facts::write(&mut out, &requested, width);

@@ -201,7 +201,8 @@ fn compact_table(sweep: &SweepSummary, sheet: &Sheet, width: usize) -> String {
     if compact.lines().count() <= full.lines().count() { compact } else { full }
 }
 
-/// Inserts the columns of the rarer harms at `place`, unless they would make the table longer than their sentences do.
+/// Inserts the rarer harms' columns at `position`. A harm whose column would add more than one line to the table is
+/// reported as a sentence instead.
 fn add_rarer_harms(sheet: &mut Sheet, mut position: usize, width: usize) {
     let mut sentences = Vec::new();
     for (column, sentence) in std::mem::take(&mut sheet.rare_harms) {
@@ -265,7 +266,8 @@ fn has_unit_per_cell(sweep: &SweepSummary, column: &Column) -> bool {
         || is_mechanism_metric && column_unit(column) == Unit::Ms && Percentile::from_table_column(column).is_none()
 }
 
-/// Excludes durations with a bound, which are shown in milliseconds with the precision that the bound needs.
+/// Returns whether a column is a requested topic duration without a bound. Durations with a bound are shown in
+/// milliseconds, with the precision that the bound needs.
 fn is_topic_duration(column: &Column) -> bool {
     let Some(metric) = Metric::from_path(&column.of) else { return false };
     let is_topic_metric = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());

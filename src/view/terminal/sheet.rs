@@ -8,7 +8,7 @@ use crate::view::form::{Sheet, SheetColumn};
 
 /// The number of spaces before a column, and before the first column of a subject or phase.
 const GAPS: [usize; 2] = [2, 3];
-/// A longer setting name gets its own line if the table needs the room.
+/// If the table does not fit, labels wider than both this and a third of the terminal are replaced with numbers.
 const LABEL_WIDTH_MAX: usize = 24;
 
 /// Writes the table, and below it the legend and the findings.

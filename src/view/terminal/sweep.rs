@@ -128,7 +128,8 @@ fn write_metrics(
             let mut phases = String::new();
             sheet::write(&mut phases, &table, width);
             let displayed: Vec<Query> = table.columns.into_iter().flat_map(|column| column.queries).collect();
-            // Metrics requested with `--show` get a line even if the table has them.
+            // Metrics requested with `--show` get a line even if the table has them, unless the scenario declares
+            // `show`.
             let mut lines = String::new();
             let named_metrics =
                 settings::write_sweep_metrics(&mut lines, sweep, if sweep.has_show { &displayed } else { &[] }, width);

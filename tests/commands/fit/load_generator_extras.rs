@@ -1,8 +1,7 @@
 //! Tests `fit` on load generator output that has more than latencies: other metrics, request phases and failures.
 //!
 //! The reports in `tests/data/fit/testers` were produced by the tools themselves against a local server. Expected
-//! values
-//! are the ones they print.
+//! values are the ones they print.
 
 use dynamo_sim::{FitWarningKind, InputFile, Measurements};
 

@@ -1,6 +1,5 @@
 //! Fits delays to the percentiles of simulated clusters whose true delays are hidden, then forecasts a third
-//! consistency
-//! level and hedged reads, for the reference page.
+//! consistency level and hedged reads, for the reference page.
 
 use std::fmt::Write;
 

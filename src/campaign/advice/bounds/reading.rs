@@ -24,8 +24,7 @@ pub enum Reading {
     /// The counts behind a fraction. For a success rate, the events are the failures.
     Events(EventCount),
     /// The counts for a bound on a percentile. `over_limit` counts the operations that failed or exceeded the limit,
-    /// and
-    /// `near_limit` those slower than halfway between the median and the limit.
+    /// and `near_limit` those slower than halfway between the median and the limit.
     Percentile {
         over_limit: EventCount,
         near_limit: u64,
@@ -88,7 +87,7 @@ pub(in crate::campaign::advice) fn is_guaranteed_zero(readings: &[Reading]) -> b
         && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
 }
 
-/// Returns a reading from the failures of a sampled run, if they alone reach a latency percentile.
+/// Returns a reading for a sampled run in which so many operations failed that the latency percentile falls among them.
 fn sampled_failures_reading(
     metric: &Metric,
     row: &Row,
@@ -132,8 +131,8 @@ fn event_counts(
 }
 
 impl Requirement {
-    /// Returns whether a guarantee rules the harm out and this run does not refute it. One refuting run voids it for
-    /// all.
+    /// Returns whether a guarantee rules the harm out and this run does not refute it. One refuting run voids the
+    /// guarantee for all runs of the setting.
     fn is_ruled_out(&self, run: &RunSummary, row: &Row) -> bool {
         let Some(Some(clients)) = self.guaranteed_clients.get(run.setting as usize) else { return false };
         self.zero_guarantees().into_iter().all(|property| {

@@ -149,7 +149,7 @@ impl Requirement {
             comparison,
             scope: format_scope(query),
         };
-        // A lower bound on the maximum requires only one slow operation per run, so it is no bound on a fraction.
+        // A lower bound on the maximum requires only one slow operation per run, so it cannot be tested as a fraction.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
         Some(Requirement::for_all_settings(bound, target))

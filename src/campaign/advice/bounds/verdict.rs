@@ -30,7 +30,7 @@ use crate::measure::{Metric, MetricValue, humanize};
 struct BoundEstimate {
     value: Option<f64>,
     interval: Option<(f64, f64)>,
-    /// A lower bound that replaces `value` if that depends on durations which had not ended.
+    /// A lower bound, set instead of `value` if the value depends on durations that had not ended.
     lower_bound: Option<f64>,
     /// The failure rate, which replaces `value` if failed operations invalidate a mean latency.
     failure_rate: Option<f64>,
@@ -384,7 +384,7 @@ impl Requirement {
         })
     }
 
-    /// Returns why these runs cannot show that the bound holds, however many more follow.
+    /// Returns why these runs cannot show that the bound holds, however many more follow; `None` if they still can.
     fn undecidable_reason(&self, readings: &[Reading], estimate: &BoundEstimate, fails: bool) -> Option<String> {
         let needed = self.query().map_or(1, |query| query.metric.samples_needed());
         let is_undecided = |minimum: f64| !fails && (self.bound.is_upper || !self.allows(minimum));

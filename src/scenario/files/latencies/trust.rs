@@ -112,9 +112,8 @@ struct ReliabilityFilter {
 }
 
 impl ReliabilityFilter {
-    /// Returns whether failures cannot distort `row`. A failure may hide a slow request or a fast one, so failures may
-    /// be
-    /// at most a quarter of either side.
+    /// Returns whether `row` is unaffected by failures. A failure may hide a slow request or a fast one, so failures
+    /// may be at most a quarter of the requests on either side of the quantile.
     fn is_unaffected_by_failures(&self, row: &QuantileRow) -> bool {
         4.0 * self.failure_rate <= tail_fraction(row.fraction) && !self.is_possible_stall(row)
     }

@@ -87,8 +87,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let possible_failures = error_responses.saturating_add(timed_out);
     for (name, series) in &mut report.operations {
         // Both tools also count the requests delayed by a slow one. If those reach a percentile, the highest percentile
-        // is
-        // nearly the length of their stall.
+        // is nearly the length of their stall.
         let stall =
             series.quantiles.iter().filter(|row| USABLE_QUANTILES.contains(&row.fraction)).map(|row| row.value.0).max();
         let delayed = connection_time.map_or(0.0, |time| possible_failures as f64 * stall.unwrap_or(0) as f64 / time);
@@ -97,8 +96,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             series.mean = mean.map(|ns| Span(ns as u64));
         }
         // By Little's law, the requests that wrk sent cannot take more time in total than its connections had. With
-        // wrk2
-        // they can, since it times each request from its intended start.
+        // wrk2 they can, since it times each request from its intended start.
         if let (Some(mean), Some(total), Some(time)) = (mean, total, connection_time) {
             series.has_synthetic_samples = !is_wrk2 && mean * total as f64 > 1.05 * time;
         }

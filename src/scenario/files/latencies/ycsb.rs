@@ -110,8 +110,8 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
         .retain(|(name, series)| !name.ends_with("CLEANUP") && series.samples.len() + series.quantiles.len() > 0);
     for (name, series) in &mut report.operations {
         series.kind = ycsb_operation(name);
-        // Unless writes have their own level, a series' level applies to all requests. YCSB's default varies by
-        // release.
+        // A series' level also applies to writes unless they have their own. YCSB's default write level varies by
+        // release, so a series that writes gets the read level only if the write level is known.
         series.level =
             if series.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
     }

@@ -11,7 +11,8 @@ use crate::scenario::spec::distribution::{QuantilePoint, Quantity, check_points}
 /// The maximum ratio of linear to lognormal interpolation at the midpoint of a segment.
 const MAX_OVERESTIMATE: f64 = 1.5;
 
-/// Returns whether a segment in the upper half is as wide as P99 to P99.9. A narrower one may be an intentional step.
+/// Returns whether a segment ends above the median and is roughly as wide as P99 to P99.9 in normal scores, or wider. A
+/// narrower one may be an intentional step.
 fn is_wide_segment(from: f64, to: f64) -> bool {
     if to == 1.0 {
         return from <= 0.995;

@@ -19,7 +19,8 @@ use crate::view::figures::quantity::RELATIVE_TO;
 /// The largest number of grids in a heat map.
 const GRIDS_MAX: usize = 36;
 
-/// Formats a value with the terminal output's precision, zero-padded to three digits so that columns line up.
+/// Formats a value with the terminal output's precision. Except for counts and risks, adds trailing zeros up to three
+/// significant digits so that columns line up.
 fn format_number(value: f64, unit: Unit) -> String {
     let text = with_unit(value, if matches!(unit, Unit::Fraction | Unit::Risk) { unit } else { Unit::Ratio });
     let (digits, percent) = text.strip_suffix('%').map_or((&text[..], ""), |digits| (digits, "%"));

@@ -13,7 +13,7 @@ use crate::view::figures::common::{ValueWithInterval, axis, distinct, unfinished
 use crate::view::figures::metric::{choose_scale, choose_sweep_axis_scale};
 use crate::view::figures::units::NumericAxis;
 
-/// Returns a cell's estimate. A metric named as a stored column is rounded to that column's precision.
+/// Returns a cell's estimate. A metric requested by the name of a pooled column is rounded to that column's precision.
 fn estimate(metric: &PlottedQuantity, value: &Cell) -> Option<ValueWithInterval> {
     let (value, interval) = value.estimate()?;
     Some((if is_pooled_column(metric) { round_significant(value, 6) } else { value }, interval))

@@ -190,8 +190,8 @@ fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&st
     labels
 }
 
-/// Gives a table without metrics the terminal output's columns. In that case, also returns a possibly empty note on the
-/// columns that it cannot include.
+/// If `options` name no metrics, fills in the terminal output's columns. In that case, also returns a possibly empty
+/// note on the columns that the table cannot include.
 fn with_default_columns(
     options: &FigureOptions,
     numbers: &MetricReader,

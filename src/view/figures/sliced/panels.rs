@@ -15,7 +15,7 @@ use crate::view::figures::units::NumericAxis;
 
 const GRID_PANELS_MAX: usize = 36;
 
-/// A longer metric label may leave the legend no room for the rest of a line's name.
+/// A metric label with more characters than this may leave the legend no room for the rest of a line's name.
 const LABEL_LENGTH_MAX: usize = 20;
 
 /// The maximum number of dots whose labels fit in one panel.
@@ -157,7 +157,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Returns the axis along which a scatter plot's points are connected, with its values in ascending order. It must
-    /// be numeric and the only dimension left.
+    /// be numeric and the only dimension not assigned to lines or panels, and all metrics must share one y-axis.
     fn curve_axis(&self) -> Option<(&'a Dimension, Vec<String>)> {
         let ([dimension @ Dimension::Axis(name)], [_]) =
             (&self.other_dimensions[self.panel_dimension_count..], &self.axes[..])

@@ -17,7 +17,8 @@ pub(super) struct DisplayedMetrics<'a> {
 }
 
 impl DisplayedMetrics<'_> {
-    /// Returns whether a passed expectation needs no line, because its value is already displayed or it has none.
+    /// Returns whether a passed expectation needs no line: it asserts a single property, its value is already displayed
+    /// or implied, or it is on a metric and the scenario selects its metrics with `show`.
     pub fn covers(
         &self,
         subject: Option<&ExpectationSubject>,

@@ -228,8 +228,7 @@ fn two_crashes_lose_write_whose_hints_expire() {
 }
 
 /// With W = N, the put waits for its delayed message. A get that kept its original start time would overlap the put,
-/// and
-/// could return the old value without being stale.
+/// and could return the old value without being stale.
 #[test]
 fn counterexample_read_waits_for_slower_write() {
     let file = json!({

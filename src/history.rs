@@ -2,8 +2,8 @@
 //!
 //! See `docs/reference/histories.md` for the formats and how each represents failed operations.
 
+pub(crate) mod edn_export;
 pub mod log;
-pub(crate) mod with_faults;
 
 pub(crate) use dynamo_sim_data::history::MAX_BYTES;
 #[doc(inline)]

@@ -15,7 +15,7 @@ pub mod campaign {
     pub use crate::campaign::predict::ladder;
     pub use crate::campaign::verdicts::expect;
     pub use crate::measure::buckets;
-    pub use crate::scenario::swarm;
+    pub use crate::scenario::generate::swarm;
 
     pub mod fold {
         pub use crate::campaign::aggregate::{Aggregate as Folded, *};
@@ -58,7 +58,7 @@ pub mod history {
 }
 
 pub mod paths {
-    pub use crate::scenario::json::nearest_place;
+    pub use crate::scenario::syntax::json::nearest_place;
 }
 
 pub mod predict {
@@ -71,7 +71,13 @@ pub mod results {
 }
 
 pub mod scenario {
-    pub use crate::scenario::memory_estimate as needs;
+    pub use crate::scenario::analysis::{guarantees as properties, memory_estimate as needs};
+    pub use crate::scenario::distributions::visit;
+    pub use crate::scenario::expectations::metrics;
+    pub use crate::scenario::generate::{edit, swarm};
+    pub use crate::scenario::overrides::paths;
+    pub use crate::scenario::syntax::json;
+    pub use crate::scenario::values::{containers, names, numbers, scalars};
 
     pub mod world {
         pub use crate::scenario::name_table::{NameTable as World, *};
@@ -92,7 +98,7 @@ pub mod statistics {
 }
 
 pub mod view {
-    pub use crate::view::check_wording as seeds;
+    pub use crate::view::check_format as seeds;
 }
 
 /// Methods cannot be aliased, so each old name forwards to the new one.
@@ -177,7 +183,7 @@ pub mod root {
 
         pub mod seeds {
             pub use crate::campaign::seeds::{Broken, Outcome, Row, Seeds, Seen};
-            pub use crate::view::check_wording::*;
+            pub use crate::view::check_format::*;
         }
 
         pub mod single {
@@ -186,7 +192,7 @@ pub mod root {
 
         pub mod summary {
             pub use crate::released::adapter::files::summary;
-            pub use crate::results::summary::of_run::{RunDescription as About, *};
+            pub use crate::results::summary::run_summary::{RunDescription as About, *};
         }
 
         pub mod sweep {

@@ -4,10 +4,10 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Finding, FitOptions, Import, ImportOptions, InputFile, Measurements, parse};
 
+use crate::cancellation::Stop;
 use crate::error::without_gil;
 use crate::figures::Drawing;
-use crate::stop::Stop;
-use crate::what::ScenarioArgs;
+use crate::scenario::ScenarioArgs;
 
 /// An input file: a path, or a name and the file's contents.
 #[derive(FromPyObject)]

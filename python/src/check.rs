@@ -5,9 +5,9 @@ use pyo3::types::PyIterator;
 
 use dynamo_sim::{Check, CheckOptions, ExhaustiveOptions};
 
+use crate::cancellation::Stop;
 use crate::error::without_gil;
-use crate::stop::Stop;
-use crate::what::ScenarioArgs;
+use crate::scenario::ScenarioArgs;
 
 /// The output of `dynamo-sim check` as JSON and as text.
 type CheckOutput = (String, String);

@@ -5,9 +5,10 @@
 #![allow(missing_docs)]
 #![expect(clippy::disallowed_macros, reason = "the policies of a run find each other by its thread")]
 
-mod ask;
 mod calibrate;
+mod cancellation;
 mod check;
+mod commands;
 mod error;
 mod figures;
 mod nines;
@@ -15,9 +16,8 @@ mod plan;
 mod policy;
 mod program;
 mod replay;
-mod stop;
-mod stored;
-mod what;
+mod results;
+mod scenario;
 
 use pyo3::prelude::*;
 
@@ -29,8 +29,6 @@ use error::without_gil;
 mod _native {
     use super::*;
 
-    #[pymodule_export]
-    use super::ask::{drills, predict, shrink, trace};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]
@@ -48,9 +46,11 @@ mod _native {
     #[pymodule_export]
     use super::replay::replay;
     #[pymodule_export]
-    use super::stop::Stop;
+    use crate::cancellation::Stop;
     #[pymodule_export]
-    use super::stored::{Stored, choose, compare, save, screen, series, slices, values};
+    use crate::commands::{drills, predict, shrink, trace};
+    #[pymodule_export]
+    use crate::results::{Stored, choose, compare, save, screen, series, slices, values};
 
     /// Returns the simulator's name and version.
     #[pyfunction(name = "program")]

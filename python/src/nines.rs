@@ -6,10 +6,10 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Existing, parse};
 
+use crate::cancellation::Stop;
 use crate::figures::Drawing;
-use crate::stop::Stop;
-use crate::stored::TEXT_WIDTH;
-use crate::what::ScenarioArgs;
+use crate::results::TEXT_WIDTH;
+use crate::scenario::ScenarioArgs;
 
 /// The JSON, the CSV, the figures, the likeliest loss of each setting, and the text output.
 type NinesOutput = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>, String);

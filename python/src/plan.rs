@@ -9,9 +9,9 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Destination, Error, Existing, Job, SweepWriter, Worker, parse};
 
+use crate::cancellation::Stop;
 use crate::error::{new_exception, without_gil};
-use crate::stop::Stop;
-use crate::what::ScenarioArgs;
+use crate::scenario::ScenarioArgs;
 
 /// The name and contents of each file.
 type Files = Vec<(String, Vec<u8>)>;

@@ -6,8 +6,8 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Policies, Results};
 
+use crate::cancellation::Stop;
 use crate::policy::PolicyCode;
-use crate::stop::Stop;
 
 /// The seed, the setting's index, and its axis values.
 type StoredRunSelector = (Option<u64>, Option<u32>, Vec<(String, String)>);

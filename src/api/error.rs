@@ -7,7 +7,7 @@ use crate::results::error::StoredError;
 use crate::results::files::OutputError;
 use crate::scenario::errors::Errors;
 use crate::scenario::input_error::InputError;
-use crate::scenario::json::Origin;
+use crate::scenario::syntax::json::Origin;
 
 /// The error type of the public API.
 ///

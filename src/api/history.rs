@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::input::read_error;
+use super::files::input_file::read_error;
 use super::{Error, HistoryFormat, Status};
 use crate::check::linear::HistoryVerdict;
 use crate::history::export::{to_edn, to_jsonl};

@@ -2,72 +2,19 @@
 //! this layer.
 
 mod check;
-mod check_causes;
-mod check_plan;
-mod check_runs;
-mod choose;
-mod compare;
-#[cfg(feature = "cli")]
-mod cost;
-mod derived_files;
-mod derived_source;
-mod drills;
-#[cfg(feature = "cli")]
-mod dry_run;
-mod edits;
 mod error;
-mod examples;
-mod figure_choice;
-#[cfg(not(target_family = "wasm"))]
-mod figure_files;
 mod figures;
-mod fit;
+mod files;
 mod history;
 mod host;
-mod import;
-mod input;
-mod inputs;
-#[cfg(feature = "cli")]
-mod narrowing;
-mod nines;
-mod numbers;
+mod metadata;
+mod modeling;
 pub mod parse;
-mod plan;
-mod playback;
-#[cfg(not(target_family = "wasm"))]
-mod plot;
-mod predict;
-mod program;
-mod references;
-mod regression_rings;
-mod regression_tests;
-mod replay;
-#[cfg(feature = "cli")]
-mod reproduction;
-#[cfg(feature = "cli")]
-mod result_set;
 mod results;
 mod run;
 mod scenario;
-mod selection;
-mod setting;
 mod shrink;
-#[cfg(feature = "cli")]
-mod sla;
-mod spot_check;
-mod stored_choice;
-mod stored_scenario;
-mod stored_source;
-mod stories;
-mod story_files;
-#[cfg(feature = "cli")]
-mod suggestions;
-mod summary;
 mod sweep;
-mod tail;
-mod test_commands;
-mod trace;
-mod writer;
 
 pub use crate::campaign::Status;
 pub use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
@@ -101,68 +48,70 @@ pub use crate::results::files::OutputError;
 #[cfg(feature = "cli")]
 pub(crate) use crate::results::files::replace as replace_file;
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::{
-    finder::has_results_nearby,
-    names::numbered_names,
-    pairing::{PairStatus, Pairing},
-    place::{FolderKind, FolderRequest},
-    renewed::SuiteFolder,
-};
+pub(crate) use crate::results::folders::destination::{FolderKind, FolderRequest};
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::folders::finder::has_results_nearby;
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::folders::names::numbered_names;
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::folders::pairing::{PairStatus, Pairing};
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::folders::suite::SuiteFolder;
+pub use crate::results::lookup::series::SeriesPoint;
 pub use crate::results::merge::Coverage;
-pub use crate::results::numbers::series::SeriesPoint;
-pub use crate::results::summary::tail::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
-pub use crate::scenario::numbers::Seeds;
+pub use crate::results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
 pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;
+pub use crate::scenario::values::numbers::Seeds;
 pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{
     junit_error_report, markdown_error_report,
     scenarios::{ScenarioMessage, ScenarioReport, SuiteReport},
 };
+pub use check::distributed::CheckPlan;
+pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
 pub use check::{Check, CheckOptions, FailingRun};
-pub use check_plan::CheckPlan;
-pub use compare::CompareOptions;
-pub use drills::Drills;
-#[cfg(feature = "cli")]
-pub use dry_run::DryRun;
-pub use edits::FigureEdits;
 pub use error::{Error, Problem};
-pub use examples::Listing;
+pub use figures::edits::FigureEdits;
+#[cfg(not(target_family = "wasm"))]
+pub use figures::plot::{ImageFormat, PlotOptions, Plots, plot_all};
 pub use figures::{Figure, FigureChoice, FigureScope, Layout};
-pub use fit::{Calibration, CalibrationFiles, FitOptions, Measurements};
+pub use files::input_file::InputFile;
+#[cfg(feature = "cli")]
+pub(crate) use files::overwrite_guard::{check_not_scenario, check_overwrite, is_same_path};
 pub use history::{History, HistoryCheck, HistoryOptions};
 pub use host::{Host, Progress, Threads};
-pub use import::Import;
-pub use input::InputFile;
 #[cfg(feature = "cli")]
-pub(crate) use inputs::{check_not_scenario, check_overwrite, is_same_path};
-pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
-pub use numbers::RunValue;
-pub use plan::{Destination, Existing, Plan};
-pub use playback::{Playback, PlaybackOptions};
-#[cfg(not(target_family = "wasm"))]
-pub use plot::{ImageFormat, PlotOptions, Plots, plot_all};
-pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
-#[cfg(feature = "cli")]
-pub(crate) use program::suggest_field_path;
-pub use program::{
+pub(crate) use metadata::suggest_field_path;
+pub use metadata::{
     BUILD, coverage_points, field_paths, figure_names, metric_paths, metrics_by_topic, program, results_schema, schema,
     write_file,
 };
 #[cfg(debug_assertions)]
-pub use program::{SeededBug, plant_bug, seeded_bugs};
-pub use replay::Replay;
+pub use metadata::{SeededBug, plant_bug, seeded_bugs};
+pub use modeling::fit::{Calibration, CalibrationFiles, FitOptions, Measurements};
+pub use modeling::import::Import;
+pub use modeling::nines::{Bias, Cause, Nines, NinesSetting, Risk};
+pub use modeling::predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
+pub use results::choose::ChooseOptions;
+pub use results::compare::CompareOptions;
+pub use results::queries::RunValue;
 #[cfg(feature = "cli")]
-pub(crate) use result_set::ResultSet;
+pub(crate) use results::result_set::ResultSet;
+pub use results::setting::Setting;
 pub use results::{Expectation, Results};
 pub use run::Run;
+pub use run::playback::{Playback, PlaybackOptions};
+pub use run::replay::Replay;
+pub use run::trace::{Finds, Trace, TraceFormat};
 pub use scenario::Scenario;
-pub use setting::Setting;
+pub use scenario::examples::Listing;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
-pub use spot_check::SpotCheck;
-pub use stored_choice::ChooseOptions;
-pub use stories::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
+pub use sweep::drills::Drills;
+#[cfg(feature = "cli")]
+pub use sweep::dry_run::DryRun;
+pub use sweep::plan::{Destination, Existing, Plan};
+pub use sweep::spot_check::SpotCheck;
+pub use sweep::writer::{Job, SweepWriter, Worker};
 pub use sweep::{Shard, ShardResult, Sweep};
-pub use trace::{Finds, Trace, TraceFormat};
-pub use writer::{Job, SweepWriter, Worker};

@@ -19,6 +19,7 @@
 pub mod advice;
 pub mod aggregate;
 pub mod check;
+pub(crate) mod exhaustive;
 pub(crate) mod fit;
 pub mod harms;
 pub(crate) mod nines;
@@ -27,7 +28,6 @@ pub mod predict;
 pub mod runs;
 pub mod shrink;
 pub mod statistics;
-pub(crate) mod stories;
 pub mod verdicts;
 
 #[doc(hidden)]

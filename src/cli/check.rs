@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::host::{ProgressMode, TerminalHost};
-use super::out::{CliError, print_data, print_message};
+use super::output::{CliError, print_data, print_message};
 use super::suite::Suite;
 use super::{CheckArguments, EXIT_INTERRUPTED, EXIT_OUTPUT_ERROR, VerdictFormat, load};
 use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
@@ -46,7 +46,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, CliError> {
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
     let start = std::time::Instant::now();
     let check = run_check(arguments, file, display)?;
-    super::stop::set_deferred(false);
+    super::signals::set_deferred(false);
     let text = match arguments.format {
         VerdictFormat::Text if arguments.quiet => String::new(),
         VerdictFormat::Text if arguments.details => check.details(),
@@ -81,7 +81,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, CliError> {
 fn check_exhaustively(arguments: &CheckArguments, file: &str) -> Result<u8, CliError> {
     let mut check = run_exhaustive_check(arguments, file)?;
     let paths = write_counterexamples(&mut check, &arguments.search, None);
-    super::stop::set_deferred(false);
+    super::signals::set_deferred(false);
     let text = match arguments.format {
         VerdictFormat::Text if arguments.quiet => String::new(),
         VerdictFormat::Text if arguments.details => check.details(),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::options::{JobsOption, ResultOptions};
-use super::out::{CliError, input_error, print_styled, terminal_width};
+use super::output::{CliError, input_error, print_styled, terminal_width};
 use super::sweep::{self, BoundOptions, SweepOptions};
 use super::{CommonOptions, ResultFormat, load};
 use crate::{ChooseOptions, Destination, FolderKind, Seeds, is_same_path, parse};

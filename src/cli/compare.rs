@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::VerdictFormat;
-use super::out::{CliError, input_error, print_data, print_message, print_styled, terminal_width};
+use super::output::{CliError, input_error, print_data, print_message, print_styled, terminal_width};
 use crate::{CompareOptions, PairStatus, Pairing, ResultSet, Results, ScenarioReport, SuiteFolder, SuiteReport, parse};
 
 #[derive(Debug, clap::Args)]

@@ -4,7 +4,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, ValueHint};
 use clap_complete::Shell;
 
-use super::out::{CliError, print_data};
+use super::output::{CliError, print_data};
 use crate::{EventKind, FitOptions, Property, Scenario, field_paths, figure_names, metric_paths};
 
 /// Prints the completion script for `shell`.

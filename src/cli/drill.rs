@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{CliError, input_error, is_stderr_terminal, print_message, write_and_print_path};
+use super::output::{CliError, input_error, is_stderr_terminal, print_message, write_and_print_path};
 use super::{CommonOptions, sweep};
 use crate::{Drills, Plan};
 

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-use super::out::{CliError, print_data, print_message, print_paths};
+use super::output::{CliError, print_data, print_message, print_paths};
 use crate::Scenario;
 
 #[derive(Debug, clap::Args)]

@@ -6,7 +6,7 @@ use clap::ValueEnum;
 
 use super::host::{ProgressMode, TerminalHost};
 use super::options::JobsOption;
-use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::output::{CliError, print_data, print_message, print_styled, terminal_width};
 use super::{EXIT_OK, count_parser, load, parse_assignment};
 use crate::{FitOptions, Measurements, Seeds, parse};
 
@@ -74,7 +74,7 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, CliError> {
     let paths = (arguments.out.as_deref(), arguments.image.as_deref());
     let (calibration, files) = TerminalHost::new(arguments.jobs.count, ProgressMode::Aggregate)
         .run(scenario, |scenario| scenario.fit_into(&measurements, &options, paths, arguments.force))?;
-    super::stop::set_deferred(false);
+    super::signals::set_deferred(false);
     match arguments.format {
         FitFormat::Text => print_styled(&format!("{}\n", calibration.text(terminal_width())))?,
         FitFormat::Json => print_data(calibration.json().as_bytes())?,

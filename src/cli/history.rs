@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde_json::Value as Json;
 
-use super::out::{CliError, input_error, print_data, print_message};
+use super::output::{CliError, input_error, print_data, print_message};
 use super::{EXIT_BAD_INPUT, EXIT_INCONCLUSIVE, EXIT_OK, EXIT_VIOLATED};
 use crate::{History, HistoryFormat, HistoryOptions};
 

@@ -5,9 +5,9 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::ThreadId;
 
-use super::meter::{self, ProgressState};
-use super::out::{CliError, print_data, print_message};
-use super::{memory, panics, stop};
+use super::output::{CliError, print_data, print_message};
+use super::progress::{self, ProgressState};
+use super::{memory, panics, signals};
 use crate::{Host, Progress, Scenario, Threads};
 
 /// The kind of progress that is shown in addition to messages.
@@ -164,7 +164,7 @@ impl Host for TerminalHost {
     }
 
     fn is_stopped(&self) -> bool {
-        stop::is_stop_requested() || self.output_error.get().is_some()
+        signals::is_stop_requested() || self.output_error.get().is_some()
     }
 
     fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
@@ -175,11 +175,11 @@ impl Host for TerminalHost {
         match progress {
             Progress::Message(line) => print_message(line),
             Progress::Counterexample { line } if self.mode == ProgressMode::Counterexamples => print_message(line),
-            Progress::Runs { done, total, .. } => stop::set_deferred(done < total),
+            Progress::Runs { done, total, .. } => signals::set_deferred(done < total),
             Progress::Fitting { .. }
             | Progress::Shrinking { .. }
             | Progress::Seeds { done: 0, .. }
-            | Progress::Stories { done: 0, .. } => stop::set_deferred(true),
+            | Progress::Stories { done: 0, .. } => signals::set_deferred(true),
             Progress::Seeds { lines: Some(lines), .. } if self.mode == ProgressMode::FailingSeeds => {
                 if let Err(error) = print_data(lines.as_bytes()) {
                     self.output_error.get_or_init(|| error);
@@ -187,6 +187,6 @@ impl Host for TerminalHost {
             }
             _ => {}
         }
-        self.update_progress(progress).into_iter().for_each(meter::update);
+        self.update_progress(progress).into_iter().for_each(progress::update);
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::output::{CliError, print_data, print_message, print_styled, terminal_width};
 use super::{EXIT_OK, count_parser, load, parse_assignment};
 use crate::{Import, ImportOptions, InputFile, Scenario, parse};
 

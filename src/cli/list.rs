@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::out::{CliError, print_data};
+use super::output::{CliError, print_data};
 use crate::{Listing, Scenario};
 
 /// Lists the scenarios in `directory`. It defaults to `scenarios`, or to the examples if that does not exist.

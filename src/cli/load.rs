@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use super::out::{CliError, print_message};
+use super::output::{CliError, print_message};
 use crate::{InputFile, Policies, Results, Scenario, Seeds};
 
 /// The memory limit per run, in bytes, as set by `--max-memory` or its default.
@@ -90,7 +90,7 @@ pub(super) fn warn_if_not_reproducible(file: &str, scenario: &Scenario) {
 
 /// Locks standard input, and turns off the progress line if a person is typing the input.
 pub(super) fn lock_stdin() -> std::io::StdinLock<'static> {
-    super::meter::stop_if_terminal(&std::io::stdin());
+    super::progress::stop_if_terminal(&std::io::stdin());
     std::io::stdin().lock()
 }
 

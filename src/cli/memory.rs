@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread::{ThreadId, current};
 
-use super::out::{CliError, input_error};
+use super::output::{CliError, input_error};
 
 /// The default limit on a run's estimated memory.
 const DEFAULT_LIMIT: u64 = 4 << 30;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::options::ResultOptions;
-use super::out::CliError;
+use super::output::CliError;
 use super::{CommonOptions, ResultFormat, sweep};
 use crate::{Coverage, FolderKind};
 

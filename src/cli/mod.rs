@@ -5,7 +5,6 @@
 //! passed, 1 if one was violated, 2 for bad usage or an invalid scenario, 3 if an expectation was inconclusive, 4 if
 //! results could not be written, 70 for an internal bug, and 130 after an interruption.
 
-mod apart;
 mod check;
 mod choose;
 mod compare;
@@ -21,18 +20,19 @@ mod list;
 mod load;
 mod memory;
 mod merge;
-mod meter;
 mod nines;
 mod options;
-mod out;
+mod output;
 mod panics;
 mod plot;
 mod predict;
+mod progress;
 mod replay;
 mod report;
 mod run;
 mod shrink;
-mod stop;
+mod signals;
+mod subprocess;
 mod suite;
 mod sweep;
 mod trace;
@@ -52,7 +52,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, parse};
 use options::{JobsOption, ResultOptions, SettingFilter, ValueError, quiet_arg};
-use out::{CliError, print_data};
+use output::{CliError, print_data};
 
 /// The command succeeded, and all expectations passed.
 const EXIT_OK: u8 = Status::Passed.exit_code();
@@ -300,7 +300,7 @@ impl CommonOptions {
             FolderRequest { kind, out: out.as_deref(), name_in_suite: self.suite_folder.as_deref(), force, resume };
         let folder = plan.choose_folder(&request);
         if let Some(occupied) = &folder.occupied {
-            out::print_message(&format!(
+            output::print_message(&format!(
                 "note: {} holds other results, so these go to {}",
                 occupied.display(),
                 folder.path.display()
@@ -377,7 +377,7 @@ pub fn main_with_interpreter(
     interpreter: Option<Interpreter>,
 ) -> u8 {
     let arguments = Vec::from_iter(arguments);
-    stop::install_handlers();
+    signals::install_handlers();
     panics::install_hook();
     let policies_arg =
         clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
@@ -389,7 +389,7 @@ pub fn main_with_interpreter(
         matches = parse_or_exit(&mut program, &expanded);
     }
     // Pass on the expanded arguments, so that all processes of a suite see the same files even if one creates more.
-    apart::init(launcher.clone(), &expanded);
+    subprocess::init(launcher.clone(), &expanded);
     let load_policies = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"
@@ -405,18 +405,18 @@ pub fn main_with_interpreter(
     load::set_memory_limit(limit.per_run());
     let watchdog_matches = matches.clone();
     // Exiting immediately is safe: as after a signal, no files are left that look like complete results.
-    meter::start(move || {
+    progress::start(move || {
         limit.check().unwrap_or_else(|error| std::process::exit(report_error(&watchdog_matches, error).into()))
     });
     if matches
         .subcommand()
         .is_some_and(|(_, sub_matches)| matches!(sub_matches.try_get_one::<bool>("quiet"), Ok(Some(true))))
     {
-        meter::stop();
+        progress::stop();
     }
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
-        out::print_message(&notice);
+        output::print_message(&notice);
     }
     let panic_error = |message: String| {
         Err(CliError { status: EXIT_INTERNAL_ERROR, message: Error::from_panic(&message).to_string() })
@@ -429,9 +429,9 @@ pub fn main_with_interpreter(
         dispatch(arguments.command)
     };
     let result =
-        apart::run_in_child_if_limited().unwrap_or_else(|| panics::catch_panic(work).unwrap_or_else(panic_error));
+        subprocess::run_in_child_if_limited().unwrap_or_else(|| panics::catch_panic(work).unwrap_or_else(panic_error));
     let status = result.unwrap_or_else(|error| report_error(&matches, error));
-    meter::stop();
+    progress::stop();
     status
 }
 

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 use super::host::{ProgressMode, TerminalHost};
 use super::options::{JobsOption, ResultOptions};
-use super::out::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::output::{CliError, print_data, print_message, print_styled, terminal_width};
 use super::{EXIT_OK, load};
 use crate::{Seeds, parse};
 

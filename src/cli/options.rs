@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use super::out::{CliError, print_message};
+use super::output::{CliError, print_message};
 use super::{count_parser, parse_assignment};
 use crate::{Existing, Scenario};
 

@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook};
 use std::sync::{Mutex, PoisonError};
 use std::thread::{ThreadId, current};
 
-use super::out::print_message;
+use super::output::print_message;
 
 /// The messages of panics that have not been retrieved yet, by thread.
 static PENDING_MESSAGES: Mutex<Vec<(ThreadId, String)>> = Mutex::new(Vec::new());

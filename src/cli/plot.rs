@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::out::{CliError, print_message, print_paths};
+use super::output::{CliError, print_message, print_paths};
 use crate::{FigureChoice, FigureEdits, FigureScope, ImageFormat, InputFile, Layout, PlotOptions, Results, plot_all};
 
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 
 use super::host::{ProgressMode, TerminalHost};
-use super::out::{CliError, print_data, print_styled, terminal_width};
+use super::output::{CliError, print_data, print_styled, terminal_width};
 use super::{load, parse_assignment};
 use crate::{Comparison, PredictOptions, Seeds, parse};
 

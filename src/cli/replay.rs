@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::host::{ProgressMode, TerminalHost};
 use super::options::ValueError;
-use super::out::{CliError, print_message, print_styled, terminal_width};
+use super::output::{CliError, print_message, print_styled, terminal_width};
 use super::trace::RunSelector;
 use super::verify::{self, ReferenceRun};
 use super::{EXIT_OK, EXIT_VIOLATED, load};

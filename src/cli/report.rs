@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{CliError, input_error, print_results, print_styled, terminal_width, write_or_replace_default};
+use super::output::{CliError, input_error, print_results, print_styled, terminal_width, write_or_replace_default};
 use super::{EXIT_OK, load};
 use crate::Results;
 

@@ -1,8 +1,8 @@
 //! The `run` command: simulates one or more scenarios, each as a single run or as a sweep.
 
 use super::host::{ProgressMode, TerminalHost};
-use super::out::print_omissions;
-use super::out::{CliError, input_error, print_data, print_result_file, print_results, terminal_width};
+use super::output::print_omissions;
+use super::output::{CliError, input_error, print_data, print_result_file, print_results, terminal_width};
 use super::suite::{Suite, SuiteTask};
 use super::sweep::{self, SweepOptions};
 use super::{CommonOptions, EXIT_OK, ResultFormat, RunArguments, VerdictFormat, load};

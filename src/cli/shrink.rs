@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::EXIT_OK;
 use super::host::{ProgressMode, TerminalHost};
-use super::out::{CliError, print_message};
+use super::output::{CliError, print_message};
 use super::trace::RunSelector;
 use crate::{Property, ShrinkOptions, parse};
 

@@ -5,8 +5,8 @@
 
 use std::process::{Output, Stdio};
 
-use super::out::{CliError, is_stderr_terminal, print_data, print_message, print_styled, terminal_width};
-use super::{EXIT_INTERNAL_ERROR, EXIT_INTERRUPTED, EXIT_OK, VerdictFormat, apart, meter, stop};
+use super::output::{CliError, is_stderr_terminal, print_data, print_message, print_styled, terminal_width};
+use super::{EXIT_INTERNAL_ERROR, EXIT_INTERRUPTED, EXIT_OK, VerdictFormat, progress, signals, subprocess};
 use crate::{ScenarioMessage, ScenarioReport, SuiteReport};
 
 /// The prefix of a child's messages to the suite, which separates them from anything that a policy prints.
@@ -33,7 +33,7 @@ pub(super) struct SuiteTask {
 impl SuiteTask {
     /// Returns the task of this process, or `None` if it is not the child process of a suite.
     pub fn current() -> Option<SuiteTask> {
-        let task = apart::current_task()?;
+        let task = subprocess::current_task()?;
         let mut fields = task.split('/');
         Some(SuiteTask {
             index: fields.next()?.parse().ok()?,
@@ -104,10 +104,10 @@ impl Suite<'_> {
         let mut task = SuiteTask { index: 0, width: terminal_width(), used_folders: Vec::new() };
         let mut reports = Vec::new();
         let mut is_interrupted = false;
-        meter::stop();
-        stop::set_deferred(true);
+        progress::stop();
+        signals::set_deferred(true);
         for file in self.files {
-            is_interrupted |= stop::is_stop_requested();
+            is_interrupted |= signals::is_stop_requested();
             if is_interrupted {
                 let message = "not run, since the suite was interrupted";
                 reports.push(ScenarioReport::from_error(file, self.command, EXIT_INTERRUPTED as u8, message));
@@ -124,7 +124,7 @@ impl Suite<'_> {
             }));
             task.index += 1;
         }
-        stop::set_deferred(false);
+        signals::set_deferred(false);
         SuiteReport::new(reports)
     }
 }
@@ -142,7 +142,7 @@ pub(super) fn print(report: &SuiteReport, format: VerdictFormat, details: bool) 
 
 /// Runs a scenario in a child process, and records the folder that the child has reserved.
 fn run_in_child(file: &str, task: &mut SuiteTask) -> Result<ScenarioReport, CliError> {
-    let output = apart::run(&task.encode(), Stdio::piped());
+    let output = subprocess::run(&task.encode(), Stdio::piped());
     let stdout = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
     let mut folder = None;
     let mut result = None;
@@ -157,7 +157,7 @@ fn run_in_child(file: &str, task: &mut SuiteTask) -> Result<ScenarioReport, CliE
     let folder = folder.unwrap_or_else(|| task.find_unused_folder(&crate::Scenario::default_name(file)));
     task.used_folders.push(folder.to_lowercase());
     result.unwrap_or_else(|| match output {
-        Ok(Output { status, .. }) => Err(apart::termination_error(status)),
+        Ok(Output { status, .. }) => Err(subprocess::termination_error(status)),
         Err(error) => {
             Err(CliError { status: EXIT_INTERNAL_ERROR, message: format!("cannot start a process for it: {error}") })
         }

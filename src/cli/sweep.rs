@@ -2,12 +2,12 @@
 //!
 //! `run`, `choose` and `drill` also simulate their sweeps through this module.
 
-use super::out::print_omissions;
+use super::output::print_omissions;
 use std::sync::Arc;
 
 use super::host::{ProgressMode, TerminalHost};
 use super::options::SettingFilter;
-use super::out::{
+use super::output::{
     CliError, input_error, print_data, print_message, print_result_file, print_results, print_styled, terminal_width,
 };
 use super::{CommonOptions, EXIT_OK, ResultFormat};

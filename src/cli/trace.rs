@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 
 use super::host::{ProgressMode, TerminalHost};
-use super::out::{
+use super::output::{
     CliError, input_error, print_data, print_message, status_after_write, write_and_print_path,
     write_or_replace_default,
 };
@@ -241,7 +241,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
 }
 
 fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, CliError> {
-    super::meter::stop_if_terminal(&std::io::stdout());
+    super::progress::stop_if_terminal(&std::io::stdout());
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
     let mut last_write = None;
     trace.for_each_line(json, |line| match last_write.insert(writeln!(out, "{line}")) {

@@ -1,6 +1,6 @@
 //! The `validate` command: reports the errors and notices of scenario files.
 
-use super::out::{CliError, print_data, print_message};
+use super::output::{CliError, print_data, print_message};
 use super::{EXIT_OK, load};
 use crate::pluralize;
 

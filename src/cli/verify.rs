@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use super::out::{CliError, print_data, print_message, status_after_write};
+use super::output::{CliError, print_data, print_message, status_after_write};
 use super::trace::RunSelector;
 use super::{EXIT_OUTPUT_ERROR, load};
 use crate::Trace;
@@ -26,7 +26,7 @@ pub(super) fn set_launcher(launcher: (OsString, Vec<OsString>)) {
 
 /// Returns a command that starts this program, through the launcher if there is one.
 fn program_command() -> io::Result<Command> {
-    let Some((executable, arguments)) = LAUNCHER.get() else { return super::apart::current_exe_command() };
+    let Some((executable, arguments)) = LAUNCHER.get() else { return super::subprocess::current_exe_command() };
     let mut command = Command::new(executable);
     command.args(arguments);
     Ok(command)
@@ -51,7 +51,7 @@ fn simulate<E>(trace: &Trace, mut on_line: impl FnMut(&str) -> Result<(), E>) ->
 
 /// Prints one line per event. This is the entry point of the other process.
 pub(super) fn stream(trace: &Trace) -> Result<u8, CliError> {
-    super::meter::stop();
+    super::progress::stop();
     let mut out = BufWriter::new(io::stdout().lock());
     let result = simulate(trace, |line| writeln!(out, "{line}"));
     status_after_write(result.and_then(|_| out.flush()))

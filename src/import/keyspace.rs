@@ -15,10 +15,10 @@ use crate::kernel::time::Span;
 use crate::scenario::errors::spelling_hint;
 use crate::scenario::files::nodetool::HistogramKind;
 use crate::scenario::files::nodetool::percent_to_fraction;
-use crate::scenario::files::paste::SourceLine;
+use crate::scenario::files::pasted_text::SourceLine;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::parse_unambiguous_count;
-use crate::scenario::scalars::parse_duration;
+use crate::scenario::values::quantity::parse_unambiguous_count;
+use crate::scenario::values::scalars::parse_duration;
 
 /// The replication of a keyspace.
 #[derive(Clone, Debug, PartialEq)]

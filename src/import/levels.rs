@@ -2,7 +2,7 @@
 
 use super::Finding;
 use crate::measure::humanize::pluralize;
-use crate::scenario::levels::QuorumRequirements;
+use crate::scenario::analysis::quorums::QuorumRequirements;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 

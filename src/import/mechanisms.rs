@@ -10,8 +10,8 @@ use super::read::Contents;
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{ScenarioWriter, duration_json, format_list, to_json};
 use crate::measure::humanize::truncated_list;
-use crate::scenario::scalars::Throughput;
-use crate::scenario::stores::Store;
+use crate::scenario::defaults::stores::Store;
+use crate::scenario::values::scalars::Throughput;
 
 /// Settings that map to one field each: the setting's name, its subject in the import report, and the field's path.
 const SETTING_FIELDS: [(&str, &str, &str); 10] = [

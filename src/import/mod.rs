@@ -6,8 +6,8 @@ mod clients;
 mod keyspace;
 mod levels;
 mod mechanisms;
+mod ownership;
 pub(crate) mod read;
-mod shares;
 mod storage;
 mod topology;
 mod workload;
@@ -17,16 +17,17 @@ use core::time::Duration;
 
 use serde_json::json;
 
+use crate::scenario::defaults::stores::Store;
 use crate::scenario::errors::Errors;
 use crate::scenario::files::nodetool::HistogramKind;
 use crate::scenario::input_error::InputError;
-use crate::scenario::rewrite::rewrite_with_overrides;
+use crate::scenario::overrides::rewrite::rewrite_with_overrides;
 use crate::scenario::source::Memory;
-use crate::scenario::stores::Store;
-use crate::scenario::{Loaded, layout, load};
+use crate::scenario::syntax::pretty_print;
+use crate::scenario::{Loaded, load};
 use keyspace::Schema;
+use ownership::Ownership;
 use read::Contents;
-use shares::Ownership;
 use topology::Topology;
 use writer::{ScenarioWriter, format_list};
 
@@ -163,7 +164,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<ImportResu
 
 /// Applies the overrides, and returns the scenario both as text and in loaded form.
 fn render_and_load(writer: &ScenarioWriter, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
-    let source = Memory::new("cluster.json", &layout::format_pretty(&writer.to_json()));
+    let source = Memory::new("cluster.json", &pretty_print::format_pretty(&writer.to_json()));
     let text = rewrite_with_overrides(&source, &options.set, None).map_err(invalid_scenario)?;
     let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(invalid_scenario)?;
     Ok((text, loaded))

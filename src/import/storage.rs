@@ -8,8 +8,8 @@ use super::writer::{ScenarioWriter, format_list, format_value, to_json};
 use crate::kernel::math::{ln, pow};
 use crate::kernel::time::Span;
 use crate::scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
-use crate::scenario::scalars::Size;
 use crate::scenario::spec::ValueOrigin;
+use crate::scenario::values::scalars::Size;
 
 /// The measured maximum is assumed to occur once in this many accesses, since nodetool does not print their count.
 const ACCESSES_PER_MAX: f64 = 1e5;

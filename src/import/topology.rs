@@ -10,16 +10,16 @@ use serde_json::{Map, Value as Json, json};
 use super::ImportOptions;
 use super::keyspace::Replication;
 use super::mechanisms::find_setting;
+use super::ownership::ROUNDING_ERROR;
 use super::read::Contents;
 use super::read::nodes::{NodeRow, NodeTable, State};
 use super::read::settings::{Setting, SettingValue};
-use super::shares::ROUNDING_ERROR;
 use super::writer::{ScenarioWriter, format_list, format_value, to_json};
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, round_significant};
-use crate::scenario::files::paste::SourceLine;
+use crate::scenario::files::pasted_text::SourceLine;
 use crate::scenario::input_error::InputError;
-use crate::scenario::scalars::Size;
+use crate::scenario::values::scalars::Size;
 
 /// A node with the first row that shows it.
 struct Node<'a> {

@@ -11,10 +11,10 @@ use super::read::ycsb::Property;
 use super::writer::{ScenarioWriter, format_value, to_json};
 use crate::measure::humanize::{self, pluralize, precise_percent};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::parse_unambiguous_count;
 use crate::scenario::rules::MAX_SESSIONS;
-use crate::scenario::scalars::Size;
 use crate::scenario::text::excerpt;
+use crate::scenario::values::quantity::parse_unambiguous_count;
+use crate::scenario::values::scalars::Size;
 
 /// More records would take gigabytes, and a run touches only a few of them.
 const MAX_RECORDS: u64 = 10_000_000;

@@ -8,11 +8,11 @@ use super::{Finding, Findings};
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::Decode;
+use crate::scenario::defaults::stores::{Store, apply_store_defaults};
 use crate::scenario::errors::Errors;
-use crate::scenario::json::{Node, Origin};
-use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::{Spec, ValueOrigin};
-use crate::scenario::stores::{Store, apply_store_defaults};
+use crate::scenario::syntax::json::{Node, Origin};
+use crate::scenario::values::scalars::duration_text;
 
 pub(super) struct ScenarioWriter {
     pub store: Store,

@@ -21,7 +21,7 @@ use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, truncated_list};
 use crate::measure::metrics::HintCount;
 use crate::protocol::config::Deletes;
-use crate::scenario::effects::Timeline;
+use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Select, Selector, Spec};
 use crate::scenario::{Loaded, Setting};

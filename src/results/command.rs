@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::manifest::ManifestFile;
 use crate::scenario::Setting;
-use crate::scenario::swarm::{Additions, BUILT_IN};
+use crate::scenario::generate::swarm::{Additions, BUILT_IN};
 use crate::scenario::sweep::describe;
 
 /// Returns the command that reproduces what `check` found with `seed`.

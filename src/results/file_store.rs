@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError, io_error};
 use super::run_dir::{MANIFEST, StoredResults};
-use super::{line_ends, untrusted};
+use super::{line_endings, untrusted};
 use crate::encoding::Encoded;
 use std::sync::Arc;
 
@@ -51,7 +51,10 @@ impl Store {
                 let original_end = if name == MANIFEST { None } else { stored.original_line_ending(name)? };
                 let file = untrusted::reader(&path).map_err(io_error(&path))?;
                 let Some(end) = original_end else { return Ok(Box::new(file)) };
-                Box::new(io::Cursor::new(line_ends::convert(&io::read_to_string(file).map_err(io_error(&path))?, end)))
+                Box::new(io::Cursor::new(line_endings::convert(
+                    &io::read_to_string(file).map_err(io_error(&path))?,
+                    end,
+                )))
             }
         })
     }

@@ -13,7 +13,7 @@ mod facts;
 pub(super) mod finished;
 mod format1;
 mod formats_to_13;
-mod head;
+mod header_line;
 mod layout;
 mod shelf;
 mod tail;
@@ -29,12 +29,12 @@ use crate::campaign::aggregate::Record;
 use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::{self, OutputError};
-use crate::results::line_ends::restore_line;
+use crate::results::line_endings::restore_line;
 use crate::results::provenance::{Build, Header, Provenance};
 use crate::results::untrusted;
 pub use codec::Codec;
 pub(crate) use finished::FinishedJournal;
-use head::{Format, HeaderLine, Schema};
+use header_line::{Format, HeaderLine, Schema};
 pub use shelf::Shelf;
 
 /// The journal's file name while the sweep is running. No finished result has this name.

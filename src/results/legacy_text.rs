@@ -1,9 +1,9 @@
 //! Recovers structured data that older formats stored only as sentences. The phrases must match stored files, so they
 //! must not change when current messages are reworded.
 
-use super::summary::expectation_words::ExpectationText;
+use super::summary::expectation_text::ExpectationText;
 use super::summary::{SingleRunSummary, SweepSummary};
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
 

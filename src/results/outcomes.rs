@@ -3,9 +3,9 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-pub(crate) mod evidence;
-pub(super) mod sources;
-mod sums;
+mod accumulator;
+pub(super) mod builder;
+pub(crate) mod sample_size;
 mod window;
 
 pub(crate) use window::Window;

@@ -4,7 +4,7 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::outcomes::{self, ALL_CLIENTS, Outcome, Window};
-use super::summary::of_run::scope_metrics;
+use super::summary::run_summary::scope_metrics;
 use super::summary::{Value, round_to_six_decimals};
 use crate::campaign::runs::names::scope;
 use crate::cluster::config::RunConfig;

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::{Campaign, SummaryOptions};
 use crate::kernel::digest::ContextHash;
+use crate::scenario::overrides::switches::LegacySwitchSource;
 use crate::scenario::policies::HASH_PREFIX;
 use crate::scenario::source::{Memory, Source};
-use crate::scenario::switches::LegacySwitchSource;
 
 /// The build ID, which identifies what this source simulates and measures. It hashes the metric names and the files in
 /// `tests/golden` that pin runs, metrics and stores. A test in `tests/compat/stored.rs` prints the new value on a

@@ -4,20 +4,20 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-mod apart;
-pub(super) mod asked;
 mod mechanisms;
+pub(super) mod requested;
+mod subset_columns;
 mod topics;
 mod varying;
 
-pub use apart::ColumnScope;
 pub(super) use mechanisms::mechanism_columns;
+pub use subset_columns::ColumnScope;
 pub(super) use topics::active_topics;
 pub(crate) use topics::hide_idle;
 
 use std::io;
 
-use apart::DURING;
+use subset_columns::DURING;
 use varying::VaryingMetric;
 
 use crate::campaign::Results;
@@ -260,9 +260,9 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
     let fixed = builder.columns.len();
     builder.add_harms();
     if !loaded.base.has_cases() {
-        builder.columns.extend(apart::latency_columns(results)?);
+        builder.columns.extend(subset_columns::latency_columns(results)?);
     }
-    builder.columns.extend(apart::group_columns(results)?);
+    builder.columns.extend(subset_columns::group_columns(results)?);
     // The pauses in a fitted scenario's script are normal operation, so use whole runs.
     if loaded.base.sweep.axes.iter().any(is_fit_axis) {
         for stat in [Stat::P99, Stat::P50] {
@@ -286,9 +286,9 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines {
         builder.prioritize_varying_metrics(fixed)?;
     }
-    asked::record_settle_counts(loaded, &mut builder.columns, &results.folded)?;
+    requested::record_settle_counts(loaded, &mut builder.columns, &results.folded)?;
     if !loaded.base.has_cases() {
-        builder.columns.extend(apart::outage_column(results)?);
+        builder.columns.extend(subset_columns::outage_column(results)?);
         if results.folded.metrics().contains(&Metric::RecoveryTime) {
             builder.add_metrics(&[Metric::RecoveryTime], ALL)?;
         }
@@ -299,8 +299,8 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
             column.is_hidden = column.query().is_some();
         }
     }
-    let requested = asked::sweep_columns(loaded, &loaded.show_config.columns, &results.folded)?;
-    for column in asked::hide_idle_topic_columns(requested, &loaded.show_config.columns_by_name) {
+    let requested = requested::sweep_columns(loaded, &loaded.show_config.columns, &results.folded)?;
+    for column in requested::hide_idle_topic_columns(requested, &loaded.show_config.columns_by_name) {
         column.merge_into(&mut builder.columns);
     }
     for column in builder.hidden {
@@ -495,7 +495,7 @@ impl ColumnsBuilder<'_> {
     fn build_columns(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
         let others: Vec<_> =
             queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned().collect();
-        let mut others = asked::sweep_columns(self.loaded, &others, &self.results.folded)?.into_iter();
+        let mut others = requested::sweep_columns(self.loaded, &others, &self.results.folded)?.into_iter();
         Ok(queries.iter().filter_map(|query| self.pooled_percentile_column(query).or_else(|| others.next())).collect())
     }
 

@@ -1,16 +1,16 @@
 //! Describes the simulated cluster, load and faults in words. For a sweep, it covers only what all settings share.
 
-use super::drawn_faults::{describe_random_faults, has_random_faults};
 use super::overrides;
+use super::random_faults::{describe_random_faults, has_random_faults};
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::humanize::{compact_number, pluralize, span};
 use crate::protocol::config::Quorum;
+use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::decode::defaults;
-use crate::scenario::effects::Timeline;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
-use crate::scenario::{Loaded, step_words};
+use crate::scenario::{Loaded, step_descriptions};
 
 record! {
     /// A human-readable description of what was simulated. Programs should read the scenario instead.
@@ -68,7 +68,7 @@ impl Setup {
         steps.retain(|sentence| others.iter().all(|other| other.contains(sentence)));
         let has_several_faults = specs.iter().any(|spec| has_several_faults(spec));
         let names = specs.iter().flat_map(|spec| &spec.script).filter(|step| step.action.disturbs());
-        let names: Vec<_> = names.map(step_words::phase_name).collect();
+        let names: Vec<_> = names.map(step_descriptions::phase_name).collect();
         let during = names.first().filter(|first| !has_several_faults && names.iter().all(|name| name == *first));
         Setup {
             facts: facts.into_iter().filter(|fact| !fact.is_empty()).collect(),
@@ -97,7 +97,7 @@ fn join_non_empty<const N: usize>(parts: [String; N]) -> String {
 }
 
 fn describe_steps(spec: &Spec) -> Vec<String> {
-    spec.script.iter().filter_map(|step| step_words::describe_step(step, spec)).collect()
+    spec.script.iter().filter_map(|step| step_descriptions::describe_step(step, spec)).collect()
 }
 
 fn has_several_faults(spec: &Spec) -> bool {

@@ -1,6 +1,6 @@
 //! Evaluates a single finished run and builds its result files.
 
-use super::numbers::write::TidyTable;
+use super::lookup::tidy_tables::TidyTable;
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::{Campaign, RunSummaries};
@@ -11,7 +11,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::Unit;
 use crate::measure::{MetricValue, Scope};
 use crate::results::files::pretty;
-use crate::results::summary::of_run::build_summary;
+use crate::results::summary::run_summary::build_summary;
 use crate::results::tables;
 
 /// The only run of a campaign.
@@ -72,8 +72,8 @@ impl<'a> SingleRun<'a> {
         if !row.parts.is_empty() || !row.asked.is_empty() {
             files.push(table(TidyTable::Slices));
         }
-        files.push(super::numbers::distributions::build_file(self.config, measured, &row));
-        if let Some(tail) = super::summary::tail_bands::summarize_run(&self.campaign.loaded, self.run) {
+        files.push(super::lookup::distributions::build_file(self.config, measured, &row));
+        if let Some(tail) = super::summary::latency_bands::summarize_run(&self.campaign.loaded, self.run) {
             files.push(super::tail::build_file(&self.campaign.loaded, &tail));
         }
         if row.series.is_some() {

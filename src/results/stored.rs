@@ -11,7 +11,7 @@ use super::files::pretty;
 use super::manifest::{FORMAT, MANIFEST, ManifestFile, is_format_1};
 use super::provenance::{Build, Header, Provenance};
 use super::untrusted::{self, is_file_name, read_metadata_file};
-use super::{line_ends, unfinished};
+use super::{line_endings, unfinished};
 use crate::encoding::Encoded;
 
 /// Renders a manifest with its own hash as the last field.
@@ -129,7 +129,7 @@ impl StoredResults {
         match self.decoded.files.get(name) {
             Some(expected) if *expected == format!("{:032x}", hash.digest128()) => Ok(None),
             expected => expected
-                .and_then(|hash| line_ends::detect_original(&path, hash))
+                .and_then(|hash| line_endings::detect_original(&path, hash))
                 .map(Some)
                 .ok_or_else(|| Cause::HashMismatch.at(path)),
         }

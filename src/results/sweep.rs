@@ -7,14 +7,14 @@ use std::io::{self, Write};
 
 use serde_json::{Map, json};
 
+use super::lookup::tidy_tables::{TidyTable, add_common_faults};
 use super::notices::SettingNotices;
-use super::numbers::write::{TidyTable, add_common_faults};
-use super::outcomes::evidence::{PercentileBasis, seeds_for_p999};
+use super::outcomes::sample_size::{PercentileBasis, seeds_for_p999};
 use super::setup::Setup;
-use super::summary::expectation_words::{ExpectationText, SeedValue};
+use super::summary::expectation_text::{ExpectationText, SeedValue};
 use super::summary::script;
 use super::{cases, settings_table};
-use super::{idle_axes, outcomes, phases};
+use super::{ineffective_axes, outcomes, phases};
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::advice::sampling::Sampling;
@@ -34,15 +34,15 @@ use crate::measure::number::decimal;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
 use crate::results::summary::expectation_kind::ExpectationSubject;
-use crate::results::summary::of_run::{assumed_delays, number, value_origins};
+use crate::results::summary::run_summary::{assumed_delays, number, value_origins};
 use crate::results::summary::{
     AxisSummary, FailedRun, Levels, SettingSummary, SkippedSetting, SweepExpectation, SweepSummary, Value,
     ViolatedStep, round_to_six_decimals,
 };
 use crate::results::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
-use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
+use crate::scenario::values::quantity::AxisUnit;
 use crate::scenario::{Loaded, Setting};
 
 /// The quantiles in `latency.csv`. They are finer than for a single run, because pooled runs have more samples.
@@ -184,7 +184,7 @@ impl Sweep<'_> {
         let has_sampled_cases =
             loaded.base.has_cases() && loaded.settings.iter().any(|setting| is_sampled(&setting.spec));
         let has_curves = !has_sampled_cases && quorums_vary(&settings);
-        let table = outcomes::sources::build_sweep_table(aggregate, &advice.pooled_latencies, has_curves)?;
+        let table = outcomes::builder::build_sweep_table(aggregate, &advice.pooled_latencies, has_curves)?;
         let seeds_for_p999 = outcomes::QUORUM_OPS
             .map(|class| seeds_for_p999(&table, class, PercentileBasis::All, &|setting| runs[setting]));
         let mut summary = SweepSummary {
@@ -199,7 +199,7 @@ impl Sweep<'_> {
                 &seeds,
             )),
             phases: phases::build_phases(&table),
-            outcomes: outcomes::sources::filter_for_storage(table),
+            outcomes: outcomes::builder::filter_for_storage(table),
             mechanisms: settings_table::mechanism_columns(loaded, aggregate, ranked)?,
             topics: settings_table::active_topics(loaded, aggregate)?,
             seeds,
@@ -233,7 +233,7 @@ impl Sweep<'_> {
             figures: loaded.show_config.figures.clone(),
             styles: loaded.show_config.styles.clone(),
             has_show: loaded.show_config.is_declared(),
-            tail: super::summary::tail_bands::summarize_sweep(loaded, aggregate),
+            tail: super::summary::latency_bands::summarize_sweep(loaded, aggregate),
             tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
             seeds_for_p999: if has_curves { seeds_for_p999.into_iter().flatten().max() } else { None },
             assumes_one_worker: loaded.assumes_one_worker,
@@ -245,7 +245,7 @@ impl Sweep<'_> {
         };
         setting_notices.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
-        summary.add_notices(idle_axes::ineffective_axis_notices(loaded, aggregate, &summary.settings)?);
+        summary.add_notices(ineffective_axes::ineffective_axis_notices(loaded, aggregate, &summary.settings)?);
         summary.set_frontier(frontier.clone());
         summary.withdraw_guarantees(&self.violated_properties()?);
         add_caveat(&mut summary);

@@ -30,7 +30,7 @@ use crate::scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-pub(crate) use crate::scenario::show::custom::POOLED_PREFIX;
+pub(crate) use crate::scenario::show::custom_figure::POOLED_PREFIX;
 
 /// The names of the outcomes for which latencies are stored separately.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];

@@ -2,7 +2,7 @@
 
 use dynamo_sim_data::tidy_csv::TidyCsvWriter;
 
-use super::summary::tail::TailSummary;
+use super::summary::latency_breakdown::TailSummary;
 use super::tables::{axes, of_setting, to_csv};
 use crate::measure::number::decimal;
 use crate::scenario::Loaded;

@@ -11,7 +11,7 @@ pub use dynamo_sim_data::files::SHOWN_AT_MOST;
 pub(crate) use dynamo_sim_data::suggestions::spelling_hint;
 pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
-use super::json::{Node, Origin, nearest_place};
+use super::syntax::json::{Node, Origin, nearest_place};
 use super::text::{escape_control_chars, lone_cr_to_lf};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
 

@@ -4,71 +4,35 @@
 //! `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does not know
 //! how a run works.
 
-mod axis_notices;
+pub mod analysis;
 pub mod build;
-pub(crate) mod cases;
-pub(crate) mod combinations;
-mod commas;
-pub mod containers;
 pub mod decode;
-mod distributions;
-pub(crate) mod drills;
-pub mod edit;
-pub(crate) mod effects;
+pub(crate) mod defaults;
+pub(crate) mod diagnostics;
+pub mod distributions;
 pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub(crate) mod extends;
-pub(crate) mod extension;
-mod file_axes;
-pub(crate) mod file_kind;
 pub mod files;
-mod healthy;
-pub(crate) mod identity;
-pub mod json;
-pub(crate) mod layout;
-pub(crate) mod levels;
-mod lost_key_script;
-pub mod memory_estimate;
-pub mod metrics;
-pub(crate) mod mistakes;
+pub mod generate;
+pub(crate) mod hashing;
+mod json_schema;
 pub mod name_table;
-pub mod names;
-mod nullable;
-pub mod numbers;
-mod path_lookup;
-pub mod paths;
-pub(crate) mod peer_timeout;
+pub mod overrides;
 pub(crate) mod policies;
-pub mod properties;
-pub(crate) mod quantity;
-pub(crate) mod regression;
-pub(crate) mod requirement;
-pub(crate) mod rewrite;
 pub mod rules;
-pub mod scalars;
-mod shapes;
-pub(crate) mod short_forms;
 pub(crate) mod show;
 pub mod source;
-mod spares;
 pub mod spec;
-mod spelling;
-pub(crate) mod step_words;
-mod store_words;
-pub(crate) mod stores;
-pub(crate) mod story_file;
-pub mod swarm;
+pub(crate) mod step_descriptions;
 pub mod sweep;
-pub(crate) mod switches;
-mod synonyms;
-mod version;
-pub mod visit;
-mod write_coordinator;
+pub mod syntax;
+pub mod values;
 
-use file_axes::FileAxes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use sweep::file_axes::FileAxes;
 
 pub use dynamo_sim_data::decimal;
 pub(crate) use dynamo_sim_data::{input_error, text};
@@ -78,13 +42,13 @@ use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
 
-use identity::{CompactText, Overrides};
-use json::{Node, Origin};
-use memory_estimate::Needs;
-pub(crate) use nullable::published_schema;
+use analysis::memory_estimate::Needs;
+use hashing::{CompactText, Overrides};
+pub(crate) use json_schema::published::published_schema;
 use source::{Source, new_errors};
 use spec::Spec;
 use sweep::AxisValue;
+use syntax::json::{Node, Origin};
 
 use crate::check::Property;
 use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
@@ -216,15 +180,15 @@ impl<'a> Draft<'a> {
         if !cx.is_empty() {
             return Err(cx);
         }
-        let Some(mut tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
-        if file_kind::is_result_file(&tree) {
+        let Some(mut tree) = syntax::json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
+        if syntax::file_kind::is_result_file(&tree) {
             let message = "this is a result file, not a scenario; results keep their scenario in scenario.json";
             cx.error(&Origin::Nowhere, message);
             return Err(cx);
         }
         let compact_text = CompactText::new(&tree);
         let schema = shared_schema();
-        spelling::normalize_tree(&mut tree, &schema);
+        syntax::normalize::normalize_tree(&mut tree, &schema);
         let file_axes = FileAxes::new(&tree, overrides, &schema);
         let mut draft = Draft {
             source,
@@ -242,10 +206,10 @@ impl<'a> Draft<'a> {
             let field = if source.is_before_0_11() {
                 path.clone()
             } else {
-                short_forms::target_path(&node, path, &draft.tree, &draft.schema)
+                syntax::short_forms::target_path(&node, path, &draft.tree, &draft.schema)
             };
             if value.contains(',') {
-                draft.comma_overrides.push((spelling::normalize_path(&field, &draft.schema), value.clone()));
+                draft.comma_overrides.push((syntax::normalize::normalize_path(&field, &draft.schema), value.clone()));
             }
             if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
@@ -254,12 +218,12 @@ impl<'a> Draft<'a> {
                 draft.overrides.user_supplied.push((path.clone(), value.clone()));
             }
         }
-        spelling::normalize_axes(&mut draft.tree, &draft.schema);
+        syntax::normalize::normalize_axes(&mut draft.tree, &draft.schema);
         if cx.is_empty() {
             return Ok(draft);
         }
         // Also collect decoding errors, so that everything is reported together.
-        mistakes::report_with_fixes(&draft.tree, &draft.schema, &mut cx);
+        diagnostics::fixes::report_with_fixes(&draft.tree, &draft.schema, &mut cx);
         Err(cx)
     }
 
@@ -271,32 +235,35 @@ impl<'a> Draft<'a> {
 
     /// Returns whether the scenario sets a non-null value at `path`.
     pub fn says(&self, path: &str) -> bool {
-        paths::get(&self.tree, path).is_some_and(|node| node.value != json::Value::Null)
+        overrides::paths::get(&self.tree, path).is_some_and(|node| node.value != syntax::json::Value::Null)
     }
 
     /// Returns whether two paths refer to the same field, regardless of spelling.
     #[cfg(feature = "cli")]
     pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
-        let [left, right] = [left, right].map(|path| spelling::normalize_path(path, &self.schema));
-        path_lookup::canonical_path(&self.tree, &left) == path_lookup::canonical_path(&self.tree, &right)
+        let [left, right] = [left, right].map(|path| syntax::normalize::normalize_path(path, &self.schema));
+        overrides::path_lookup::canonical_path(&self.tree, &left)
+            == overrides::path_lookup::canonical_path(&self.tree, &right)
     }
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
-        let is_version_1_axis = !version::is_version_2(&self.tree) && self.file_axes.contains(axis);
+        let is_version_1_axis = !defaults::format_version::is_version_2(&self.tree) && self.file_axes.contains(axis);
         sweep::AxisRules {
             replaces_objects: self.source.is_before_0_11() || is_version_1_axis && !self.source.is_of_0_11(),
-            switches: switches::SwitchRule::new(self.source, is_version_1_axis),
+            switches: overrides::switches::SwitchRule::new(self.source, is_version_1_axis),
         }
     }
 
     /// Returns the store selected by the `store` field.
-    pub(crate) fn store(&self) -> Option<stores::Store> {
-        stores::Store::from_tree(&self.tree)
+    pub(crate) fn store(&self) -> Option<defaults::stores::Store> {
+        defaults::stores::Store::from_tree(&self.tree)
     }
 
     /// Formats the scenario as JSON text, with overrides applied and `store` replaced by that store's defaults.
     pub(crate) fn to_expanded_text(&self) -> String {
-        layout::format_pretty(&stores::apply_store_defaults(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
+        syntax::pretty_print::format_pretty(
+            &defaults::stores::apply_store_defaults(&self.tree).as_ref().unwrap_or(&self.tree).to_json(),
+        )
     }
 
     /// Returns the scenario as JSON, with overrides applied and spelling normalized.
@@ -309,15 +276,21 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// Fails if the path is invalid, for example because it descends into a scalar.
     pub fn set(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
-        self.set_with(paths::set_explicit, path, value, reason)
+        self.set_with(overrides::paths::set_explicit, path, value, reason)
     }
 
     /// Sets a value that the program encoded itself, so its spelling needs no normalization.
     pub(crate) fn set_encoded(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
-        self.set_with(paths::set_normalized, path, value, reason)
+        self.set_with(overrides::paths::set_normalized, path, value, reason)
     }
 
-    fn set_with(&mut self, set: paths::Setter, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
+    fn set_with(
+        &mut self,
+        set: overrides::paths::Setter,
+        path: &str,
+        value: &Node,
+        reason: &str,
+    ) -> Result<(), Errors> {
         let origin = Origin::Point { axis: "check".into(), point: reason.into() };
         self.overrides.push(path, &value.to_json().to_string(), value);
         set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
@@ -331,14 +304,14 @@ impl<'a> Draft<'a> {
     pub fn append(&mut self, list: &str, item: &impl Decode) {
         let item = item.encode_node();
         self.overrides.push(list, &item.to_json().to_string(), &item);
-        let json::Value::Map(entries) = &mut self.tree.value else { return };
+        let syntax::json::Value::Map(entries) = &mut self.tree.value else { return };
         match entries.iter_mut().find(|entry| entry.name == list).map(|entry| &mut entry.node) {
-            Some(Node { value: json::Value::List(items), .. }) => items.push(item),
-            Some(node) => *node = Node::new(json::Value::List(vec![item]), Origin::Nowhere),
-            None => entries.push(json::Entry {
+            Some(Node { value: syntax::json::Value::List(items), .. }) => items.push(item),
+            Some(node) => *node = Node::new(syntax::json::Value::List(vec![item]), Origin::Nowhere),
+            None => entries.push(syntax::json::Entry {
                 name: list.to_string(),
                 origin: Origin::Nowhere,
-                node: Node::new(json::Value::List(vec![item]), Origin::Nowhere),
+                node: Node::new(syntax::json::Value::List(vec![item]), Origin::Nowhere),
             }),
         }
     }
@@ -370,8 +343,8 @@ impl<'a> Draft<'a> {
         let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
             // If the errors have unambiguous fixes, validate the fixed tree too, to report rule violations in the same
             // pass.
-            let mut fixed = Draft { tree: mistakes::report_with_fixes(tree, schema, cx)?, ..self.clone() };
-            spelling::normalize_axes(&mut fixed.tree, schema);
+            let mut fixed = Draft { tree: diagnostics::fixes::report_with_fixes(tree, schema, cx)?, ..self.clone() };
+            syntax::normalize::normalize_axes(&mut fixed.tree, schema);
             fixed.decode_base()?;
             for problem in fixed.understand().err()?.take_problems() {
                 cx.error_at(problem.path, &problem.origin, problem.message);
@@ -386,9 +359,9 @@ impl<'a> Draft<'a> {
             );
         }
         sweep::check_axes(&base, tree, cx);
-        axis_notices::warn_null_values(tree, cx);
+        diagnostics::sweep_warnings::warn_null_values(tree, cx);
         for bases in source.bases().into_iter().flatten() {
-            axis_notices::warn_unused_seed(tree, &base.sweep, bases, cx);
+            diagnostics::sweep_warnings::warn_unused_seed(tree, &base.sweep, bases, cx);
             for notice in &bases.notices {
                 cx.notice(notice);
             }
@@ -401,8 +374,9 @@ impl<'a> Draft<'a> {
         if let Some(notice) = source.notice() {
             cx.notice(notice);
         }
-        let comma_notices =
-            with_commas.iter().filter_map(|(path, value)| commas::ambiguity_notice(path, value, || base.encode_node()));
+        let comma_notices = with_commas.iter().filter_map(|(path, value)| {
+            diagnostics::ambiguous_overrides::ambiguity_notice(path, value, || base.encode_node())
+        });
         for notice in comma_notices {
             cx.notice(notice);
         }
@@ -413,7 +387,7 @@ impl<'a> Draft<'a> {
             [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
         }
-        peer_timeout::add_notice(&settings, cx);
+        defaults::peer_timeout::add_notice(&settings, cx);
         let dropped_points = file_axes.dropped_points(&base.sweep.axes);
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let shown = self.resolve_show(&base, &settings, cx);
@@ -487,34 +461,37 @@ impl<'a> Draft<'a> {
 
 /// Decodes a scenario after applying the defaults of its store and format version. Also returns the resulting tree.
 fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)> {
-    let with_defaults = version::with_defaults(tree);
+    let with_defaults = defaults::format_version::with_defaults(tree);
     let cx = &mut Errors::default();
     let mut spec = Spec::decode(&with_defaults, cx)?;
     if !cx.is_empty() {
         return None;
     }
-    spares::resolve(&mut spec);
-    spec.derives_peer_timeout = version::is_version_2(tree) && peer_timeout::is_omitted(&with_defaults);
+    defaults::spares::resolve(&mut spec);
+    spec.derives_peer_timeout =
+        defaults::format_version::is_version_2(tree) && defaults::peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
-        write_coordinator::derive_default(&mut spec, &with_defaults);
+        defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }
     Some((spec, with_defaults))
 }
 
 /// Sets a field as `--set` does.
 fn apply_override(tree: &mut Node, field: &str, value: Node, source: &dyn Source, schema: &Json) -> Result<(), String> {
-    match switches::kept_settings_at(&value, field, tree, schema) {
-        Some(kept) if !source.is_before_0_14() => Ok(paths::set_keeping_provenance(tree, field, kept, schema)?),
-        _ => paths::set(tree, field, value, schema),
+    match overrides::switches::kept_settings_at(&value, field, tree, schema) {
+        Some(kept) if !source.is_before_0_14() => {
+            Ok(overrides::paths::set_keeping_provenance(tree, field, kept, schema)?)
+        }
+        _ => overrides::paths::set(tree, field, value, schema),
     }
 }
 
 /// Parses a command-line value as JSON, falling back to a plain string.
 fn parse_override_value(text: &str, origin: &Origin) -> Node {
     let mut ignored_errors = Errors::default();
-    match json::parse(text, false, &mut ignored_errors) {
+    match syntax::json::parse(text, false, &mut ignored_errors) {
         Some(node) => node.moved_to(origin),
-        None => Node::new(json::Value::Text(text.to_string()), origin.clone()),
+        None => Node::new(syntax::json::Value::Text(text.to_string()), origin.clone()),
     }
 }
 
@@ -539,14 +516,15 @@ fn expand_sweep(
     let mut skipped: Vec<Skipped> = Vec::new();
     let mut all_violations = new_errors(source);
     let mut common_violations: Option<Vec<Problem>> = None;
-    let mut undecodable = mistakes::SweepErrors::default();
-    let mut shadowed = source.bases().and_then(|bases| axis_notices::ShadowTracker::new(tree, bases.as_ref().ok()?));
+    let mut undecodable = diagnostics::fixes::SweepErrors::default();
+    let mut shadowed =
+        source.bases().and_then(|bases| diagnostics::sweep_warnings::ShadowTracker::new(tree, bases.as_ref().ok()?));
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = draft.combination(number, &base.sweep, cx) else { continue };
         if let Some(shadowed) = &mut shadowed {
             shadowed.observe(&combination.tree);
         }
-        let store = stores::Store::from_tree(&combination.tree);
+        let store = defaults::stores::Store::from_tree(&combination.tree);
         let Some((mut spec, with_defaults)) =
             only_setting.take().or_else(|| decode_with_defaults(&combination.tree, source))
         else {
@@ -605,7 +583,7 @@ fn expand_sweep(
         shadowed.add_notices(cx);
     }
     expectations::check(base, tree, &settings, &skipped, cx);
-    cases::check(base, tree, &settings, &skipped, cx);
+    sweep::cases::check(base, tree, &settings, &skipped, cx);
     hoist_common_notices(&mut notices, cx);
     Some(ExpandedSweep { settings, notices, skipped })
 }
@@ -613,8 +591,8 @@ fn expand_sweep(
 /// Reads the data files of a valid setting and fills in derived defaults. Returns the setting's memory estimate.
 fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
     spec.mark_default_delays_assumed(tree);
-    if paths::get(tree, "measure.bucket").is_none() {
-        spec.measure.bucket = memory_estimate::default_bucket(spec);
+    if overrides::paths::get(tree, "measure.bucket").is_none() {
+        spec.measure.bucket = analysis::memory_estimate::default_bucket(spec);
     }
     files.read(spec, tree, source, cx);
     // Traces add their own clients.
@@ -623,7 +601,7 @@ fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &m
         spec.derive_peer_timeout(files);
     }
     let (bytes, path, description) =
-        memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);
+        analysis::memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);
     let mut errors = new_errors(source);
     errors.error_in(tree, &path, Needs::message(bytes, &description));
     Needs { bytes, said: errors.to_string() }
@@ -655,7 +633,8 @@ pub fn schema() -> Json {
     let mut defs = defs.into_json();
     // Listing these names lets editors complete and check fields that are plain strings in the Rust types. Metrics with
     // parentheses have unboundedly many names, and coverage points are too numerous.
-    let metrics: Vec<String> = metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
+    let metrics: Vec<String> =
+        expectations::metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
     for definition in ["Expectation", "Versus"] {
         defs[definition]["properties"]["metric"]["anyOf"] =
             json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::names::{Name, Select, Selector};
 use super::spec::{Action, Cluster, Failures, NodeEntry, NodeSpec, Nodes, Spec};
+use super::values::names::{Name, Select, Selector};
 
 /// A node of the scenario: an initial member or a spare.
 #[derive(Clone, Debug, PartialEq)]
@@ -344,7 +344,10 @@ mod tests {
     fn selector_is_union_of_terms() {
         let name_table = name_table(r#""nodes": ["A", "B", { "name": "C", "count": 2, "rack": "cold" }]"#);
         let nodes = |parts: &[&str]| {
-            let parts = parts.iter().map(|part| super::super::names::parse_select(part).expect("a selector")).collect();
+            let parts = parts
+                .iter()
+                .map(|part| crate::scenario::values::names::parse_select(part).expect("a selector"))
+                .collect();
             name_table
                 .nodes_of(&Selector(parts))
                 .map(|nodes| nodes.into_iter().map(|index| name_table.nodes[index].name.as_str()).collect::<Vec<_>>())

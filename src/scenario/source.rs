@@ -9,8 +9,8 @@ use std::sync::Arc;
 pub(crate) use dynamo_sim_data::files::cache::ParseCache;
 
 use super::errors::{Errors, SourceMap};
-use super::json::MAX_BYTES;
 use super::policies::Policies;
+use super::syntax::json::MAX_BYTES;
 use super::text::{DecodedText, decode, read_file};
 
 /// Supplies the text of a scenario and the data files that it references.

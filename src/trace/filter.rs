@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
 
-use super::recent::RecentOps;
+use super::recent_ops::RecentOps;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;

@@ -7,6 +7,7 @@
 //! `recording` stores a whole run instead, for `diagram` and `exports`. `explain` finds out why a write is missing.
 
 mod critical_path;
+mod detail_events;
 pub(crate) mod diagram;
 pub(crate) mod explain;
 pub(crate) mod exports;
@@ -15,10 +16,9 @@ mod line;
 mod losses;
 mod messages;
 mod node_events;
-mod picked;
-mod quiet_work;
-mod recent;
+mod recent_ops;
 pub(crate) mod recording;
+mod selection;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -28,7 +28,7 @@ use serde_json::{Value as Json, json};
 pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
 pub(crate) use losses::Loss;
-pub(crate) use picked::HighlightFilter;
+pub(crate) use selection::HighlightFilter;
 
 use crate::campaign::runs::simulate::EVENTS_PER_POLL;
 use crate::cluster::Simulation;
@@ -55,7 +55,7 @@ use explain::WriteTracker;
 use filter::{LineTags, ResolvedFilter};
 use line::{ColumnWidths, Line};
 use messages::MessageKey;
-use recent::RecentOps;
+use recent_ops::RecentOps;
 
 /// An observer that turns the events of a run into lines.
 #[derive(Debug)]

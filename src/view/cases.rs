@@ -1,9 +1,9 @@
 //! Formats the stored table of test cases, such as drills, for the terminal and the reports.
 
-mod sentences;
-mod worst;
+mod headline;
+mod notes;
 
-pub(super) use worst::headline;
+pub(super) use headline::headline;
 
 use crate::measure::humanize::{pluralize, round_significant, with_commas};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
@@ -62,20 +62,18 @@ impl CaseSheet {
             }
         }
         // Losses are collected from all cases, since a case that is not shown as the worst may still lose writes.
-        let losses = sentences::lost_writes_note(
-            &tables,
-            &super::harm_words::describe_loss_causes(|metric| sweep.total(metric)),
-        );
+        let losses =
+            notes::lost_writes_note(&tables, &super::harm_text::describe_loss_causes(|metric| sweep.total(metric)));
         let more = shown.split_off(shown.len().min(max_rows)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
         let as_counts = shown.iter().all(|named| named.row.total_failures() < MIN_RELIABLE_EVENTS);
         Some(CaseSheet {
-            assumptions: sentences::assumptions_note(&tables.first()?.assumptions),
+            assumptions: notes::assumptions_note(&tables.first()?.assumptions),
             rows: shown.iter().map(|named| (named.row.setting, row_cells(named, selection, as_counts))).collect(),
             omitted_rows: more,
             losses,
-            findings: sentences::finding_notes(&shown),
-            legend: sentences::legend(&shown, noun),
+            findings: notes::finding_notes(&shown),
+            legend: notes::legend(&shown, noun),
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::campaign::harms::total::unseen_upper_limit;
 use crate::measure::humanize::{UNFINISHED, pluralize, precise_percent};
-use crate::results::numbers::{Cell, MissingReason, ZeroMeaning};
+use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
 
 pub(super) const NO_DATA: &str = "–";
 /// The labels of the two kinds of zero, and their indices. A logarithmic axis draws each kind at a level of its own.

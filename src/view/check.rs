@@ -1,13 +1,13 @@
 //! The full report of `check`: the verdict, harms seen by clients, violations, and the faults that were tried.
 
-mod screen;
+mod summary;
 
 use crate::campaign::nines::refers_to_nines;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::check_wording::{
+use super::check_format::{
     coverage_line, decision_line, inconclusive_line, property_table, totals_line, violation_line,
 };
 use crate::campaign::Status;
@@ -16,12 +16,12 @@ use crate::campaign::check::{
 };
 use crate::campaign::harms::Denominator;
 use crate::campaign::harms::refutation::wrong_rule_message;
-use crate::campaign::verdicts::ruling::{Decision, ExpectationDecision};
+use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent, with_commas};
 use crate::results::command::assignments;
-use crate::scenario::swarm::{FaultKind, Remedy};
+use crate::scenario::generate::swarm::{FaultKind, Remedy};
 use crate::trace::explain::Explanation;
 
 /// The width of the text output, in columns.

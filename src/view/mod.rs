@@ -6,27 +6,27 @@ mod cases;
 mod caveats;
 mod cell;
 pub(crate) mod check;
-pub mod check_wording;
+pub mod check_format;
 pub(crate) mod ci;
-mod compare_wording;
+mod comparison;
+pub(crate) mod exhaustive;
 pub mod figures;
 pub(crate) mod fit;
-mod form;
-mod harm_words;
+mod harm_text;
 mod html;
 #[cfg(feature = "cli")]
 pub(crate) mod import;
 pub(crate) mod nines;
 mod numbers;
 pub(crate) mod omissions;
+mod outcome_tables;
 pub mod page;
 mod percentile;
-mod place;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
 mod replicas;
-pub(crate) mod stories;
+mod scope_labels;
 pub(crate) mod table_files;
 mod tail;
 #[cfg(feature = "cli")]

@@ -4,8 +4,8 @@
 
 use super::numbers::percentile_from_digits;
 use crate::measure::metrics::{OpClass, Stat};
-use crate::results::outcomes::evidence::PercentileBasis;
-use crate::results::outcomes::{Outcome, evidence};
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{Outcome, sample_size};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SweepSummary;
 use crate::results::tables::POOLED_PREFIX;
@@ -35,7 +35,7 @@ pub(super) fn p999_hint(
     let mut lacking = Vec::new();
     let mut seeds = 0;
     for &class in classes {
-        if let Some(needed) = evidence::seeds_for_p999(table, class, counted, &runs) {
+        if let Some(needed) = sample_size::seeds_for_p999(table, class, counted, &runs) {
             lacking.push(class);
             seeds = seeds.max(needed);
         }

@@ -15,7 +15,7 @@ use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
 use crate::measure::models::scene::Question;
 use crate::measure::models::wars::Estimate;
 use crate::measure::number::{decimal, plain};
-use crate::results::summary::of_run::number;
+use crate::results::summary::run_summary::number;
 use crate::results::tables::{self, to_strings};
 use crate::scenario::sweep::disambiguate_name;
 

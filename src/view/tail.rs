@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::place::describe_window;
+use super::scope_labels::describe_window;
 use crate::kernel::sort;
 use crate::measure::humanize::{percent, pluralize};
 use crate::measure::metrics::OpClass;
-use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
+use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
 /// Returns the breakdowns of the selected settings in a window, as one non-empty list per operation type.
 pub(super) fn group_by_operation<'a>(

@@ -2,22 +2,22 @@
 //!
 //! The text fits a given width and contains ANSI styles, which the caller strips if the output is not a terminal.
 
-mod answer;
 mod cases;
-mod changes;
+mod comparison;
 mod expectations;
 mod facts;
 mod grid;
 mod harms;
+mod header;
 mod headings;
+mod metric_tables;
 mod nines;
 mod notes;
-mod opening;
 mod operations;
+mod recommendation;
 mod reproduction;
 mod run;
 mod script;
-mod settings;
 mod sheet;
 mod sweep;
 mod tail;
@@ -33,7 +33,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::check::Verdict;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::script::ScriptLine;
-pub use changes::render_comparison;
+pub use comparison::render_comparison;
 pub use nines::render_nines;
 pub(crate) use reproduction::{Replays, Reproduction};
 pub(super) use run::render_run_outcomes;

@@ -2,17 +2,17 @@
 
 pub mod advice;
 pub mod data_files;
+pub mod exit_status;
 mod file_run;
 mod files;
 mod invocation;
 mod messages;
-pub mod outcomes;
 mod process;
 mod program;
 mod random;
 mod released;
 mod scenarios;
-mod searches;
+mod search_size;
 
 pub use file_run::*;
 pub use files::*;
@@ -23,4 +23,4 @@ pub use program::*;
 pub use random::TestRng;
 pub use released::*;
 pub use scenarios::*;
-pub use searches::*;
+pub use search_size::*;

@@ -10,9 +10,9 @@ use dynamo_sim::History;
 use dynamo_sim::scenario::decode::decoded;
 use dynamo_sim::scenario::errors::Errors;
 use dynamo_sim::scenario::files::Files;
-use dynamo_sim::scenario::json::{Node, Origin};
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::spec::{Fraction, Position, Rate, Seeds, SignedSpan, Size, Spec, Throughput};
+use dynamo_sim::scenario::syntax::json::{Node, Origin};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, fixture_file};

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::{assert_exit, run};
+use crate::common::exit_status::{assert_exit, run};
 use crate::common::{Folder, assert_line, copy_fixtures};
 
 fn verdicts_fixture() -> Folder {

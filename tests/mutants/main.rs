@@ -19,7 +19,7 @@ use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::check::{Finding, Property};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
-use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
+use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
 
 use crate::common::{
     Folder, assert_one_with_terms, assert_terms, build_run_config, folder, load_text, search_size, text,

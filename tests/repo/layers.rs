@@ -427,7 +427,7 @@ fn views_and_rankings_read_cells_and_distributions() {
     let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, RAW_ROW_ACCESSORS)).collect();
     assert!(violations.is_empty(), "ask `results::numbers` for a cell:\n{}", violations.join("\n"));
     assert!(
-        find_uses(Path::new("src/results/numbers/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
+        find_uses(Path::new("src/results/lookup/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
         "the test finds them where they belong"
     );
     // To choose a statistic itself, a script would need these columns of the result files.

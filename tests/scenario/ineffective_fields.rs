@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::assert_exit;
+use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, TestRng, assert_line, copy, copy_fixtures, folder};
 
 const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],

@@ -11,7 +11,7 @@ use dynamo_sim::campaign::advice::evidence::{Evidence, RunMeasurements};
 use dynamo_sim::campaign::advice::frontier::dominators;
 use dynamo_sim::campaign::advice::latency::{Estimator, PooledLatency};
 use dynamo_sim::campaign::advice::sampling::Sampling;
-use dynamo_sim::campaign::advice::trial::SequentialTest;
+use dynamo_sim::campaign::advice::sequential_test::SequentialTest;
 use dynamo_sim::campaign::aggregate::{Aggregate, Distributions};
 use dynamo_sim::campaign::statistics::estimate::{EventCount, TAIL_95};
 use dynamo_sim::check::expectation::{BoundKind, Narrow, Query};

@@ -2,7 +2,7 @@
 
 use std::panic;
 
-use crate::answers;
+use crate::requests;
 
 #[link(wasm_import_module = "page")]
 unsafe extern "C" {
@@ -42,7 +42,7 @@ pub unsafe extern "C" fn answer(place: *mut u8, length: usize) -> u64 {
     }));
     // SAFETY: this is the box that `room` leaked.
     let request = unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(place, length)) };
-    let response = answers::handle_request(&request, |fraction| progress(fraction)).into_bytes().into_boxed_slice();
+    let response = requests::handle_request(&request, |fraction| progress(fraction)).into_bytes().into_boxed_slice();
     let length = response.len() as u64;
     (Box::into_raw(response).cast::<u8>() as u64) << 32 | length
 }

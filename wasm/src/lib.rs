@@ -6,7 +6,7 @@
 // Clippy honors this attribute for `thread_local!` only at the crate root.
 #![expect(clippy::disallowed_macros, reason = "the last results outlive their request, and no run sees them")]
 
-#[cfg_attr(not(target_family = "wasm"), expect(dead_code, reason = "only the module's exports call it"))]
-mod answers;
 #[cfg(target_family = "wasm")]
 mod exports;
+#[cfg_attr(not(target_family = "wasm"), expect(dead_code, reason = "only the module's exports call it"))]
+mod requests;

@@ -13,7 +13,7 @@ use super::cases::group_by_candidate;
 use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
-use super::trial::SequentialTest;
+use super::sequential_test::SequentialTest;
 use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::runs::status::Status;
 use crate::campaign::statistics::estimate::MIN_SEEDS;

@@ -1,10 +1,10 @@
 //! Classifies the axes of a sweep to determine which settings compete, and names the settings.
 
 use super::load_axis::{LoadPoint, load_axis};
-use super::promise::QuorumGuarantees;
+use super::quorum_guarantees::QuorumGuarantees;
 use super::replication::{ClientLevels, Replication};
 use crate::cluster::config::RunConfig;
-use crate::scenario::effects::quorum_overrides;
+use crate::scenario::analysis::effects::quorum_overrides;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Axis, Spec};
 use crate::scenario::sweep::original_axis_name;

@@ -1,9 +1,9 @@
 //! Finds the axis of a sweep that varies the load, and each setting's position on it.
 
 use super::axes::Role;
-use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{original_axis_name, points_of};
+use crate::scenario::values::quantity::AxisUnit;
 
 /// The position of a setting on the load axis.
 #[derive(Clone, PartialEq, Debug)]

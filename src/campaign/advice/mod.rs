@@ -14,12 +14,12 @@ pub(crate) mod load_limit;
 pub(crate) mod notices;
 mod outages;
 pub(crate) mod precision;
-pub(crate) mod promise;
+pub(crate) mod quorum_guarantees;
 pub(crate) mod ranking;
 pub(crate) mod replication;
 pub mod sampling;
 mod saturation;
-pub mod trial;
+pub mod sequential_test;
 
 use super::harms::total::Harm;
 use answer::Answer;
@@ -29,7 +29,7 @@ use evidence::{AdviceRequest, ComparedLatencies, Evidence, total_harms};
 use latency::PooledLatency;
 use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
-use trial::SequentialTest;
+use sequential_test::SequentialTest;
 
 /// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]

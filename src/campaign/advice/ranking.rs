@@ -8,8 +8,8 @@ use super::bounds::format_query;
 use super::evidence::Evidence;
 use crate::check::expectation::Query;
 use crate::scenario::Loaded;
-use crate::scenario::quantity::AxisUnit;
 use crate::scenario::sweep::{original_axis_name, points_of};
+use crate::scenario::values::quantity::AxisUnit;
 
 /// The primary sort key of settings. Cost breaks ties.
 #[derive(Clone, PartialEq, Debug)]

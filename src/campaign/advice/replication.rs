@@ -1,10 +1,10 @@
 //! Resolves and labels a setting's N, R, W and consistency levels for tables and advice.
 
-use super::promise::Overlap;
+use super::quorum_guarantees::Overlap;
 use crate::cluster::config::RunConfig;
 use crate::protocol::config::{Quorum, QuorumSettings};
 use crate::protocol::level::Level;
-use crate::scenario::levels::{self, QuorumOverride, ReplicationFactors, RequiredResponses};
+use crate::scenario::analysis::quorums::{self, QuorumOverride, ReplicationFactors, RequiredResponses};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
@@ -57,7 +57,7 @@ impl Replication {
 
     /// Returns the labels of R and W: level names or counts.
     pub(crate) fn labels(&self) -> [String; 2] {
-        [levels::level_label(self.r.into(), self.levels[0]), levels::level_label(self.w.into(), self.levels[1])]
+        [quorums::level_label(self.r.into(), self.levels[0]), quorums::level_label(self.w.into(), self.levels[1])]
     }
 }
 
@@ -138,7 +138,7 @@ impl ClientLevels {
     pub fn labels(&self) -> [String; 3] {
         let [r, w] = self.sides.each_ref().map(|side| {
             let labels: Vec<String> =
-                side.iter().map(|level| levels::level_label(level.answers.count, level.declared)).collect();
+                side.iter().map(|level| quorums::level_label(level.answers.count, level.declared)).collect();
             if labels.iter().all(|label| *label == labels[0]) {
                 labels[0].clone()
             } else {

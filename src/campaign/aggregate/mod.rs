@@ -7,17 +7,17 @@
 
 mod distributions;
 pub(crate) mod groups;
-pub(crate) mod parts;
 mod record;
 pub(crate) mod slice;
+pub(crate) mod subsets;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
+use super::runs::bound_metrics::percentile_with_failures;
 use super::runs::facts::{Fact, FactValue, RunFacts};
-use super::runs::for_bound::percentile_with_failures;
 use super::runs::result::{Checks, RunSummary};
 use super::runs::summaries::RunSummaries;
 use super::statistics::latencies::Percentile;

@@ -10,7 +10,7 @@ use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_valu
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
-use super::parts::{self, OperationSubset};
+use super::subsets::{self, OperationSubset};
 use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::names::{REGION_PREFIX, scope};
 use crate::campaign::runs::notices::recovery;
@@ -63,7 +63,7 @@ impl Row {
     /// Creates a row with the metrics of a run's client groups and regions, and those it was asked to record.
     pub(crate) fn from_client_metrics(config: &RunConfig, measured: &Measured) -> Row {
         let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
-        parts::add_clients(&mut row, config, measured);
+        subsets::add_clients(&mut row, config, measured);
         for (query, scope) in resolve_queries(config, &config.numbers) {
             let value = row.add_pooling_inputs(&query, &scope, measured);
             row.asked.push((query, value));
@@ -289,7 +289,7 @@ impl Record {
         let groups = groups::group_counts(config, measured);
         let pools = latency_pools(config, result, measured, &groups);
         let mut row = Row::from_client_metrics(config, measured);
-        parts::add_windows(&mut row, config, measured);
+        subsets::add_windows(&mut row, config, measured);
         row.add_expected(config, result, measured);
         let [columns, weights] = measured.values_and_weights(&Metric::all(), &Scope::default());
         row.weights.push((OperationSubset::default(), weights));

@@ -15,7 +15,7 @@ use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
-use crate::scenario::show::parts::NameCatalog;
+use crate::scenario::show::catalog::NameCatalog;
 
 #[derive(Clone, Debug)]
 pub(crate) struct MetricSlice {

@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::amounts::{HarmAmount, HarmAmounts};
 use super::candidates::{self, CandidateCause, Overrides};
 use super::faults::is_fault;
+use super::harm_amounts::{HarmAmount, HarmAmounts};
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
 use crate::campaign::harms::CheckHarmKind;
@@ -20,8 +20,8 @@ use crate::kernel::dist::Dist;
 use crate::kernel::sort;
 use crate::scenario::Setting;
 use crate::scenario::build::run_config;
-use crate::scenario::combinations::axis_labels;
-use crate::scenario::swarm::FaultKind;
+use crate::scenario::generate::swarm::FaultKind;
+use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
 
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.

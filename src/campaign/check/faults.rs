@@ -4,16 +4,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::down::{Downtime, FailureDomain};
+use super::downtime::{Downtime, FailureDomain};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::Measured;
 use crate::measure::humanize::span;
+use crate::scenario::generate::swarm::{FaultKind, Remedy, Swarm};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
-use crate::scenario::swarm::{FaultKind, Remedy, Swarm};
 
 /// The faults tried in one or more runs.
 #[derive(Clone, Default, Debug)]
@@ -88,7 +88,7 @@ impl TriedFaults {
             tried.iter().filter(|(kind, fault)| period.is_exposed_to(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
-        let detection_time = crate::scenario::effects::detection_time(config.node.detector);
+        let detection_time = crate::scenario::analysis::effects::detection_time(config.node.detector);
         let duration = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
             detection_time,

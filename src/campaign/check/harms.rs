@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use super::amounts::{HarmAmount, HarmAmounts, MeasuredRun};
 use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
+use super::harm_amounts::{HarmAmount, HarmAmounts, MeasuredRun};
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::LossCause;
-use crate::scenario::swarm::FaultKind;
+use crate::scenario::generate::swarm::FaultKind;
 
 /// One kind of harm that occurred in the runs of one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,13 +4,13 @@
 //! Each seed is evaluated separately and only a summary is kept, to save memory. Seeds are accumulated in order, so the
 //! result does not depend on how many were simulated in parallel.
 
-mod amounts;
 mod audit;
 mod candidates;
 mod causes;
-mod down;
+mod downtime;
 mod experiments;
 mod faults;
+mod harm_amounts;
 mod harms;
 mod result;
 mod survey;
@@ -28,9 +28,9 @@ use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
+use crate::scenario::generate::swarm::Swarm;
 use crate::scenario::input_error::InputError;
-use crate::scenario::json::Node;
-use crate::scenario::swarm::Swarm;
+use crate::scenario::syntax::json::Node;
 pub(crate) use faults::UntriedFault;
 pub use harms::CheckHarm;
 pub(crate) use harms::Fix;

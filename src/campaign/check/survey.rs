@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::amounts::MeasuredRun;
 use super::faults::TriedFaults;
+use super::harm_amounts::MeasuredRun;
 use super::harms::{CheckHarm, HarmTotals, HarmedRun};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;

@@ -16,7 +16,7 @@ use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, LossCause};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::coverage::{Coverage, CoveragePoint};
-use crate::scenario::swarm::FaultKind;
+use crate::scenario::generate::swarm::FaultKind;
 
 /// A value that can be sent to another process.
 pub(crate) trait Wire: Sized {

@@ -1,12 +1,12 @@
 //! Compares measured with simulated quantiles, and computes the tolerance of each.
 
+use super::batch::Latencies;
 use super::delay::Delay;
 use super::forecast::Forecasts;
 use super::problem::{Driver, FitError, Problem};
 use super::result::{
     ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, min_max, percentile_label, spread_factor,
 };
-use super::sample::Latencies;
 use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;

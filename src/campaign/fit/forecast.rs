@@ -1,14 +1,14 @@
 //! Forecasts latencies at the consistency levels that were not measured, and advises which measurement would narrow the
 //! forecasts most.
 
+use super::batch::{Batch, RequestFilter};
 use super::problem::{Driver, FitError, Problem};
 use super::result::{Forecast, min_max, spread_factor};
-use super::sample::{Batch, RequestFilter};
 use super::search::{SearchResult, StopReason};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::ln;
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::files::latencies::op_kind_name;
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::workload::OpKind;

@@ -4,25 +4,25 @@
 //! reveals overfitting to noise.
 
 mod assumptions;
+mod batch;
 mod comparison;
 mod delay;
-mod descent;
 mod forecast;
 mod matrix;
+mod optimizer;
+mod parametric_dist;
 mod pauses;
 mod problem;
 mod result;
-mod sample;
 mod search;
-mod shape;
 mod warnings;
 
+pub use batch::{Batch, Latencies};
 pub use delay::Delay;
 pub use pauses::background_stalls;
 pub(crate) use problem::FitError;
 pub use problem::{Driver, FitLimits, MAX_SERIES, Problem};
 pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast};
-pub use sample::{Batch, Latencies};
 pub use search::StopReason;
 pub use warnings::{Warning, WarningKind};
 #[cfg(feature = "cli")]

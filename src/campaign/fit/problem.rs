@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use super::batch::{Batch, Latencies, RequestFilter};
 use super::delay::Delay;
-use super::sample::{Batch, Latencies, RequestFilter};
-use super::shape::{DistForm, ParametricDist};
+use super::parametric_dist::{DistForm, ParametricDist};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::time::Span;
 use crate::scenario::build::representative_dist;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use super::descent::{Evaluation, Optimizer, difference, huber_loss, max_abs};
 use super::matrix::Matrix;
+use super::optimizer::{Evaluation, Optimizer, difference, huber_loss, max_abs};
 use super::problem::{Driver, FitError, Problem};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::{exp_m1, ln, normal_quantile};
@@ -39,9 +39,9 @@ pub struct SearchResult {
     /// The Jacobian of the errors (in tolerances) near the best fit; empty if the search ended before computing it.
     pub(super) jacobian: Matrix,
     /// The latencies of the first evaluation, whose delays have the same medians as the scenario's original delays.
-    pub(super) initial_latencies: Vec<super::sample::Latencies>,
+    pub(super) initial_latencies: Vec<super::batch::Latencies>,
     /// The latencies for the final comparison, if the search has already simulated them.
-    pub(super) validation_latencies: Option<Vec<super::sample::Latencies>>,
+    pub(super) validation_latencies: Option<Vec<super::batch::Latencies>>,
 }
 
 impl SearchResult {
@@ -90,7 +90,7 @@ pub(super) fn search(problem: &Problem<'_>, driver: &dyn Driver) -> Result<Searc
     Ok(search.result)
 }
 
-fn normalized_errors(problem: &Problem<'_>, latencies: &[super::sample::Latencies], tolerances: &[f64]) -> Vec<f64> {
+fn normalized_errors(problem: &Problem<'_>, latencies: &[super::batch::Latencies], tolerances: &[f64]) -> Vec<f64> {
     let mut log_errors = Vec::new();
     for (series, &(condition, selection_index)) in problem.measured.iter().zip(&problem.series_indices) {
         let simulated = &latencies[condition];
@@ -144,7 +144,7 @@ impl Search<'_> {
     }
 
     /// Returns whether the best fit has no larger maximum error than `other`, or less than half of its total loss.
-    fn best_fit_is_acceptable(&mut self, other: &[super::sample::Latencies]) -> Result<bool, FitError> {
+    fn best_fit_is_acceptable(&mut self, other: &[super::batch::Latencies]) -> Result<bool, FitError> {
         let latencies = self.driver.simulate(&self.problem.validation_batches(&self.best.parameters))?;
         let tolerances = &self.result.tolerances;
         let [best, other] = [&latencies[..], other].map(|latencies| {

@@ -1,10 +1,10 @@
 //! Warnings about a poor fit, and about values that the measurements do not determine.
 
 use super::assumptions;
+use super::batch::Latencies;
 use super::forecast::is_wide;
 use super::problem::Problem;
 use super::result::{ComparedSeries, FitResult, Forecast, percentile_label, spread_factor};
-use super::sample::Latencies;
 use super::search::{SearchResult, StopReason};
 
 /// The category of a fit warning.

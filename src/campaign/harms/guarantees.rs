@@ -3,7 +3,7 @@
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::encoding::{keyed, record};
-use crate::scenario::properties::Threats;
+use crate::scenario::analysis::guarantees::Threats;
 use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 
-use super::forcing::{FIRST_FAILURE_TIME, FailureSchedule};
+use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule};
 use super::ranges::RangeTable;
 use crate::kernel::time::Span;
 

@@ -5,25 +5,25 @@
 //! of writes that some owners missed. On request, `cross_check` simulates episodes in which disks fail during a repair:
 //! `failure_sampler` samples the failures, `episode` tracks the losses, and `rate_estimator` turns them into rates.
 
-mod bound;
+mod analytic;
 mod catch_up;
-mod check;
 mod covers;
+mod cross_check;
 mod episode;
-mod forcing;
+mod expectations;
+mod failure_sampler;
+mod loss_scenario;
+mod lost_writes;
 mod model;
+mod partial_writes;
 mod quorums;
 mod ranges;
+mod rate_estimator;
 mod repairs;
-mod row;
 mod runner;
-mod series;
-mod short_writes;
-mod story;
-mod sum;
+mod setting_risks;
 #[cfg(test)]
 mod tests;
-mod writes;
 
 use super::runs::abort::Abort;
 use crate::kernel::dist::Dist;
@@ -37,20 +37,20 @@ use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{FailureDomain, Failures, Storage};
-pub use bound::{Risks, refers_to_nines};
-pub use check::CrossCheck;
+use analytic::{AnalyticEstimate, FaultTree};
+pub use cross_check::CrossCheck;
 pub use episode::Episode;
+pub use expectations::{Risks, refers_to_nines};
+use lost_writes::WriteLossModel;
 use model::RepairModel;
 use quorums::QuorumRequirement;
 pub use repairs::RepairTimeCache;
 use repairs::RepairTimes;
-pub use row::{Bias, Cause, Risk, RiskOutcome, SettingRisks};
-pub use row::{NEAR_LIMIT_MESSAGE, safety_factor};
-#[cfg(feature = "cli")]
-pub use row::{distinct_messages, independence_note};
 pub use runner::{EpisodeOptions, EpisodeRunner, MAX_EPISODES};
-use sum::{AnalyticEstimate, FaultTree};
-use writes::WriteLossModel;
+pub use setting_risks::{Bias, Cause, Risk, RiskOutcome, SettingRisks};
+pub use setting_risks::{NEAR_LIMIT_MESSAGE, safety_factor};
+#[cfg(feature = "cli")]
+pub use setting_risks::{distinct_messages, independence_note};
 
 /// A setting prepared for estimating its risks, with its cut sets enumerated.
 pub struct RiskAnalysis<'a> {
@@ -109,7 +109,7 @@ impl<'a> RiskAnalysis<'a> {
 
     /// Returns whether some clients' writes are acknowledged before all owners have them.
     pub fn has_partial_writes(&self) -> bool {
-        writes::min_acked_replicas(&self.model) < self.model.ranges.replication_factor()
+        lost_writes::min_acked_replicas(&self.model) < self.model.ranges.replication_factor()
     }
 
     /// Measures the repair times and computes the risks. Also simulates episodes if `options` requests a cross-check.
@@ -141,7 +141,7 @@ impl<'a> RiskAnalysis<'a> {
             risks.loss_size = Some((lost_share.sum / any_loss.sum).min(1.0));
             risks.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
             let cause = self.classes.iter().find(|class| class.name == any_loss.cause.name).expect("it is one of them");
-            risks.loss_scenario = Some(story::build_loss_scenario(&self.model, cause, &repairs));
+            risks.loss_scenario = Some(loss_scenario::build_loss_scenario(&self.model, cause, &repairs));
         }
         risks.time_scale = repairs.time_scale;
         risks.correlated_risks = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes].map(|kind| {
@@ -168,8 +168,8 @@ impl<'a> RiskAnalysis<'a> {
             options.filter(|options| options.simulate_episodes),
             self.classes.iter().find(|class| class.name == "disk"),
         ) {
-            (Some(options), Some(disk)) => check::run(&self.model, disk, &repairs, options, runner, &mut risks)?,
-            (Some(_), None) => risks.notes.push(check::NOTHING_TO_CHECK.into()),
+            (Some(options), Some(disk)) => cross_check::run(&self.model, disk, &repairs, options, runner, &mut risks)?,
+            (Some(_), None) => risks.notes.push(cross_check::NOTHING_TO_CHECK.into()),
             (None, _) => {}
         }
         Ok(risks)
@@ -231,7 +231,7 @@ impl<'a> RiskAnalysis<'a> {
             }
         };
         let fault_tree = FaultTree::new(&self.model, &[&self.classes[..], &[correlated]].concat(), kind, case)?;
-        Some(row::sum_to_risk(kind, fault_tree.sum(repairs, kind, None)))
+        Some(setting_risks::sum_to_risk(kind, fault_tree.sum(repairs, kind, None)))
     }
 
     fn empty_result(&self) -> SettingRisks {

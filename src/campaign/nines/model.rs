@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use super::episode::{Episode, EpisodeTracker};
-use super::forcing::FailureSchedule;
+use super::failure_sampler::FailureSchedule;
 use super::quorums::QuorumRequirements;
 use super::ranges::RangeTable;
 use crate::cluster::Simulation;

@@ -7,8 +7,8 @@ use crate::cluster::config::RunConfig;
 use crate::measure::metrics::RiskKind;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Level, Quota, Scope};
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::input_error::InputError;
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Among, ClientGroup, Location, Reach, Routing, Spec};
 

@@ -2,7 +2,7 @@
 //! which are simulations with one lost disk each.
 
 use super::episode::{CopyTimes, mean};
-use super::forcing::{FIRST_FAILURE_TIME, FailureSchedule, MAX_REPAIR_TIMES};
+use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule, MAX_REPAIR_TIMES};
 use super::model::{self, RepairModel};
 use super::runner::{EpisodeRunner, episode_stream};
 use crate::campaign::runs::abort::Abort;

@@ -1,10 +1,10 @@
 //! Tests the episode estimator on a synthetic model, in which a node has its data as soon as it restarts.
 
 use super::episode::EpisodeTracker;
-use super::forcing::{FailureSampler, FailureSchedule};
+use super::failure_sampler::{FailureSampler, FailureSchedule};
 use super::ranges::RangeTable;
+use super::rate_estimator::RateEstimator;
 use super::runner::episode_stream;
-use super::series::RateEstimator;
 use super::*;
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
@@ -99,6 +99,6 @@ fn evaluate_episodes(outcome: impl Fn(u64) -> (f64, f64)) -> SettingRisks {
     let series =
         run_estimator(options.precision, options.budget, 1.0 / YEAR.0 as f64, |number| episode(outcome(number)));
     let mut risks = SettingRisks { time_scale: 1.0, ..SettingRisks::default() };
-    check::record_results(&series, [1e-3; 2], &options, &mut risks);
+    cross_check::record_results(&series, [1e-3; 2], &options, &mut risks);
     risks
 }

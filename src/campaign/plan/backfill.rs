@@ -10,8 +10,8 @@ use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::aggregate::slice::stored_samples;
 use crate::campaign::aggregate::{Record, Row};
 use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::bound_metrics::{mask_if_most_failed, percentile_with_failures};
 use crate::campaign::runs::facts::{Fact, FactValue};
-use crate::campaign::runs::for_bound::{mask_if_most_failed, percentile_with_failures};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
 use crate::campaign::statistics::reduction::RunContribution;
@@ -21,7 +21,7 @@ use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Distribution, Kind, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
-use crate::scenario::show::parts::NameCatalog;
+use crate::scenario::show::catalog::NameCatalog;
 use crate::scenario::spec::Arrival;
 
 /// Data that a bound needs but a stored run lacks.

@@ -1,7 +1,7 @@
 //! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
 pub(crate) mod backfill;
-mod judging;
+mod evaluation;
 pub(crate) mod rounds;
 
 use super::verdicts::checklist::{Checklist, Omission};
@@ -18,7 +18,7 @@ use super::advice::frontier::Frontier;
 use super::advice::ranking::RankBy;
 use super::advice::replication::Replication;
 use super::advice::sampling::Sampling;
-use super::advice::trial::SequentialTest;
+use super::advice::sequential_test::SequentialTest;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
 use super::runs::facts::Fact;
@@ -27,7 +27,7 @@ use super::runs::notices::load::predict_overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
-use super::verdicts::{bound_rule, doubts, expect, under_way};
+use super::verdicts::{bound_rule, expect, in_flight, sampling_caveats};
 use super::{advice, aggregate};
 use crate::check::expectation::Subject;
 use crate::check::{Expectation, Judgement, Property};
@@ -226,7 +226,7 @@ impl Campaign {
             [&shown.series, &[&shown.extra_metrics[..], &shown.extra_histograms].concat()]
                 .map(|queries| queries.iter().map(ToString::to_string).collect());
         config.records_tail = shown.records_tail;
-        config.region_totals = aggregate::parts::has_regions(config)
+        config.region_totals = aggregate::subsets::has_regions(config)
             || shown.extra_metrics.iter().any(|query| query.narrow.region().is_some());
         Ok((built.config, built.notices))
     }
@@ -280,13 +280,13 @@ impl Campaign {
         self.name_inconclusive_seeds(&mut judgements, &summaries);
         let mut advice =
             Advice::new(contenders, evidence, self.advice_request(), self.sampling, &self.trial(), self.needs_answer);
-        let sampling_notices = doubts::notices(&self.loaded, &self.expectations, &summaries, &judgements);
+        let sampling_notices = sampling_caveats::notices(&self.loaded, &self.expectations, &summaries, &judgements);
         let mut notices: Vec<_> =
             sampling_notices.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
         notices.extend(
             advice::notices::sweep_notices(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
-        notices.extend(under_way::notices(&self.loaded, &self.expectations, &summaries, &judgements));
+        notices.extend(in_flight::notices(&self.loaded, &self.expectations, &summaries, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
             checklist: self.checklist(&judgements),

@@ -7,12 +7,12 @@ use crate::kernel::time::Span;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::scenario::decode::defaults;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::scalars::parse_rate;
 use crate::scenario::spec::admission::AdmissionLimits;
 use crate::scenario::spec::{
     Among, Arrival, ClientGroup, DistSpec, Fraction, KeyChoice, LoadBalancer, Location, Mechanism, Mix, Name,
     NodeEntry, NodeSpec, Nodes, OpenArrival, OrNever, OrUnlimited, Rate, Routing, Select, Selector, Spec,
 };
+use crate::scenario::values::scalars::parse_rate;
 use crate::workload::config::Spacing;
 
 /// The mechanism that a rung adds.

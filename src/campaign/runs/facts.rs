@@ -3,7 +3,7 @@
 use super::backlog::{self, Backlog};
 use super::late_writes::LateWrite;
 use super::names::scope;
-use super::{for_bound, rough};
+use super::{bound_metrics, sampling_error};
 use crate::check::Runs;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::judge::Violations;
@@ -54,12 +54,12 @@ impl Fact {
             Fact::Backlog => measured.map(|measured| FactValue::Backlog(backlog::measure_growth(config, measured))),
             Fact::IsImprecise(query) => in_scope(query).map(|(measured, scope)| {
                 FactValue::IsImprecise(
-                    !measured.has_full_load() && rough::is_imprecise(config, measured, &query.metric, &scope),
+                    !measured.has_full_load() && sampling_error::is_imprecise(config, measured, &query.metric, &scope),
                 )
             }),
-            Fact::ValueForBound(query) => {
-                measured.and_then(|measured| for_bound::compute(config, measured, query)).map(FactValue::ValueForBound)
-            }
+            Fact::ValueForBound(query) => measured
+                .and_then(|measured| bound_metrics::compute(config, measured, query))
+                .map(FactValue::ValueForBound),
             Fact::Reads(query) => in_scope(query)
                 .and_then(|(measured, scope)| measured.reads_behind(&query.metric, &scope))
                 .map(FactValue::Reads),

@@ -2,14 +2,14 @@
 
 pub(crate) mod abort;
 pub(crate) mod backlog;
+pub(crate) mod bound_metrics;
 pub(crate) mod facts;
-pub(crate) mod for_bound;
 pub(crate) mod late_writes;
 pub(crate) mod names;
 pub(crate) mod notices;
 pub mod region_timeline;
 pub(crate) mod result;
-pub mod rough;
+pub mod sampling_error;
 pub mod series;
 pub(crate) mod simulate;
 pub(crate) mod status;

@@ -7,7 +7,7 @@ use super::names::{scope, step_name};
 use super::notices::kind::{HasNotices, Notice, NoticeKind};
 use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
-use super::rough;
+use super::sampling_error;
 use super::series::resolve_queries;
 use crate::check::Marker;
 use crate::check::audit::Auditor;
@@ -87,8 +87,8 @@ pub(crate) fn simulate_while(
         && (keep_measurements || !checks.queries.is_empty())
     {
         end.add_notices(load::post_run_notices(config, measured));
-        end.add_notices(rough::notice(config, measured));
-        end.add_notices(super::notices::forgotten::undercount_notice(measured));
+        end.add_notices(sampling_error::notice(config, measured));
+        end.add_notices(super::notices::checker_memory::undercount_notice(measured));
         end.notices.extend(throttles::oversized_batch_notices(config, measured));
         let unrecovered = recovery::fault_outlasting_load(config, measured);
         end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));

@@ -59,7 +59,7 @@ pub(super) fn remove_redundant_faults(search: &mut Search<'_>, case: &Case<'_>) 
             search.revert_to(before);
             return !search.is_spent();
         }
-        super::stretches::remove_sequences(search);
+        super::sequences::remove_sequences(search);
     }
 }
 

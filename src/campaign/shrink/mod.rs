@@ -14,7 +14,7 @@ pub(crate) mod regression;
 pub mod requests;
 pub mod script;
 pub mod search;
-mod stretches;
+mod sequences;
 
 use crate::check::Verdict as Judged;
 use crate::check::expectation::{Expectation, Subject};
@@ -128,7 +128,7 @@ pub fn shrink(
     search.allow(budget.saturating_sub(search.runs + FINAL_PASS_RUNS));
     delays::make_explicit(&mut search, case);
     // With explicit delays, operations that only shifted the random draws of other operations can be removed.
-    is_smallest &= stretches::remove_sequences(&mut search);
+    is_smallest &= sequences::remove_sequences(&mut search);
     is_smallest &= delays::remove_redundant_faults(&mut search, case);
     search.allow(FINAL_PASS_RUNS.min(budget));
     if !case.concerns_final_state(&search.best) {

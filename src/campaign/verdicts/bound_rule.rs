@@ -8,8 +8,8 @@
 //!
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::campaign::runs::facts).
 
-use super::uneventful::{self, RelevantRuns};
-use super::{doubts, excused, under_way, unsettled, untested};
+use super::missing_values::{self, RelevantRuns};
+use super::{exemptions, in_flight, sampling_caveats, unsettled, untested};
 use crate::campaign::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::Checks;
@@ -108,21 +108,21 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 /// Returns the queries, facts and properties that each run must evaluate for these expectations.
 pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::from_expectations(expectations);
-    checks.facts.extend(doubts::required_facts(loaded, &checks.queries));
+    checks.facts.extend(sampling_caveats::required_facts(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
         checks.facts.insert(Fact::Backlog);
     }
-    if expectations.iter().any(excused::asserts_all_properties) {
+    if expectations.iter().any(exemptions::asserts_all_properties) {
         checks.facts.insert(Fact::LateWrite);
     }
     if expectations.iter().any(untested::is_named_property) {
         checks.facts.insert(Fact::Opportunities);
     }
     for expectation in expectations {
-        checks.facts.extend(uneventful::required_facts(expectation));
+        checks.facts.extend(missing_values::required_facts(expectation));
         checks.facts.extend(unsettled::required_fact(expectation));
         let subsets = client_subsets(loaded, expectation);
-        let during = under_way::query_including_in_flight(loaded, expectation);
+        let during = in_flight::query_including_in_flight(loaded, expectation);
         let queries =
             bounded_query(expectation).into_iter().chain(subsets.iter().map(|subset| &subset.query)).chain(&during);
         for Query { metric, narrow } in queries {
@@ -150,8 +150,8 @@ pub(crate) fn apply(
     judgements: &mut [Judgement],
 ) {
     for (expectation, index) in expectations.iter().zip(0..) {
-        if excused::asserts_all_properties(expectation) {
-            replace_judgements(judgements, index, excused::evaluate_all_properties(expectation, runs));
+        if exemptions::asserts_all_properties(expectation) {
+            replace_judgements(judgements, index, exemptions::evaluate_all_properties(expectation, runs));
         }
         if let Some(revised) = unsettled::evaluate(loaded, expectation, runs) {
             replace_judgements(judgements, index, revised);
@@ -167,7 +167,7 @@ pub(crate) fn apply(
         }
         replace_judgements(judgements, index, revised);
     }
-    doubts::apply(loaded, expectations, runs, judgements);
+    sampling_caveats::apply(loaded, expectations, runs, judgements);
 }
 
 /// Returns each setting's worst judgement among all clients together and the clients of each region.

@@ -5,15 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use super::doubts::case_name;
+use super::sampling_caveats::case_name;
 use crate::campaign::runs::status::Status;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Judgement, Property};
 use crate::encoding::{keyed, record};
-use crate::scenario::cases::exemption;
-use crate::scenario::drills::BASELINE;
 use crate::scenario::expectations::matches;
+use crate::scenario::generate::drills::BASELINE;
+use crate::scenario::sweep::cases::exemption;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting, spec};
 
@@ -273,7 +273,9 @@ impl ExpectationEntries<'_> {
             Subject::Metric { versus: Some(versus), .. } if versus.settings[index].is_none() => {
                 Some("the setting to compare with is invalid".into())
             }
-            Subject::Metric { .. } => super::doubts::skip_reason(self.loaded, self.expectation, setting.number),
+            Subject::Metric { .. } => {
+                super::sampling_caveats::skip_reason(self.loaded, self.expectation, setting.number)
+            }
             Subject::Property { properties, .. } if !properties[index].is_empty() => None,
             Subject::Property { is_all: true, .. } => Some("no property is guaranteed".into()),
             Subject::Property { .. } => {

@@ -2,12 +2,12 @@
 
 pub(crate) mod bound_rule;
 pub(crate) mod checklist;
-pub(crate) mod doubts;
-pub(crate) mod excused;
+pub(crate) mod decision;
+pub(crate) mod exemptions;
 pub mod expect;
-pub(crate) mod ruling;
+pub(crate) mod in_flight;
+pub(crate) mod missing_values;
 pub mod sampled;
-pub(crate) mod under_way;
-pub(crate) mod uneventful;
+pub(crate) mod sampling_caveats;
 pub(crate) mod unsettled;
 pub(crate) mod untested;

@@ -3,7 +3,7 @@
 //! If failed operations removed the opportunity, the verdict is inconclusive. If the workload never offers one, the
 //! scenario field `untested` decides, and the reason says that nothing was tested.
 
-use super::ruling::Decision;
+use super::decision::Decision;
 use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::opportunities::{Opportunities, UntestedReason};

@@ -4,9 +4,9 @@ use super::Contents;
 use super::nodes::{NodeRow, NodeTable};
 use super::settings::{self, parse_settings};
 use super::yaml::{self, Entry, Node};
-use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::parse_unambiguous_count;
+use crate::scenario::values::quantity::parse_unambiguous_count;
 
 const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];
 

@@ -16,7 +16,7 @@ use schema::Statement;
 use settings::Settings;
 
 use crate::scenario::files::nodetool::{self, Histograms};
-use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that the importer recognises.

@@ -6,9 +6,9 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use crate::scenario::files::nodetool::parse_localized_number;
-use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::parse_unambiguous_count;
+use crate::scenario::values::quantity::parse_unambiguous_count;
 
 /// The state of a node in the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use super::Contents;
 use super::yaml::{self, Entry};
 use crate::kernel::time::Span;
-use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::parse_unambiguous_count;
+use crate::scenario::values::quantity::parse_unambiguous_count;
 
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq)]

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
-use crate::scenario::files::paste::{Line, LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{Line, LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 const MAX_DEPTH: usize = 100;

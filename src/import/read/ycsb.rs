@@ -5,7 +5,7 @@ use std::ops::Range;
 use dynamo_sim_data::files::ycsb_workload::{is_workload_property, split_property};
 
 use super::settings::is_setting;
-use crate::scenario::files::paste::{LineKind, Paste, SourceLine};
+use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 
 #[derive(Clone, Debug)]
 pub struct Property {

@@ -14,7 +14,7 @@ use crate::results::ongoing::{OpenSweep, Refusal, ResumeOptions};
 use crate::results::provenance::Header;
 use crate::results::run_dir::OverwritePolicy;
 use crate::results::single_run::SingleRun;
-use crate::results::summary::of_run::{RunDescription, build_base_summary};
+use crate::results::summary::run_summary::{RunDescription, build_base_summary};
 
 /// The released form of `SingleRun`, which holds a [`Played`].
 #[derive(Debug)]

@@ -12,8 +12,8 @@ use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::StepResult;
 use crate::scenario::Loaded;
+use crate::scenario::generate::swarm::Swarm;
 use crate::scenario::source::Source;
-use crate::scenario::swarm::Swarm;
 
 pub type Play<'a> = dyn Fn(&RunConfig, u32, &Wanted) -> Result<Played, String> + Sync + 'a;
 

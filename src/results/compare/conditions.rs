@@ -4,16 +4,16 @@
 use std::collections::BTreeMap;
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
-use super::groups::{differ_only_in_name, match_groups, offer_same_load, offers_more_load};
+use super::client_groups::{differ_only_in_name, match_groups, offer_same_load, offers_more_load};
 use super::guarantees::count_background_repairs;
-use super::rule::{MeasureKind, Measurement};
 use super::side::{ComparisonSide, StoredSetting};
-use super::{Change, edits};
+use super::verdict::{MeasureKind, Measurement};
+use super::{Change, input_diff};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::verdicts::sampled::{SamplingCaveat, is_sampled};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
-use crate::scenario::effects::Fingerprint;
+use crate::scenario::analysis::effects::Fingerprint;
 use crate::scenario::spec::Spec;
 
 /// The ways in which the test conditions of two settings differ.
@@ -174,7 +174,7 @@ pub(super) fn undecided_if_sampled(sides: [&ComparisonSide<'_>; 2], settings: [&
         || load
         || (&old.cluster, &old.network, &old.keys) != (&new.cluster, &new.network, &new.keys)
         || !match_groups(old, new).into_iter().all(|[old, new]| differ_only_in_name(old, new))
-        || !edits::changed_files(sides).is_empty();
+        || !input_diff::changed_files(sides).is_empty();
     differs.then(|| Change {
         measure: "full load".into(),
         reason: SamplingCaveat::NoQueues.message_with_advice(),
@@ -183,5 +183,5 @@ pub(super) fn undecided_if_sampled(sides: [&ComparisonSide<'_>; 2], settings: [&
 }
 
 fn is_sample_chosen_by_user(side: &ComparisonSide<'_>) -> bool {
-    !side.has_cases() || edits::scenario_json(side).is_some_and(|scenario| !scenario["sample"].is_null())
+    !side.has_cases() || input_diff::scenario_json(side).is_some_and(|scenario| !scenario["sample"].is_null())
 }

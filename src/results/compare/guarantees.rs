@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use super::groups::match_groups;
+use super::client_groups::match_groups;
 use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
 use crate::protocol::config::Deletes;
-use crate::scenario::levels::ReplicationFactors;
-use crate::scenario::levels::min_replicas_at_ack;
-use crate::scenario::levels::overlap::{GroupQuorums, Overlap, Quorums};
+use crate::scenario::analysis::quorums::ReplicationFactors;
+use crate::scenario::analysis::quorums::min_replicas_at_ack;
+use crate::scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 

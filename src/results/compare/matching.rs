@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::side::{DRILL_AXIS, StoredSetting};
 use crate::campaign::runs::names::REGION_PREFIX;
-use crate::scenario::drills::target_region;
+use crate::scenario::generate::drills::target_region;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::quantity::same_label;
+use crate::scenario::values::quantity::same_label;
 
 /// An old and a new setting that are compared.
 pub(super) struct SettingPair<'a> {

@@ -4,27 +4,27 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+mod client_groups;
 mod conditions;
 #[cfg(feature = "cli")]
 pub(crate) mod drift;
-mod edits;
 mod family;
 #[cfg(feature = "cli")]
-pub(crate) mod files;
+pub(crate) mod file_diff;
 mod fisher;
-mod groups;
 mod guarantees;
+mod input_diff;
 mod matching;
+mod metric_changes;
 mod pairs;
-mod rule;
 mod run;
 mod second_tier;
 mod setting;
-mod shifts;
 mod side;
-mod stranded;
+mod stranded_writes;
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -282,7 +282,10 @@ impl Changes {
         let (Some(min_seeds), Some(max_seeds)) = (seeds.clone().min(), seeds.max()) else {
             return Err(no_common_setting_error(&names, &settings));
         };
-        rule::assign_verdicts(comparisons.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
+        verdict::assign_verdicts(
+            comparisons.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(),
+            tolerance,
+        );
 
         let [old, new] = names;
         let warnings = BTreeSet::from_iter(comparisons.iter().flat_map(|comparison| comparison.warnings.clone()));
@@ -291,7 +294,7 @@ impl Changes {
         let mut changes = Changes {
             old,
             new,
-            edits: edits::diff_inputs(sides),
+            edits: input_diff::diff_inputs(sides),
             seeds: (min_seeds, max_seeds),
             tolerance,
             rows: Vec::new(),
@@ -377,7 +380,7 @@ fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
     for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
-            texts.extend(crate::scenario::peer_timeout::describe_change([old, new]));
+            texts.extend(crate::scenario::defaults::peer_timeout::describe_change([old, new]));
         }
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {

@@ -4,13 +4,13 @@ use crate::campaign::aggregate::slice::MetricSlice;
 use crate::campaign::statistics::cell::{Cell, Statistic};
 use crate::campaign::statistics::reduction::ReduceOptions;
 use crate::check::expectation::Query;
-use crate::scenario::show::parts::NameCatalog;
+use crate::scenario::show::catalog::NameCatalog;
 use std::collections::BTreeMap;
 
 use super::family::RowFamily;
 use super::fisher::fisher_p_value;
-use super::rule::{MeasureKind, Measurement};
 use super::run::{OPS, StoredRun, events_over_common_period};
+use super::verdict::{MeasureKind, Measurement};
 use super::{Change, QUANTILES};
 use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::statistics::estimate::{EventCount, MIN_SEEDS, TAIL_95, mean_and_error};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::shifts::{self, MetricsBySubset};
+use super::metric_changes::{self, MetricsBySubset};
 use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::harms::refutation::refuting_metrics;
@@ -90,7 +90,7 @@ impl StoredRun {
     pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
-        run.metrics = shifts::metrics_by_subset(row);
+        run.metrics = metric_changes::metrics_by_subset(row);
         run.latencies = Some(latency_pools(latencies, None, None));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.restrict_to_fault(timeline, row.sample_factor(), latencies);

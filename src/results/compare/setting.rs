@@ -3,21 +3,21 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use super::client_groups::{differ_only_in_name, match_groups};
 use super::conditions::{TestConditions, has_random_faults};
-use super::edits::changed_files;
-use super::groups::{differ_only_in_name, match_groups};
 use super::guarantees::{
     Weakening, count_background_repairs, find_weakening, long_run_warnings, lost_guarantees, lost_overlaps,
     newly_unsafe_hint_window, reduced_replication, reduced_write_quorum, tombstone_lifetime, zip_by_property,
 };
+use super::input_diff::changed_files;
 use super::matching::SettingPair;
 use super::pairs::{PairedRuns, percentile_name, quantile_ms};
-use super::rule::{MeasureKind, Measurement};
 use super::run::{OPS, StoredRun};
 use super::second_tier::SecondTier;
 use super::side::{ComparisonSide, StoredSetting};
-use super::{Change, QUANTILES, SIDE_NAMES, stranded};
-use crate::campaign::aggregate::parts::OperationSubset;
+use super::verdict::{MeasureKind, Measurement};
+use super::{Change, QUANTILES, SIDE_NAMES, stranded_writes};
+use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
 use crate::campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, dedup_key};
@@ -78,7 +78,7 @@ impl<'a> SettingComparison<'a> {
         tolerance: f64,
     ) -> Result<SettingComparison<'a>, StoredError> {
         let mut runs = [sides[0].load_runs(settings[0].index)?, sides[1].load_runs(settings[1].index)?];
-        let stranded_note = stranded::exclude_if_one_sided(&mut runs);
+        let stranded_note = stranded_writes::exclude_if_one_sided(&mut runs);
         let mut pairs = PairedRuns::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
             if let Some(spec) = &setting.spec {

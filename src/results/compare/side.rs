@@ -1,6 +1,6 @@
 //! Loads the settings and runs of one side of a comparison from stored results.
 
-use super::shifts;
+use super::metric_changes;
 use std::collections::BTreeMap;
 
 use super::run::StoredRun;
@@ -217,7 +217,7 @@ fn run_from_csv_row(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> 
 
     let seed = csv_row.text("seed").parse().unwrap_or(0);
     let mut run = StoredRun::from_metrics(seed, csv_row.text("digest"), &|metric| csv_row.number(&metric.column()));
-    run.metrics = shifts::metrics_by_subset(&row);
+    run.metrics = metric_changes::metrics_by_subset(&row);
     run.record = (row, Default::default()).into();
     run
 }

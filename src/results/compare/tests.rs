@@ -3,9 +3,9 @@
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
 use super::conditions::TestConditions;
 use super::pairs::PairedRuns;
-use super::rule::Measurement;
 use super::run::StoredRun;
 use super::second_tier::SecondTier;
+use super::verdict::Measurement;
 use super::*;
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::estimate::EventCount;
@@ -27,7 +27,7 @@ fn first_row(old: &[StoredRun], new: &[StoredRun], are_drills: bool) -> Change {
 }
 
 fn with_verdicts(mut table: Vec<Measurement>) -> Vec<Change> {
-    rule::assign_verdicts(table.iter_mut().collect(), 0.05);
+    verdict::assign_verdicts(table.iter_mut().collect(), 0.05);
     table.into_iter().map(|measurement| measurement.row).collect()
 }
 
@@ -136,7 +136,7 @@ fn verdict_rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize)
         let pairs = PairedRuns::new(&old, &new, false);
         let harms = pairs.harm_and_recovery_rows().into_iter();
         let harms =
-            harms.filter(|measurement| measurement.subject != rule::MeasureKind::Harm(CheckHarmKind::Divergence));
+            harms.filter(|measurement| measurement.subject != verdict::MeasureKind::Harm(CheckHarmKind::Divergence));
         (
             harms.chain(pairs.latency_rows()).collect::<Vec<_>>(),
             SecondTier::from_pairs(&pairs, &conditions, false, 0.05),

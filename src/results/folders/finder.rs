@@ -4,7 +4,7 @@ use crate::results::manifest::ManifestFile;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::earlier_builds::is_backup;
+use super::backup::is_backup;
 use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::sorted_entries;
 use crate::results::journal::{self, COMPLETE};

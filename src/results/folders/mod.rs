@@ -6,13 +6,13 @@
 //! | What may it overwrite there? | `replacement`, `backup` |
 //! | Which results does a folder hold, and which are current? | `finder`, `suite`, `pairing` |
 
-mod earlier_builds;
+mod backup;
+#[cfg(feature = "cli")]
+pub(crate) mod destination;
 pub(crate) mod finder;
 pub(crate) mod names;
 #[cfg(feature = "cli")]
 pub(crate) mod pairing;
-#[cfg(feature = "cli")]
-pub(crate) mod place;
-#[cfg(feature = "cli")]
-pub(crate) mod renewed;
 pub(crate) mod replacement;
+#[cfg(feature = "cli")]
+pub(crate) mod suite;

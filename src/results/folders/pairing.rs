@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::place::FolderKind;
-use super::renewed::{ResultStatus, SuiteFolder};
+use super::destination::FolderKind;
+use super::suite::{ResultStatus, SuiteFolder};
 use crate::kernel::sort;
 use crate::results::command::quoted;
 use crate::results::manifest::ManifestFile;

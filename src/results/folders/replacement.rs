@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::earlier_builds;
+use super::backup;
 use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
 use crate::results::command::assignments;
@@ -95,7 +95,7 @@ impl<'a> FolderContents<'a> {
             return Ok(None);
         }
 
-        match earlier_builds::create_backup(self.path, manifest) {
+        match backup::create_backup(self.path, manifest) {
             Ok(backup) => Ok(Some((manifest.build(), backup))),
             Err(error) => Err(OutputError {
                 path: self.path.into(),

@@ -10,11 +10,11 @@ use dynamo_sim_data::packed_run::{
 };
 use serde_json::{Map, Value as Json, json};
 
-use super::head::{Format, Schema};
+use super::header_line::{Format, Schema};
 use super::layout::Layout;
 use super::{facts, format1, formats_to_13};
 use crate::campaign::Campaign;
-use crate::campaign::aggregate::parts::OperationSubset;
+use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, stored_window_metrics};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{Checks, RunSummary};

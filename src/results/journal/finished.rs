@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::codec::{Codec, decode_full_row, decode_latencies};
-use super::head::HeaderLine;
+use super::header_line::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::results::error::{Cause, StoredError};

@@ -7,7 +7,7 @@ use dynamo_sim_data::packed_run::{JournalColumn, JournalColumns};
 use serde_json::Value as Json;
 
 use super::formats_to_13::is_fact;
-use super::head::{Schema, fact_name, parse_query_name, query_name};
+use super::header_line::{Schema, fact_name, parse_query_name, query_name};
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::facts::FactValue;
 use crate::campaign::runs::result::Checks;

@@ -13,7 +13,7 @@ use super::{Checksum, TRAILER_LEN, open};
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
 use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::OutputError;
-use crate::results::line_ends::restore_line;
+use crate::results::line_endings::restore_line;
 use crate::results::untrusted;
 
 /// Reads the rows of a journal on demand.

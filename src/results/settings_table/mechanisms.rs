@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Column, StoredCell, asked, varying};
+use super::{Column, StoredCell, requested, varying};
 use crate::campaign::aggregate::Aggregate;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -34,7 +34,7 @@ pub(in crate::results) fn mechanism_columns(
     }
 
     let mut columns = Vec::new();
-    for (query, mut column) in queries.iter().zip(asked::sweep_columns(loaded, &queries, aggregate)?) {
+    for (query, mut column) in queries.iter().zip(requested::sweep_columns(loaded, &queries, aggregate)?) {
         // Runs count attempts only if their clients can retry or hedge.
         if query.metric == Metric::Tries(MetricOp::Ops) {
             for cell in column.cells.iter_mut().filter(|cell| cell.value.is_none()) {

@@ -4,12 +4,12 @@
 
 mod cells;
 pub(crate) mod expectation_kind;
-pub(crate) mod expectation_words;
-pub(crate) mod of_run;
+pub(crate) mod expectation_text;
+pub(super) mod latency_bands;
+pub(crate) mod latency_breakdown;
 pub(crate) mod replicas;
+pub(crate) mod run_summary;
 pub(crate) mod script;
-pub(crate) mod tail;
-pub(super) mod tail_bands;
 
 use crate::campaign::verdicts::checklist::Omission;
 use std::borrow::Cow;
@@ -28,7 +28,7 @@ use crate::campaign::Status;
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::precision::Precision;
-use crate::campaign::advice::promise::Overlap;
+use crate::campaign::advice::quorum_guarantees::Overlap;
 use crate::campaign::harms::guarantees::PropertyGuarantee;
 use crate::campaign::harms::refutation::{is_refuted, withdraw};
 use crate::campaign::harms::total::Harm;
@@ -36,7 +36,7 @@ use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::NoticeKinds;
 use crate::campaign::runs::series::FaultSpan;
 use crate::campaign::runs::unfinished::UnfinishedTime;
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::decision::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named, SchemaMismatch, keyed, record};
@@ -111,7 +111,7 @@ record! {
         /// The faults and changes that figures shade, if there are series or membership changes. Since format 10.
         pub shaded: Vec<FaultSpan> [Sparse],
         /// The latency breakdown, if requested. Since format 15.
-        pub(crate) tail: Option<tail::TailSummary> [Sparse],
+        pub(crate) tail: Option<latency_breakdown::TailSummary> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],
         /// A description of what was simulated. Since format 13.
@@ -198,7 +198,7 @@ record! {
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_words::ExpectationText> [Sparse],
+        pub(crate) words: Option<expectation_text::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
@@ -286,7 +286,7 @@ record! {
         /// The first ten runs that individually violate an expectation or a step. Since format 12.
         pub violating_runs: Vec<ViolatingRun> [Sparse],
         /// The latency breakdown, if requested. Since format 15.
-        pub(crate) tail: Option<tail::TailSummary> [Sparse],
+        pub(crate) tail: Option<latency_breakdown::TailSummary> [Sparse],
         /// The figures declared in `show`. Since format 10.
         pub(crate) figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.
@@ -427,13 +427,13 @@ record! {
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_words::ExpectationText> [Sparse],
+        pub(crate) words: Option<expectation_text::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
         /// The lowest and highest values, if seeds were checked individually and none is named. Since format 11.
-        pub(crate) seeds_range: Vec<expectation_words::SeedValue> [Sparse],
+        pub(crate) seeds_range: Vec<expectation_text::SeedValue> [Sparse],
     }
 }
 
@@ -702,7 +702,7 @@ impl Encoded for Verdict {
     const HAS_NULL: bool = true;
 
     fn encode(&self) -> Json {
-        of_run::verdict_to_bool(*self).encode()
+        run_summary::verdict_to_bool(*self).encode()
     }
 
     fn decode(json: &Json) -> Result<Verdict, SchemaMismatch> {

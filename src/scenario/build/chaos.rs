@@ -11,8 +11,8 @@ use crate::network::Degrade;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
-use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::{self as from, DistSpec};
+use crate::scenario::values::names::{Select, Selector};
 
 /// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
 const SKEWED_CLIENTS_STREAM: u64 = 1 << 32;

@@ -3,8 +3,8 @@
 use super::Builder;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::files::TimedTrace;
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::spec as from;
 use crate::workload::config as to;
 

@@ -5,7 +5,7 @@ use crate::kernel::time::Span;
 use crate::protocol::config as to;
 use crate::protocol::plugin::Plugin;
 use crate::ring;
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::policies::Registry;
 use crate::scenario::spec as from;
 use crate::version::Scheme;

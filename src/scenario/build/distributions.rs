@@ -6,8 +6,8 @@ use crate::network::{Delay, Leg};
 use crate::scenario::distributions::{DistTables, build_dist};
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
-use crate::scenario::scalars::Size;
 use crate::scenario::spec::{DistSpec, Quantity};
+use crate::scenario::values::scalars::Size;
 
 use super::Builder;
 

@@ -7,18 +7,18 @@
 mod chaos;
 mod clients;
 mod cluster;
-mod cuts;
 mod distributions;
 mod expect;
 pub(crate) mod failures;
 mod keys;
 mod network;
+mod network_partitions;
 mod operations;
 mod roles;
+mod rolling_faults;
 pub(crate) mod sample;
 mod script;
 mod selectors;
-mod turns;
 mod windows;
 
 use std::cell::OnceCell;
@@ -362,7 +362,7 @@ impl<'a> Builder<'a> {
         self.node_ids_by_name[name]
     }
 
-    fn node_ids(&self, names: &[super::names::Name]) -> Vec<NodeId> {
+    fn node_ids(&self, names: &[super::values::names::Name]) -> Vec<NodeId> {
         names.iter().map(|name| self.node_id(name)).collect()
     }
 

@@ -9,8 +9,8 @@ use crate::kernel::time::Span;
 use crate::network::{Config, Delay, EndpointSet, LONGEST, LinkRule, Place, Site, Topology};
 use crate::protocol::config::WriteCoordinator;
 use crate::scenario::files::Files;
-use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::{ClientGroup, Location, Spec};
+use crate::scenario::values::scalars::duration_text;
 
 /// Returns a quantile of the slowest one-way delay between nodes, in nanoseconds, or `None` if the network is invalid.
 pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {

@@ -5,7 +5,7 @@ use crate::cluster::config::{ContextSource, Fates, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::Leg;
-use crate::scenario::levels::QuorumOverride;
+use crate::scenario::analysis::quorums::QuorumOverride;
 use crate::scenario::spec as from;
 use crate::version::MergeRule;
 

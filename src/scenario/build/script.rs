@@ -11,8 +11,8 @@ use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
 use crate::protocol::scripted_choices::ScriptedChoices;
 use crate::scenario::decode::defaults;
-use crate::scenario::names::Name;
 use crate::scenario::spec as from;
+use crate::scenario::values::names::Name;
 
 impl Builder<'_> {
     /// Builds all steps of the script, in file order.

@@ -11,8 +11,8 @@ use crate::kernel::ids::{GroupId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::sort;
 use crate::network::EndpointSet;
-use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::Location;
+use crate::scenario::values::names::{Select, Selector};
 
 /// An endpoint of a link: a node or a client group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -2,35 +2,36 @@
 //!
 //! Row parsing is in the `dynamo-sim-data` crate. The hash of every file is recorded in the manifest.
 
-pub(crate) mod curves;
 pub(crate) mod latencies;
 pub(crate) mod nodetool;
-pub(crate) mod paste;
+pub(crate) mod pasted_text;
 mod quantiles;
-mod replay;
+pub(crate) mod reference_curves;
+mod trace_replay;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cell_escape, column_index, histogram_log, samples};
 use dynamo_sim_data::files::{heading, quantile_labels, round_trips, sheet, table, trace, trace_timing};
-pub(super) use replay::TimedTrace;
 use round_trips::RoundTripTable;
 use trace::Trace;
+pub(super) use trace_replay::TimedTrace;
 
 use super::distributions::DistTables;
+use super::distributions::visit::{DistAt, distributions};
 use super::errors::Errors;
 use super::input_error::InputError;
-use super::json::{MAX_BYTES, Node};
 use super::name_table::NameTable;
+use super::overrides::paths;
 use super::policies::Policies;
-use super::quantity::Dimension;
-use super::scalars::Size;
 use super::source::Source;
 use super::spec::percentiles::sparse_quantiles_warning;
 use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
-use super::visit::{DistAt, distributions};
-use super::{identity, paths, text};
+use super::syntax::json::{MAX_BYTES, Node};
+use super::values::quantity::Dimension;
+use super::values::scalars::Size;
+use super::{hashing, text};
 use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 
@@ -111,7 +112,7 @@ impl Files {
                 continue;
             }
             let contents =
-                self.trace_summaries.entry(file.clone()).or_insert_with(|| Arc::new(replay::summarize(trace)));
+                self.trace_summaries.entry(file.clone()).or_insert_with(|| Arc::new(trace_replay::summarize(trace)));
             group.trace_contents = Some(Arc::clone(contents));
             let has_explicit_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
             let diagnostics =
@@ -186,7 +187,7 @@ impl FileLoader<'_> {
         }
         let read = |bytes| {
             let decoded = text::decode(bytes, MAX_BYTES)?;
-            Ok((identity::hash_data_file(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
+            Ok((hashing::hash_data_file(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
         };
         let parsed = self.source.file(file).map_err(FileErrors::for_file).and_then(|bytes| {
             if bytes.len() <= MAX_COPY_BYTES {

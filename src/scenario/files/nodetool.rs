@@ -2,7 +2,7 @@
 //!
 //! Columns are identified by their headers, since their order differs between releases.
 
-use super::paste::{LineKind, Paste, SourceLine};
+use super::pasted_text::{LineKind, Paste, SourceLine};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;

@@ -6,10 +6,10 @@ use super::sheet::{Sheet, is_summary, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::scenario::decimal::Decimal;
-use crate::scenario::numbers::Fraction;
-use crate::scenario::quantity::{self, Dimension, ParseContext};
 use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
 use crate::scenario::text::excerpt;
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::quantity::{self, Dimension, ParseContext};
 
 /// Parses the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {

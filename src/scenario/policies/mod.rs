@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 pub use parameters::Parameters;
 
-use super::containers::member_name;
 use super::decode::Decode;
 use super::errors::{Errors, suggestion};
-use super::identity;
-use super::json::{Node, Value};
-use super::names::parse_name;
+use super::hashing;
 use super::spec::{Action, NamedPolicy, Spec};
+use super::syntax::json::{Node, Value};
+use super::values::containers::member_name;
+use super::values::names::parse_name;
 use crate::kernel::time::Span;
 use crate::protocol::plugin::{Plugin, catch_policy_panic};
 use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaSelection};
@@ -51,7 +51,7 @@ impl Policies {
     pub fn new(program: &str, code: &str) -> Policies {
         Policies {
             program: program.into(),
-            code_hash: identity::hash_data_file(code),
+            code_hash: hashing::hash_data_file(code),
             selections: Registry(BTreeMap::new()),
             levels: Registry(BTreeMap::new()),
             detectors: Registry(BTreeMap::new()),

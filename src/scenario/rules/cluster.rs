@@ -7,15 +7,15 @@ use crate::measure::humanize::{self, pluralize};
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
+use crate::scenario::analysis::guarantees::{has_writes, weakest_quorum};
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use crate::scenario::distributions::visit::{DistAt, distributions, outermost};
 use crate::scenario::errors::suggestion;
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
 use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
-use crate::scenario::path_lookup;
-use crate::scenario::properties::{has_writes, weakest_quorum};
+use crate::scenario::overrides::path_lookup;
 use crate::scenario::spec::WorkersPer;
 use crate::scenario::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
 use crate::scenario::spec::*;
-use crate::scenario::visit::{DistAt, distributions, outermost};
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_nodes(rules);

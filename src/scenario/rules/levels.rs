@@ -5,12 +5,12 @@ use crate::cluster::notice::NoticeKind;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
-use crate::scenario::effects::quorum_overrides;
+use crate::scenario::analysis::effects::quorum_overrides;
+use crate::scenario::analysis::quorums::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
 use crate::scenario::errors::suggestion;
-use crate::scenario::json::Origin;
-use crate::scenario::levels::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
-use crate::scenario::paths;
+use crate::scenario::overrides::paths;
 use crate::scenario::spec::*;
+use crate::scenario::syntax::json::Origin;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

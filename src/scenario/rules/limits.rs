@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::RuleChecker;
 use crate::network::REGIONS_MAX;
+use crate::scenario::distributions::visit::{DistAt, distributions};
 use crate::scenario::errors::Errors;
-use crate::scenario::json::Node;
 use crate::scenario::spec::*;
-use crate::scenario::visit::{DistAt, distributions};
+use crate::scenario::syntax::json::Node;
 use crate::version::VALUE_BYTES_MAX;
 
 /// The maximum number of keys that client groups may declare by count.

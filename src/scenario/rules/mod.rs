@@ -8,23 +8,23 @@ mod levels;
 mod limits;
 mod operations;
 mod references;
-mod sample;
+mod sampling;
 mod timeline;
 
 pub(crate) use limits::MAX_SESSIONS;
 pub(super) use limits::{MAX_KEYS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 pub(super) use references::defines_window;
-pub(super) use sample::key_sampling_error;
+pub(super) use sampling::key_sampling_error;
 
 use std::collections::BTreeMap;
 
+use super::defaults::spares::ANY_SPARE;
 use super::errors::{Errors, suggestion};
-use super::json::{Node, Value};
 use super::name_table::{NameTable, step_indices};
-use super::names::{Select, Selector};
-use super::spares::ANY_SPARE;
 use super::spec::Spec;
+use super::syntax::json::{Node, Value};
+use super::values::names::{Select, Selector};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
@@ -46,7 +46,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     levels::check(&mut rules);
     timeline::check(&mut rules);
     failures::check(&mut rules);
-    sample::check(&mut rules);
+    sampling::check(&mut rules);
     limits::check(&mut rules);
 }
 
@@ -57,7 +57,7 @@ fn step_paths(tree: &Node, count: usize) -> Vec<String> {
         return (0..count).map(|index| format!("script.{index}")).collect();
     };
     let present = list.iter().enumerate().filter(|(_, node)| node.value != Value::Null);
-    present.map(|(index, node)| format!("script.{}", super::containers::member_name(index, node))).collect()
+    present.map(|(index, node)| format!("script.{}", super::values::containers::member_name(index, node))).collect()
 }
 
 /// The scenario being validated, and the collector for its errors and notices.

@@ -5,7 +5,7 @@ use super::cluster::{check_finite_weights, check_quorum};
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::{Fanout, ReadOrder};
-use crate::scenario::levels::{QuorumOverride, ReplicationFactors};
+use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::spec::*;
 
 /// The maximum number of operations, beyond which a session could not number them.

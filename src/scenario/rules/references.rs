@@ -284,7 +284,7 @@ fn check_chaos(rules: &mut RuleChecker<'_>) {
 fn check_windows(rules: &mut RuleChecker<'_>) {
     for (name, window) in rules.spec.windows.iter() {
         let path = format!("windows.{name}");
-        if let Err(message) = crate::scenario::names::parse_name(name) {
+        if let Err(message) = crate::scenario::values::names::parse_name(name) {
             rules.fail(path.clone(), message);
         }
         if RESERVED_WINDOWS.contains(&name) {

@@ -1,6 +1,6 @@
 //! Validates timing: when steps run, and whether their nodes are in a suitable state at that time.
 
-mod voided;
+mod ineffective_steps;
 
 use super::RuleChecker;
 use crate::kernel::sort;
@@ -13,7 +13,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_durations(rules);
     check_step_times(rules);
     check_node_states(rules);
-    voided::check(rules);
+    ineffective_steps::check(rules);
 }
 
 fn check_durations(rules: &mut RuleChecker<'_>) {

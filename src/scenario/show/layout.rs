@@ -2,7 +2,7 @@
 
 use crate::plot::Sheet;
 use crate::scenario::input_error::InputError;
-use crate::scenario::numbers::parse_number;
+use crate::scenario::values::numbers::parse_number;
 
 /// The size and style of a figure or diagram. Lengths are in pixels, 96 to an inch.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]

@@ -1,30 +1,30 @@
 //! Resolves the fields `series` and `show`: what is displayed, and what runs must record for it.
 
-pub(crate) mod custom;
+pub(crate) mod catalog;
+pub(crate) mod custom_figure;
+pub(crate) mod entry;
 pub(crate) mod layout;
-pub(crate) mod name;
 pub(crate) mod options;
-pub(crate) mod parts;
 pub(crate) mod tail;
 
-use super::files::curves;
+use super::files::reference_curves;
 use super::input_error::InputError;
-use super::quantity::same_label;
 use super::source::Source;
 use super::spec::Spec;
 use super::spec::show::{Show, ShowFigure};
 use super::sweep::{axis_paths, find_axis, original_axis_name, points_of};
 use super::text;
+use super::values::quantity::same_label;
 use super::{Loaded, Setting};
 use crate::check::expectation::Query;
 use crate::measure::humanize::with_commas;
-use custom::{CustomFigure, OptionError, XAxis, check_series};
-use name::{ShowEntry, collect_successes};
+use catalog::NameCatalog;
+use custom_figure::{CustomFigure, OptionError, XAxis, check_series};
+use entry::{ShowEntry, collect_successes};
 use options::{
     AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, UNWINDOWED_FIGURES,
     WINDOWED_FIGURES, no_window_error, parse_percentile,
 };
-use parts::NameCatalog;
 
 /// The maximum number of values in all time series of a run (buckets × series).
 const MAX_SERIES_VALUES: u64 = 100_000;
@@ -67,7 +67,7 @@ fn push_unique<T: PartialEq>(list: &mut Vec<T>, item: T) {
 /// Resolves an entry of `series`. A topic yields only the metrics that can be recorded over time.
 fn resolve_series(text: &str, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
     let queries =
-        ShowEntry::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, catalog)?;
+        ShowEntry::parse(text)?.queries_split_by(entry::TopicSplit { by_time: true, by_node: false }, catalog)?;
     collect_successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
 }
 
@@ -261,7 +261,7 @@ impl Loaded {
 fn load_reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
     let read = || {
         let text = text::decode(source.file(file).map_err(InputError::new)?, MAX_REFERENCE_BYTES)?.text;
-        curves::read(file, &text).map(|_| (file.into(), text::crlf_to_lf(&text).to_string()))
+        reference_curves::read(file, &text).map(|_| (file.into(), text::crlf_to_lf(&text).to_string()))
     };
     read().map_err(|error: InputError| ("reference", error.in_file(file)))
 }

@@ -1,15 +1,15 @@
 //! Parses the figure options shared by `plot` and `show`.
 
-use super::custom::OptionError;
+use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
 use crate::encoding::record;
 use crate::plot::{STYLE_NAMES, Style};
-use crate::scenario::containers::OneOrMany;
 use crate::scenario::input_error::InputError;
-use crate::scenario::numbers::parse_number;
 use crate::scenario::spec::Where;
 use crate::scenario::spec::show::ShowFigure;
 use crate::scenario::sweep::find_axis_by_dotted_path;
+use crate::scenario::values::containers::OneOrMany;
+use crate::scenario::values::numbers::parse_number;
 
 /// The built-in figures that can be restricted to a `window`.
 pub(crate) const WINDOWED_FIGURES: [&str; 8] =

@@ -1,6 +1,6 @@
 //! Parses requests for the latency breakdown: `tail` and `tail in WINDOW`.
 
-use super::custom::OptionError;
+use super::custom_figure::OptionError;
 use super::options::{FigureKind, FigureOptions};
 use crate::check::expectation::Narrow;
 use crate::scenario::input_error::InputError;

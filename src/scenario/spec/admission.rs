@@ -1,9 +1,9 @@
 //! Admission control at coordinators (see `docs/reference/cluster.md`).
 
-use super::super::containers::{OrNever, OrUnlimited};
 use super::super::decode::object;
 use crate::kernel::time::Span;
 use crate::protocol::config::RequestAdmission;
+use crate::scenario::values::containers::{OrNever, OrUnlimited};
 
 object! {
     /// Limits the requests that a coordinator admits. A rejected request fails as `no_coordinator`.

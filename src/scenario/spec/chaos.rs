@@ -1,12 +1,12 @@
 //! The `chaos` section: random faults generated from the seed (see `docs/reference/chaos.md`).
 
-use super::super::containers::Mechanism;
 use super::super::decode::object;
-use super::super::json::{Node, Origin, Value};
-use super::super::names::Selector;
-use super::super::numbers::Fraction;
 use super::distribution::DistSpec;
 use crate::kernel::time::Span;
+use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::scenario::values::containers::Mechanism;
+use crate::scenario::values::names::Selector;
+use crate::scenario::values::numbers::Fraction;
 
 object! {
     /// Random faults, generated from the seed.

@@ -4,16 +4,11 @@ use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::{OrNever, OrUnlimited};
 use super::super::decode::{
     Decode, Definitions, Fields, choice, choice_schema, decode_word, decoded, field_schema, form_schema, object,
     open_choice, words, wrong,
 };
 use super::super::errors::Errors;
-use super::super::json::Node;
-use super::super::names::{Name, Select, Selector, parse_select};
-use super::super::numbers::Fraction;
-use super::super::scalars::{Rate, SignedSpan, Size};
 use super::distribution::DistSpec;
 use super::driver::{FailuresKnown, Reach, RetriesRepr, RetryRule};
 use super::level_choice::LevelChoice;
@@ -23,6 +18,11 @@ use super::script::UpdateMerge;
 use super::trace_contents::{ArrivalRepr, TraceContents};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Quorum};
+use crate::scenario::syntax::json::Node;
+use crate::scenario::values::containers::{OrNever, OrUnlimited};
+use crate::scenario::values::names::{Name, Select, Selector, parse_select};
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::{Rate, SignedSpan, Size};
 use crate::version::MergeRule;
 pub use crate::workload::config::Data;
 use crate::workload::config::ReplicaOrder;

@@ -1,11 +1,7 @@
 //! The `cluster` section: nodes, ring, placement, replication and versioning (see `docs/reference/cluster.md`).
 
-use super::super::containers::{Map, OneOrMany, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::names::Name;
-use super::super::scalars::{Position, Size, Token};
 use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy};
@@ -13,7 +9,11 @@ use super::reads::{ReadConfig, ReadsRepr};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Counting, PendingReplicaPolicy, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
-use crate::scenario::containers::Mechanism;
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Mechanism;
+use crate::scenario::values::containers::{Map, OneOrMany, OrUnlimited};
+use crate::scenario::values::names::Name;
+use crate::scenario::values::scalars::{Position, Size, Token};
 use crate::version::NextCounter;
 
 object! {

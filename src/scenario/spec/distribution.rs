@@ -2,14 +2,14 @@
 
 use std::fmt::Debug;
 
-use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::numbers::Fraction;
-use super::super::scalars::{Rate, Size, parse_duration, parse_size};
 use super::percentiles::Percentiles;
 use crate::kernel::time::Span;
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Map;
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::{Rate, Size, parse_duration, parse_size};
 
 /// The type of a distribution's values: durations or sizes.
 pub trait Quantity: Decode + Clone + Copy + Debug + PartialEq + PartialOrd {

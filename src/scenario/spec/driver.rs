@@ -2,12 +2,12 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::Mechanism;
 use super::super::decode::{Decode, Definitions, choice, object, words};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Mechanism;
 pub use crate::workload::config::{Backoff, RetryRule};
 use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 

@@ -2,15 +2,15 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::{Map, OneOrMany};
 use super::super::decode::{Decode, Definitions, decode_word, decoded, object, words, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Origin, Value};
-use super::super::names::{Name, Selector};
-use super::super::numbers::{Fraction, Seeds};
 use crate::check::expectation::{Comparison, Over};
 pub use crate::cluster::config::Measure;
 use crate::kernel::time::Span;
+use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::scenario::values::containers::{Map, OneOrMany};
+use crate::scenario::values::names::{Name, Selector};
+use crate::scenario::values::numbers::{Fraction, Seeds};
 
 object! {
     /// How results are measured.

@@ -1,15 +1,15 @@
 //! The `failures` section: failure rates of nodes, racks, regions and bursts (see `docs/reference/failures.md`).
 
-use super::super::containers::OneOrMany;
 use super::super::decode::{object, words};
-use super::super::names::{Name, Selector};
-use super::super::numbers::Fraction;
-use super::super::scalars::{Size, Throttle};
 use super::distribution::DistSpec;
 use super::faults::{Crash, Replace};
 use super::script::Action;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
+use crate::scenario::values::containers::OneOrMany;
+use crate::scenario::values::names::{Name, Selector};
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::{Size, Throttle};
 
 object! {
     /// Independent and correlated failures of the initial members.

@@ -2,17 +2,17 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
-use super::super::json::Node;
-use super::super::names::{Name, Selector};
-use super::super::numbers::Fraction;
-use super::super::scalars::SignedSpan;
 use crate::cluster::config::LegFate as Fate;
 use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
 use crate::protocol::disk::{DiskFate, FailingAccess};
+use crate::scenario::syntax::json::Node;
+use crate::scenario::values::containers::Map;
+use crate::scenario::values::names::{Name, Selector};
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::SignedSpan;
 
 object! {
     /// Processes crash; with `for` they restart.

@@ -4,10 +4,10 @@ use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words_schema, wrong};
 use super::super::errors::Errors;
-use super::super::json::Node;
 use super::levels::{Level, NAMED_LEVELS, QuorumSizeRepr};
 use super::policy::NamedPolicy;
 use crate::protocol::policy::ConsistencyLevel;
+use crate::scenario::syntax::json::Node;
 
 object! {
     /// Lets a policy choose the consistency level of each request.

@@ -2,13 +2,13 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, decode_word_or, object, words, words_schema, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
 use crate::protocol::config::PendingReplicaPolicy;
 pub use crate::protocol::level::Level;
 use crate::protocol::level::{Count, Need, Scope};
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Map;
 
 /// The number of replicas of a key in each region.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,12 +1,7 @@
 //! Configuration of coordination, repair, gossip and storage (see `docs/reference/mechanisms.md`).
 
-use super::super::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, decode_word_or, object, words, words_schema};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::names::Name;
-use super::super::numbers::Fraction;
-use super::super::scalars::{Size, Throttle};
 use super::admission::AdmissionLimits;
 use super::distribution::DistSpec;
 use super::handoff_ticks::HandoffTicks;
@@ -21,6 +16,11 @@ use crate::protocol::config::{
 pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
 };
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
+use crate::scenario::values::names::Name;
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::{Size, Throttle};
 
 object! {
     /// Which node coordinates a request, and its timeouts.

@@ -22,9 +22,9 @@ pub mod outcome;
 pub(super) mod percentiles;
 pub(crate) mod policy;
 pub(crate) mod reads;
+pub(crate) mod recovery_timing;
 pub mod script;
 pub(crate) mod show;
-pub(crate) mod timing;
 mod trace_contents;
 
 pub use chaos::*;
@@ -43,19 +43,19 @@ pub(crate) use origins::{ValueOrigin, invalidate_origins};
 pub use outcome::*;
 pub(crate) use policy::*;
 pub(crate) use reads::*;
+pub(crate) use recovery_timing::*;
 pub use script::*;
-pub(crate) use timing::*;
 pub use trace_contents::TraceContents;
 
-pub use super::containers::{Map, Mechanism, OneOrMany, OrForever, OrNever, OrUnlimited};
 use super::decode::{Decode, Definitions, from_text, object, words};
+pub use super::defaults::stores::Store;
+use super::defaults::stores::StoreField;
 use super::errors::Errors;
-use super::json::{Node, Value};
-pub use super::names::{Name, Select, Selector};
-pub use super::numbers::{Fraction, Seed, Seeds};
-pub use super::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
-pub use super::stores::Store;
-use super::stores::StoreField;
+use super::syntax::json::{Node, Value};
+pub use super::values::containers::{Map, Mechanism, OneOrMany, OrForever, OrNever, OrUnlimited};
+pub use super::values::names::{Name, Select, Selector};
+pub use super::values::numbers::{Fraction, Seed, Seeds};
+pub use super::values::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
 use crate::kernel::time::Span;
 
 object! {
@@ -127,7 +127,7 @@ object! {
         origins: Map<ValueOrigin> = {},
     }
     check origins::check_origins, of origins;
-    finish super::levels::derive_quorum_counts;
+    finish super::analysis::quorums::derive_quorum_counts;
 }
 
 /// How a regression test depends on its base.

@@ -1,14 +1,14 @@
 //! The `network` section: delays and losses between nodes and clients (see `docs/reference/network.md`).
 
-use super::super::containers::OrNever;
-use super::super::containers::{Mechanism, OrUnlimited};
 use super::super::decode::object;
-use super::super::names::Selector;
-use super::super::numbers::Fraction;
-use super::super::scalars::Throughput;
 use super::distribution::{DistSpec, FileRef};
 use crate::kernel::time::Span;
 use crate::network::Connections;
+use crate::scenario::values::containers::OrNever;
+use crate::scenario::values::containers::{Mechanism, OrUnlimited};
+use crate::scenario::values::names::Selector;
+use crate::scenario::values::numbers::Fraction;
+use crate::scenario::values::scalars::Throughput;
 
 /// The distribution of a link's one-way delay.
 pub type Delay = DistSpec<Span>;
@@ -87,7 +87,7 @@ object! {
     check check_link;
 }
 
-fn check_link(link: &Link, node: &super::super::json::Node, cx: &mut super::super::errors::Errors) {
+fn check_link(link: &Link, node: &crate::scenario::syntax::json::Node, cx: &mut super::super::errors::Errors) {
     if link.from.is_some() != link.to.is_some() {
         cx.error(&node.origin, "`from` and `to` must be given together");
     }

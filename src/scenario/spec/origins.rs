@@ -2,9 +2,10 @@
 
 use super::super::decode::{Decode, words};
 use super::super::errors::{Errors, suggestion};
-use super::super::json::{Node, Value};
-use super::super::{path_lookup, shared_schema};
+use super::super::shared_schema;
 use super::{Map, Spec};
+use crate::scenario::overrides::path_lookup;
+use crate::scenario::syntax::json::{Node, Value};
 
 words! {
     /// Where a value comes from.

@@ -2,15 +2,15 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, object, words, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::names::{Name, parse_name};
 use super::cluster::ItemValue;
 use super::script::Action;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Map;
+use crate::scenario::values::names::{Name, parse_name};
 
 object! {
     /// The expected result of a step.

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, form, wrong};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::names::{Name, parse_name};
 use super::{Action, Scalar, Spec};
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::Map;
+use crate::scenario::values::names::{Name, parse_name};
 
 const PREFIX: &str = "policy:";
 

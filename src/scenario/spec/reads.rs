@@ -2,16 +2,16 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::OrUnlimited;
 use super::super::decode::{Decode, Definitions, choice, decode_word, defaults, object, words, words_schema};
 use super::super::errors::Errors;
-use super::super::json::{Node, Value};
-use super::super::numbers::Fraction;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
 pub use crate::protocol::config::{
     Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
 };
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::containers::OrUnlimited;
+use crate::scenario::values::numbers::Fraction;
 
 mod written {
     use super::*;

@@ -2,21 +2,21 @@
 
 use serde_json::{Value as Json, json};
 
-use super::super::containers::{Map, OrNever};
 use super::super::decode::{Decode, Definitions, Field, Fields, decoded, from_text, object, words};
 use super::super::errors::Errors;
-use super::super::json::Node;
-use super::super::names::{Name, Selector, parse_name};
 use super::cluster::ItemValue;
 use super::distribution::DistSpec;
 use super::faults::*;
 use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
-use super::timing::{AfterRepr, InTurn};
+use super::recovery_timing::{AfterRepr, InTurn};
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Quorum;
+use crate::scenario::syntax::json::Node;
+use crate::scenario::values::containers::{Map, OrNever};
+use crate::scenario::values::names::{Name, Selector, parse_name};
 use crate::workload::config::ContextRule;
 
 object! {

@@ -1,10 +1,10 @@
 //! The `show` section: a scenario's own table and figures (see `docs/reference/show.md`).
 
-use super::super::containers::OneOrMany;
 use super::super::decode::object;
-use super::super::names::Name;
 use super::distribution::FileRef;
 use super::expect::{Scalar, Where};
+use crate::scenario::values::containers::OneOrMany;
+use crate::scenario::values::names::Name;
 
 object! {
     /// The metrics and figures to present in the results.

@@ -6,8 +6,8 @@ use serde_json::Value as Json;
 
 use super::super::decode::{Decode, Definitions};
 use super::super::errors::Errors;
-use super::super::json::Node;
 use super::clients::{Arrival, Mix};
+use crate::scenario::syntax::json::Node;
 
 /// A summary of a trace.
 #[derive(Clone, Debug, PartialEq)]

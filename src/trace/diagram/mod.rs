@@ -6,7 +6,7 @@
 //! `scope` selects the content, and `draw` and `mermaid` render the diagram.
 
 mod draw;
-mod faults;
+mod incidents;
 mod labels;
 mod mermaid;
 mod scope;
@@ -28,7 +28,7 @@ use crate::trace::TraceFilter;
 use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::version::{Scheme, Version};
 use dynamo_sim_data::narration::names::TraceFormatter;
-use faults::{Incident, IncidentKind};
+use incidents::{Incident, IncidentKind};
 use scope::Scope;
 
 /// A gap between rows counts as a pause if it is longer than this many times the median gap.
@@ -196,7 +196,7 @@ impl Diagram {
         builder.add_versions();
         builder.add_outcome_notes();
         builder.add_siblings();
-        builder.add_incidents(faults::collect_incidents(recording, config, &run.end.moves, &scope));
+        builder.add_incidents(incidents::collect_incidents(recording, config, &run.end.moves, &scope));
         builder.add_violations();
         builder.add_messages();
         Ok(builder.finish())

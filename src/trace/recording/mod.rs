@@ -6,7 +6,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-mod finds;
+mod highlights;
 mod overwrites;
 mod recorder;
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::finds::StrandedCopies;
+use super::highlights::StrandedCopies;
 use super::overwrites::Overwrites;
 use super::tokens::TokenHistory;
 use super::{

@@ -6,9 +6,9 @@ use super::*;
 use crate::check::judge::{Judge, Wants};
 use crate::cluster::Simulation;
 use crate::scenario::build::run_config;
+use crate::scenario::generate::swarm;
 use crate::scenario::load;
 use crate::scenario::source::Disk;
-use crate::scenario::swarm;
 
 /// The state of all nodes at one instant: versions by node and key, hints by holder, owner and key, and suspicions.
 #[derive(PartialEq, Debug, Default)]

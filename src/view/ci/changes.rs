@@ -4,7 +4,7 @@ use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase};
 use crate::measure::humanize::pluralize;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
-use crate::view::compare_wording::{
+use crate::view::comparison::{
     change_cells, comparison_heading, comparison_verdict, partition_rows, prefix_with_setting, replay_commands,
 };
 use crate::view::omissions::describe_omissions;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
 use crate::campaign::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, is_cross_seed};
-use crate::campaign::verdicts::ruling::ExpectationDecision;
+use crate::campaign::verdicts::decision::ExpectationDecision;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
 use crate::measure::humanize::{capitalize, pluralize};
@@ -82,7 +82,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {
-        page.code(&(report.survey_text() + &crate::view::check_wording::totals_line(report.seeds)))
+        page.code(&(report.survey_text() + &crate::view::check_format::totals_line(report.seeds)))
     });
     page.finish()
 }

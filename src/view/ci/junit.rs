@@ -8,7 +8,7 @@ use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::fmt::Write;
 
 use crate::campaign::Status;
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::decision::Decision;
 use crate::encoding::record;
 use crate::plot::escaped;
 use crate::results::provenance::program;

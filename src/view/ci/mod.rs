@@ -2,13 +2,13 @@
 
 pub(crate) mod changes;
 pub(crate) mod check;
+pub(crate) mod exhaustive;
 mod junit;
 pub(super) mod markdown;
 #[cfg(feature = "cli")]
 pub(crate) mod results;
 #[cfg(feature = "cli")]
 pub(crate) mod scenarios;
-pub(crate) mod stories;
 
 use crate::campaign::Status;
 use junit::{Suite, TestCase};

@@ -9,8 +9,8 @@ use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubj
 use crate::results::summary::{SingleRunSummary, Summary, SweepSummary};
 use crate::view::cases::{self, CaseSelection, CaseSheet};
 use crate::view::caveats::Caveats;
-use crate::view::form::setup;
 use crate::view::omissions;
+use crate::view::outcome_tables::setup;
 use crate::view::terminal::{render_run_outcomes, render_sweep_outcomes};
 
 /// The width of the table of client outcomes, in columns.

@@ -9,7 +9,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::markdown::status_emoji;
-use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_error_report, results, stories};
+use super::{Markdown, Suite, TestCase, changes, check, exhaustive, junit, markdown_error_report, results};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
@@ -17,7 +17,7 @@ use crate::measure::humanize::{pluralize, truncated_list};
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;
-use crate::view::compare_wording::{comparison_verdict, prefix_with_setting};
+use crate::view::comparison::{comparison_verdict, prefix_with_setting};
 
 /// The Markdown size in bytes beyond which no more per-scenario reports are appended. GitHub allows 65,536 characters
 /// in a comment.
@@ -102,14 +102,14 @@ impl ScenarioReport {
             .with_untested_category(report.is_untested().then_some(NOT_TESTED))
     }
 
-    pub fn from_exhaustive_check(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
+    pub fn from_exhaustive_check(file: &str, report: &crate::view::exhaustive::Report) -> ScenarioReport {
         let answer = report.verdict_sentence();
         Self::new(
             file,
             report.status(),
             answer.trim_end_matches('.'),
-            stories::suite(report),
-            stories::markdown(report),
+            exhaustive::suite(report),
+            exhaustive::markdown(report),
         )
         .with_omissions(report.omissions())
     }

@@ -5,7 +5,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::{Metric, MetricOp};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
-use crate::results::numbers::{Cell, Statistic};
+use crate::results::lookup::{Cell, Statistic};
 
 const RECOVERY: &str = "recovery";
 

@@ -8,14 +8,14 @@ use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
-pub(crate) use crate::results::numbers::ValueWithInterval;
-use crate::results::numbers::{Cell, MissingReason};
+pub(crate) use crate::results::lookup::ValueWithInterval;
+use crate::results::lookup::{Cell, MissingReason};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::setup::Setup;
 use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::sweep::original_axis_name;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
-pub use crate::view::place::describe_window;
+pub use crate::view::scope_labels::describe_window;
 
 /// The maximum number of dot series per panel, which is the size of the colour palette.
 pub const SERIES_MAX: usize = 7;

@@ -7,7 +7,7 @@ use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
-use crate::results::numbers::{Cell, ZeroMeaning};
+use crate::results::lookup::{Cell, ZeroMeaning};
 use crate::view::cell::{NO_DATA, ZERO_LABELS, cell_remarks, zero_label_index};
 
 use crate::measure::Metric;
@@ -19,7 +19,7 @@ use crate::results::settings_table::{Average, Column as StoredColumn};
 use crate::results::summary::SweepSummary;
 use crate::results::tables::POOLED_PREFIX;
 use crate::view::percentile::Percentile;
-use crate::view::place::{describe_filters, describe_scope};
+use crate::view::scope_labels::{describe_filters, describe_scope};
 
 /// The maximum number of columns that stay legible in one column of a paper.
 const NARROW_COLUMNS_MAX: usize = 4;

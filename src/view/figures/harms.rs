@@ -7,9 +7,9 @@ use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
-use crate::results::numbers::{Cell, ZeroMeaning};
+use crate::results::lookup::{Cell, ZeroMeaning};
 use crate::view::cell::{cell_text, unseen_zeros_note};
-use crate::view::harm_words;
+use crate::view::harm_text;
 
 /// Names the operations that a harm's rate is relative to.
 fn denominator_name(kind: HarmKind) -> &'static str {
@@ -82,7 +82,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     sort::by(&mut harms, |a, b| b.1.fraction.total_cmp(&a.1.fraction));
     let (worst, worst_harm) = *harms.first().filter(|(_, harm)| harm.total > 0 && harms.len() > 1)?;
     let harmed_count = harms.iter().filter(|(_, harm)| harm.total > 0).count();
-    let tied_count = harm_words::worst_harms(harms.iter().map(|(_, harm)| *harm)).len();
+    let tied_count = harm_text::worst_harms(harms.iter().map(|(_, harm)| *harm)).len();
     let worst = match tied_count {
         1 => format!(
             "worst: {}, with {} in {} of {}",
@@ -100,7 +100,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         pluralize(harms.len(), "setting")
     );
 
-    let causes = harm_words::describe_loss_causes(|metric| settings.files.values.total(metric));
+    let causes = harm_text::describe_loss_causes(|metric| settings.files.values.total(metric));
     let mut notes = Vec::new();
     if kind == HarmKind::LostWrites && !causes.is_empty() {
         notes.push(format!("Writes were lost{causes}."));

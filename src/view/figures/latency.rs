@@ -7,7 +7,7 @@ use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::numbers::MIN_REPORTED_FAILURE_RATE;
+use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
 use crate::results::reader::RunFiles;
 
 const LINE_END_NOTE: &str = "a line ends where fewer than ten are slower";

@@ -9,7 +9,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
-use crate::results::numbers::Cell;
+use crate::results::lookup::Cell;
 use crate::results::summary::Levels;
 use crate::scenario::sweep::original_axis_name;
 use crate::view::percentile::Percentile;

@@ -4,16 +4,16 @@ use super::common::{self, distinct, metric_axis, sanitize_file_name, series, unf
 use super::criteria::metric_bar;
 use super::harms::{harm_kind_for_column, unseen_zero_note};
 use super::levels::Parameter;
+use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
-use super::units::NumericAxis;
-use super::{Request, sliced};
+use super::{Request, custom};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::numbers::{Cell, LookupError, MissingReason};
+use crate::results::lookup::{Cell, LookupError, MissingReason};
 use crate::results::reader::SweepFiles;
-use crate::scenario::show::custom::PlottedQuantity;
+use crate::scenario::show::custom_figure::PlottedQuantity;
 
 /// The maximum number of figures for metrics that the settings affect.
 const LEADING_FIGURES_MAX: usize = 2;
@@ -25,7 +25,7 @@ const EXPECTATION_FIGURES_MAX: usize = 6;
 /// # Errors
 /// Fails if a metric or axis is unknown, suggesting the nearest name.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
-    sliced::chart(&Settings::new(sweep, &Request::default()), y, x, by).map_err(|error| match error {
+    custom::chart(&Settings::new(sweep, &Request::default()), y, x, by).map_err(|error| match error {
         LookupError::InvalidQuery(error) => error.into(),
         LookupError::Unreadable(error) => error.into(),
     })
@@ -104,7 +104,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
         .iter()
         .filter(|(setting, cell)| is_explained(setting, cell))
         .map(|(setting, cell)| (settings.label(setting), *cell));
-    let mut notes = sliced::notes::point_notes(&quantity, &Vec::from_iter(marks));
+    let mut notes = custom::notes::point_notes(&quantity, &Vec::from_iter(marks));
     if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes
             .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
@@ -184,7 +184,7 @@ pub fn balance_figure(settings: &Settings) -> Option<Figure> {
     if !settings.has_column(BALANCE) || !settings.list.iter().all(is_numeric) {
         return None;
     }
-    let mut figure = sliced::chart(settings, BALANCE, axis, None).ok()?;
+    let mut figure = custom::chart(settings, BALANCE, axis, None).ok()?;
     let mut sizes = Vec::new();
     for panel in &mut figure.panels {
         panel.y = Axis { most: Some(1.0), ..metric_axis(BALANCE, Scale::Linear) };
@@ -291,7 +291,7 @@ fn longest_numeric_axis(settings: &Settings) -> Option<String> {
 /// Plots one metric against a numeric axis, or else by setting.
 fn column_figure(settings: &Settings, column: &str, axis: Option<&str>) -> Option<Figure> {
     match axis {
-        Some(axis) => sliced::chart(settings, column, axis, None).ok(),
+        Some(axis) => custom::chart(settings, column, axis, None).ok(),
         None => figure_by_setting(settings, column),
     }
 }

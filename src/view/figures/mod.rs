@@ -7,28 +7,28 @@ mod cases;
 mod charts;
 pub(super) mod common;
 mod criteria;
-mod curve;
+mod custom;
+pub(crate) mod data_export;
+pub(crate) mod edits;
 mod fault_availability;
-pub(crate) mod finish;
 mod harms;
 mod latency;
 mod levels;
-mod load;
 mod metric;
+mod metric_labels;
 pub mod nines;
+mod node_load;
+mod numeric_axis;
 mod phases;
-mod quantity;
 mod quorums;
 mod request;
 mod scorecard;
 mod settings;
-mod sliced;
 mod styles;
-pub(crate) mod table;
 pub(crate) mod tail;
+mod throughput_latency;
 mod timeline;
 mod trade_off;
-mod units;
 mod visibility;
 
 use crate::campaign::harms::HarmKind;
@@ -40,14 +40,14 @@ use settings::Settings;
 
 pub use charts::all;
 pub(crate) use common::sanitize_file_name;
+pub(crate) use custom::custom_figure;
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use metric::custom_figure_hint;
+pub(crate) use numeric_axis::unit_size_on_axis;
 pub(crate) use request::{Request, axis_value};
 pub(super) use settings::quorums_overlap;
 pub(super) use settings::window_query;
-pub(crate) use sliced::custom_figure;
-pub(crate) use units::unit_size_on_axis;
 pub(crate) use visibility::add_predictions;
 
 type RunFigureBuilder = fn(&RunFiles) -> Option<Figure>;
@@ -57,7 +57,7 @@ const RUN_FIGURES: &[(&str, RunFigureBuilder)] = &[
     ("timeline", timeline::figure),
     ("latency", latency::run_figure),
     ("visibility", visibility::run_figure),
-    ("load", load::figure),
+    ("load", node_load::figure),
 ];
 
 /// The figures for a sweep over cases. The other figures compare whole runs, whose rates would depend on each case's
@@ -82,7 +82,7 @@ const FAULT_GRIDS: &str = "fault-quorums";
 pub(crate) const SINGLE_SIDE_CURVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
-    ("throughput-latency", |sweep| into_drawings(curve::figure(sweep), Drawing::Chart)),
+    ("throughput-latency", |sweep| into_drawings(throughput_latency::figure(sweep), Drawing::Chart)),
     CURVES_BY_PHASE,
     GRIDS_BY_PHASE,
     ("scorecard", |sweep| into_drawings(scorecard::figure(sweep), Drawing::Scorecard)),

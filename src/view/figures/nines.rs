@@ -1,7 +1,7 @@
 //! Plots durability and availability in nines against a sweep axis.
 
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate_label, value_label};
-use super::units::NumericAxis;
+use super::numeric_axis::NumericAxis;
 use crate::campaign::nines::{Bias, RiskOutcome, SettingRisks};
 use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;

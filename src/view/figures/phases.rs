@@ -7,9 +7,9 @@ use super::levels::{self, Group, Parameter, TradeOffMetrics};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::Stat;
-use crate::results::numbers::Cell;
-use crate::results::outcomes::evidence::PercentileBasis;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, evidence};
+use crate::results::lookup::Cell;
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, sample_size};
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint, stat_label};
 
 /// A figure row: a set of settings in one phase.
@@ -83,7 +83,7 @@ fn phase_figure<'a>(
 /// Selects the read and write percentiles: the requested one, or else the highest that `outcomes` have samples for.
 fn select_percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
     let requested = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
-    QUORUM_OPS.map(|class| requested.or(evidence::common_percentile(outcomes, class)))
+    QUORUM_OPS.map(|class| requested.or(sample_size::common_percentile(outcomes, class)))
 }
 
 /// Returns whether there are updates and failures reach both the read and the write P99.9. An update's write fails if

@@ -12,7 +12,7 @@ use crate::measure::humanize::round_significant;
 use crate::plot::apart;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::results::numbers::{Cell, ZeroMeaning};
+use crate::results::lookup::{Cell, ZeroMeaning};
 use crate::view::numbers::format_failure_range;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.

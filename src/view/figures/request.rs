@@ -4,8 +4,8 @@ use super::common::format_list;
 
 use crate::results::summary::{SettingSummary, SweepSummary};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::find_label;
 use crate::scenario::sweep::find_axis;
+use crate::scenario::values::quantity::find_label;
 
 /// Selects the settings and statistics to plot.
 #[derive(Clone, Debug, Default)]

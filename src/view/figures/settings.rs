@@ -18,7 +18,7 @@ use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
-use crate::results::numbers::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
+use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingSummary};
 use crate::scenario::sweep::original_axis_name;

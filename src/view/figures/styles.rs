@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::common::{OPERATIONS, distinct, pluralize_op, value_label};
-use crate::results::numbers::{MetricReader, ResultFiles};
-use crate::scenario::show::custom::{Dimension, PlottedQuantity};
+use crate::results::lookup::{MetricReader, ResultFiles};
+use crate::scenario::show::custom_figure::{Dimension, PlottedQuantity};
 use crate::scenario::show::options::FigureKind;
 use crate::scenario::sweep::original_axis_name;
 

@@ -8,7 +8,7 @@ use crate::measure::humanize::{compact_number, precise_percent, with_commas};
 use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
 use crate::plot::{Drawing, Style};
 use crate::results::reader::Results;
-use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
+use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 use crate::scenario::input_error::InputError;
 use crate::view::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,

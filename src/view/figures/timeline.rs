@@ -5,7 +5,7 @@ use super::metric::choose_scale;
 use crate::measure::number::plain;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
-use crate::results::numbers::{MetricReader, ResultFiles};
+use crate::results::lookup::{MetricReader, ResultFiles};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
 use std::collections::BTreeSet;

@@ -12,8 +12,8 @@ use crate::results::summary::SweepSummary;
 use crate::scenario::sweep::original_axis_name;
 use crate::view::cases::{CaseSelection, CaseSheet};
 use crate::view::caveats::Caveats;
-use crate::view::form::tail::TailTable;
-use crate::view::form::{self, DetailLevel, Sheet};
+use crate::view::outcome_tables::tail::TailTable;
+use crate::view::outcome_tables::{self, DetailLevel, Sheet};
 use crate::view::{ONE_WORKER_NOTICE, assumed_delays_notice, replicas};
 
 /// Builds the JSON data of a page.
@@ -34,8 +34,8 @@ fn run_data(run: &RunFiles) -> Json {
         "title": format!("run of seed {}", run.values.seed),
         "about": run.values.shown_about(),
         "notices": notices_json(Caveats::from_run(&run.values)),
-        "ran": form::setup::run_lines(&run.values),
-        "seen": sheet_json(form::by_phase::run_sheet(&run.values, DetailLevel::Standard)),
+        "ran": outcome_tables::setup::run_lines(&run.values),
+        "seen": sheet_json(outcome_tables::by_phase::run_sheet(&run.values, DetailLevel::Standard)),
         "replicas": replicas::describe(&run.values).map(|(_, text)| capitalize(&text)),
         "topics": crate::view::topics::lines(&run.values, DetailLevel::Standard),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),
@@ -44,7 +44,7 @@ fn run_data(run: &RunFiles) -> Json {
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
         "scenario": run.scenario,
-        "tail": tail_tables_json(form::tail::run_tables(&run.values)),
+        "tail": tail_tables_json(outcome_tables::tail::run_tables(&run.values)),
     })
 }
 
@@ -67,7 +67,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "title": "sweep",
         "about": sweep.values.shown_about(),
         "headline": if shown.answer.is_none() { crate::view::cases::headline(&shown) } else { None },
-        "ran": form::setup::sweep_lines(&shown),
+        "ran": outcome_tables::setup::sweep_lines(&shown),
         "seen": outcome_sheet(&shown, sweep.origin.is_choice()).map(sheet_json),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),
         "has_step_expectations": sweep.values.has_step_expectations,
@@ -85,7 +85,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
     // The page uses the formatted outcome and tail tables, so it does not need their raw data.
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("tail"));
-    data["tail"] = tail_tables_json(form::tail::sweep_tables(&shown));
+    data["tail"] = tail_tables_json(outcome_tables::tail::sweep_tables(&shown));
     data["staleness"] = table_json(&sweep.path.join("staleness.csv"), &sweep.staleness)?;
     Ok(data)
 }
@@ -98,12 +98,12 @@ fn outcome_sheet(sweep: &SweepSummary, is_choice: bool) -> Option<Sheet> {
         return None;
     }
     Some(match sweep.settings.len() {
-        1 => form::by_phase::setting_sheet(sweep, 0, DetailLevel::Standard),
+        1 => outcome_tables::by_phase::setting_sheet(sweep, 0, DetailLevel::Standard),
         _ if is_choice => Sheet {
             labels: vec![sweep.setting_name(first).into()],
-            ..form::by_phase::setting_sheet(sweep, first, DetailLevel::Standard)
+            ..outcome_tables::by_phase::setting_sheet(sweep, first, DetailLevel::Standard)
         },
-        _ => form::by_setting::sweep_sheet(sweep, DetailLevel::Standard),
+        _ => outcome_tables::by_setting::sweep_sheet(sweep, DetailLevel::Standard),
     })
 }
 

@@ -8,7 +8,7 @@ use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::humanize::with_unit;
 use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
-use crate::results::numbers::{Cell, MetricReader, MissingReason, ResultFiles, Statistic, ZeroMeaning};
+use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic, ZeroMeaning};
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use crate::results::settings_table::Column;
 use crate::results::tables::POOLED_PREFIX;

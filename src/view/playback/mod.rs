@@ -3,13 +3,13 @@
 //! `trace::recording` records the state at each moment. The page only looks that state up and derives nothing, so it
 //! cannot disagree with the nodes. Like the HTML report, the page is self-contained.
 
-mod data;
+mod encoder;
+mod initial_view;
 mod lanes;
 mod mechanisms;
-mod opening;
+mod message_selection;
 mod overview;
 mod runs;
-mod thin;
 mod tokens;
 mod versions;
 mod visibility;
@@ -23,12 +23,12 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::AxisValue;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
-use data::RunEncoder;
 use dynamo_sim_data::column_encoding::deflate_base64;
+use encoder::RunEncoder;
 pub(crate) use mechanisms::record_mechanisms;
+use message_selection::MessageLimits;
 pub use runs::page;
 pub(crate) use runs::{SeedRuns, is_idle, record_run, simulate_seed};
-use thin::MessageLimits;
 pub(crate) use visibility::VisibilityProbe;
 
 const BODY: &str = include_str!("body.html");
@@ -78,15 +78,15 @@ pub(crate) fn encode_run(
         return Err(InputError::new(format!("--from {from} is after the end of the run at {}", recording.end)));
     }
     let time_range = opening.time_range.unwrap_or((SimTime::ZERO, SimTime::MAX));
-    let selection = thin::select_messages(recording, time_range, MessageLimits::for_recording(recording));
+    let selection = message_selection::select_messages(recording, time_range, MessageLimits::for_recording(recording));
     let encoder = RunEncoder::new(config, recording);
     let key_number = |name: &str| {
         let key = encoder.names.parse_key(name)?;
         encoder.key_number(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
     };
     let find = violation.map_or_else(
-        || opening::default_highlight(recording),
-        |found| opening::anomaly_for_violation(recording, found),
+        || initial_view::default_highlight(recording),
+        |found| initial_view::anomaly_for_violation(recording, found),
     );
     // The page opens at an anomaly and its key, unless the caller gave a key or a time range.
     let violated = if find.is_none() || opening.time_range.is_some() { violation } else { None };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::opening::anomaly_count;
+use super::initial_view::anomaly_count;
 use super::{InitialView, PlaybackPage, encode_run, pack_runs};
 use crate::campaign::Campaign;
 use crate::campaign::runs::result::Checks;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::data::RunEncoder;
+use super::encoder::RunEncoder;
 use crate::ring::RingKind;
 use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
 use dynamo_sim_data::column_encoding::encode_table;

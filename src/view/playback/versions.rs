@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::data::RunEncoder;
+use super::encoder::RunEncoder;
 use crate::kernel::ids::KeyId;
 use crate::trace::recording::CreatedVersion;
 use crate::version::{Entry, Order, Scheme, Value, WriteId, order};

@@ -9,7 +9,7 @@ use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, Me
 use crate::results::overview::{BusiestNode, RunOverview};
 use crate::results::summary::replicas::SyncState;
 use crate::results::summary::{FaultOutcome, SingleRunSummary, Value};
-use crate::view::form::DetailLevel;
+use crate::view::outcome_tables::DetailLevel;
 use crate::view::replicas;
 use crate::view::topics::{self, format_nonzero_counts};
 

@@ -11,19 +11,19 @@ use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{OpClass, Stat};
-use crate::results::numbers::Cell;
-use crate::results::outcomes::evidence::PercentileBasis;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, evidence, windows};
+use crate::results::lookup::Cell;
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, sample_size, windows};
 use crate::results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
 use crate::scenario::sweep::original_axis_name;
 use crate::view::cell::legend::NEVER;
 use crate::view::cell::{NO_DATA, cell_text};
-use crate::view::form::labels::{Quorum, setting_verdict_symbol, window_label};
-use crate::view::form::measure::Measure;
-use crate::view::form::selection::MAX_SHOWN_SETTINGS;
-use crate::view::form::{legend, peer_timeouts};
-use crate::view::harm_words::AffectedRuns;
+use crate::view::harm_text::AffectedRuns;
 use crate::view::numbers::{format_failure_range, format_range};
+use crate::view::outcome_tables::labels::{Quorum, setting_verdict_symbol, window_label};
+use crate::view::outcome_tables::measure::Measure;
+use crate::view::outcome_tables::selection::MAX_SHOWN_SETTINGS;
+use crate::view::outcome_tables::{legend, peer_timeouts};
 use crate::view::percentile::{p999_hint, stat_label};
 
 /// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
@@ -191,7 +191,7 @@ impl<'a> Grids<'a> {
         self.panels.iter().any(|panel| {
             let outcomes: Vec<_> =
                 panel.iter().filter_map(|setting| self.outcome(setting.setting, Window::Whole)).collect();
-            QUORUM_OPS.into_iter().any(|class| evidence::common_percentile(&outcomes, class) == Some(Stat::P999))
+            QUORUM_OPS.into_iter().any(|class| sample_size::common_percentile(&outcomes, class) == Some(Stat::P999))
         })
     }
 
@@ -222,7 +222,7 @@ impl<'a> Grids<'a> {
     fn is_unchanged_after_fault(&self) -> bool {
         let table = &self.sweep.outcomes;
         let after = || table.iter().filter(|outcome| outcome.window == Window::After && outcome.covers_all_clients());
-        after().count() > 0 && after().all(|outcome| evidence::is_back_to_normal(table, outcome))
+        after().count() > 0 && after().all(|outcome| sample_size::is_back_to_normal(table, outcome))
     }
 
     /// Returns a panel's grids by row: stale reads and any failures for each window, followed by any lost writes.
@@ -259,7 +259,8 @@ impl<'a> Grids<'a> {
     fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingSummary]) -> bool {
         let samples_needed = |window: Window, class: OpClass| {
             let outcomes: Vec<_> = panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect();
-            evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency_metric(stat).samples_needed())
+            sample_size::common_percentile(&outcomes, class)
+                .map_or(0, |stat| class.latency_metric(stat).samples_needed())
         };
         let phases = self.panel_windows(panel);
         QUORUM_OPS.into_iter().any(|class| {
@@ -362,12 +363,12 @@ impl<'a> Grids<'a> {
         let all_outcomes: Vec<_> = self.panel_windows(panel).into_iter().flat_map(in_window).collect();
 
         let mut stats = Vec::new();
-        if let Some(highest) = evidence::common_percentile(&window_outcomes, class) {
-            stats.extend(evidence::common_percentile(&all_outcomes, class).filter(|common| *common != highest));
+        if let Some(highest) = sample_size::common_percentile(&window_outcomes, class) {
+            stats.extend(sample_size::common_percentile(&all_outcomes, class).filter(|common| *common != highest));
             stats.push(highest);
         }
         let compared = if window == Window::Before { &all_outcomes } else { &window_outcomes };
-        if compared.iter().any(|outcome| evidence::needs_maximum(&self.sweep.outcomes, outcome, class)) {
+        if compared.iter().any(|outcome| sample_size::needs_maximum(&self.sweep.outcomes, outcome, class)) {
             stats.push(Stat::Max);
         }
 

@@ -9,7 +9,7 @@ use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SweepSummary;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
-use crate::view::place::{describe_filters, describe_scope};
+use crate::view::scope_labels::{describe_filters, describe_scope};
 
 /// A heading is wrapped at about this many columns.
 const WRAP_WIDTH: usize = 19;

@@ -7,7 +7,7 @@ use std::fmt::Write;
 use super::{BOLD, RESET, YELLOW, verdict_symbol, write_paragraph};
 use crate::check::Verdict;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
-use crate::results::compare::files::{FileDiff, ValueMismatch};
+use crate::results::compare::file_diff::{FileDiff, ValueMismatch};
 use crate::scenario::text::escape_control_chars;
 
 /// The maximum number of runs or values listed in the short output.

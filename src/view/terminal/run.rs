@@ -4,15 +4,15 @@ use std::fmt::Write;
 
 use super::operations::write_operations;
 use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, notes, opening, script,
-    settings, sheet, step_label, verdict_symbol, write_paragraph,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, header, metric_tables, notes,
+    script, sheet, step_label, verdict_symbol, write_paragraph,
 };
 use crate::check::Verdict;
 use crate::measure::humanize::{duration_ms, pluralize, truncated_list};
 use crate::results::summary::SingleRunSummary;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;
-use crate::view::form::{self, DetailLevel};
+use crate::view::outcome_tables::{self, DetailLevel};
 use crate::view::topics;
 
 /// The maximum number of steps listed per outcome.
@@ -22,7 +22,7 @@ const LISTED_MAX: usize = 10;
 pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
     let is_detailed = verbosity == Verbosity::Details;
-    opening::write_for_run(&mut out, run, width);
+    header::write_for_run(&mut out, run, width);
     if is_detailed {
         write_size(&mut out, run, width);
     }
@@ -35,7 +35,8 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
         let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
         write_paragraph(&mut out, "  ", 2, text, width, "");
     }
-    let outcomes = form::by_phase::run_sheet(run, if is_detailed { DetailLevel::Full } else { DetailLevel::Standard });
+    let outcomes =
+        outcome_tables::by_phase::run_sheet(run, if is_detailed { DetailLevel::Full } else { DetailLevel::Standard });
     script::write_steps(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
     sheet::write(&mut out, &outcomes, width);
@@ -49,14 +50,14 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
     // Metrics requested with `--show` get a line even if the table has them, except in the short output of a scenario
     // that declares `show`.
     let requested =
-        settings::run_metric_lines(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
+        metric_tables::run_metric_lines(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
     facts::write(&mut out, &requested, width);
-    settings::write_settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
+    metric_tables::write_settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
     if is_detailed {
-        settings::write_zero_note(&mut out, &run.columns, width);
+        metric_tables::write_zero_note(&mut out, &run.columns, width);
     }
     facts::write(&mut out, &facts::run_facts(run, verbosity), width);
-    super::tail::write(&mut out, &form::tail::run_tables(run), width);
+    super::tail::write(&mut out, &outcome_tables::tail::run_tables(run), width);
     out.push('\n');
     if is_detailed && run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
         let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
@@ -72,7 +73,7 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
 /// Renders a run's client outcomes and mechanism activity for a report, without styles.
 pub(in crate::view) fn render_run_outcomes(run: &SingleRunSummary, width: usize) -> String {
     let mut out = String::new();
-    sheet::write(&mut out, &form::by_phase::run_sheet(run, DetailLevel::Standard), width);
+    sheet::write(&mut out, &outcome_tables::by_phase::run_sheet(run, DetailLevel::Standard), width);
     if let Some(sentence) = facts::describe_recovery(run) {
         write_paragraph(&mut out, "  ", 2, &sentence, width, "");
     }

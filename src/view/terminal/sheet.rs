@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use super::{DIM, RESET, display_width, padding, write_paragraph};
-use crate::view::form::findings::Findings;
-use crate::view::form::{Sheet, SheetColumn};
+use crate::view::outcome_tables::findings::Findings;
+use crate::view::outcome_tables::{Sheet, SheetColumn};
 
 /// The number of spaces before a column, and before the first column of a subject or phase.
 const GAPS: [usize; 2] = [2, 3];

@@ -4,15 +4,15 @@ use std::fmt::Write;
 
 use super::grid::Grids;
 use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, answer, cases, expectations, harms, notes, opening,
-    script, settings, sheet, step_label, write_paragraph,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, cases, expectations, harms, header, metric_tables, notes,
+    recommendation, script, sheet, step_label, write_paragraph,
 };
 use crate::campaign::Status;
 use crate::campaign::advice::frontier::Frontier;
 use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::{SweepSummary, ViolatedStep};
-use crate::view::form::{self, DetailLevel};
+use crate::view::outcome_tables::{self, DetailLevel};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
@@ -21,16 +21,16 @@ pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity,
     write_header(&mut out, sweep, is_choice, width);
     out.push('\n');
     if let Some(recommendation) = &sweep.answer {
-        answer::write_bounds(&mut out, sweep, recommendation, is_choice, verbosity, width);
+        recommendation::write_bounds(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
     if let Some(precision) = &sweep.precision {
-        answer::write_precision(&mut out, precision, width);
+        recommendation::write_precision(&mut out, precision, width);
     }
     cases::write(&mut out, sweep, is_choice, verbosity, width);
     script::write_for_sweep(&mut out, sweep, width);
     // Grids show no intervals, which `--precision` asks for.
     let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
-    let tail_tables = form::tail::sweep_tables(sweep);
+    let tail_tables = outcome_tables::tail::sweep_tables(sweep);
     let tail_leads = !tail_tables.is_empty() && !sweep.columns.iter().any(|column| column.asked);
     if tail_leads {
         super::tail::write(&mut out, &tail_tables, width);
@@ -42,7 +42,7 @@ pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity,
     }
     out.push('\n');
     if let Some(recommendation) = &sweep.answer {
-        answer::write_alternatives(&mut out, sweep, recommendation, is_choice, verbosity, width);
+        recommendation::write_alternatives(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
     if verbosity == Verbosity::Details {
         harms::write_details(&mut out, sweep, width);
@@ -81,18 +81,18 @@ pub(super) fn write_header(out: &mut String, sweep: &SweepSummary, is_choice: bo
     let mut lead = String::new();
     let reservation = is_choice.then(|| crate::view::omissions::pass_qualifier(&sweep.left_out));
     if let Some(recommendation) = &sweep.answer {
-        answer::write_statement(&mut lead, recommendation, reservation.as_deref(), width);
+        recommendation::write_statement(&mut lead, recommendation, reservation.as_deref(), width);
     }
     if let Some(text) = &worst {
         write_paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD);
     }
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
-        return opening::write_for_sweep(out, sweep, &lead, width);
+        return header::write_for_sweep(out, sweep, &lead, width);
     }
-    let mut setup_lines = form::setup::sweep_lines(sweep);
+    let mut setup_lines = outcome_tables::setup::sweep_lines(sweep);
     setup_lines[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
-    opening::write_setup(out, if is_choice { "" } else { sweep.shown_about() }, &setup_lines, 0, width);
+    header::write_setup(out, if is_choice { "" } else { sweep.shown_about() }, &setup_lines, 0, width);
 }
 
 /// Writes the client outcomes and the scenario's named metrics. Returns the metrics written.
@@ -106,7 +106,7 @@ fn write_metrics(
 ) -> Vec<Query> {
     let contents = match verbosity {
         Verbosity::Details => DetailLevel::Full,
-        Verbosity::Summary if settings::has_custom_table(sweep) => DetailLevel::HarmsOnly,
+        Verbosity::Summary if metric_tables::has_custom_table(sweep) => DetailLevel::HarmsOnly,
         Verbosity::Summary => DetailLevel::Standard,
     };
     if let Some(grids) = grids {
@@ -117,42 +117,46 @@ fn write_metrics(
         out.push('\n');
     }
     let displayed = match verbosity {
-        _ if sweep.has_cases() => settings::write_requested_columns(out, sweep, false, width),
+        _ if sweep.has_cases() => metric_tables::write_requested_columns(out, sweep, false, width),
         Verbosity::Summary if is_choice => {
             sheet::write(out, &best_setting_sheet(sweep), width);
             out.push('\n');
-            settings::write_requested_columns(out, sweep, false, width)
+            metric_tables::write_requested_columns(out, sweep, false, width)
         }
         _ if sweep.settings.len() == 1 => {
-            let table = form::by_phase::setting_sheet(sweep, 0, contents);
+            let table = outcome_tables::by_phase::setting_sheet(sweep, 0, contents);
             let mut phases = String::new();
             sheet::write(&mut phases, &table, width);
             let displayed: Vec<Query> = table.columns.into_iter().flat_map(|column| column.queries).collect();
             // Metrics requested with `--show` get a line even if the table has them, unless the scenario declares
             // `show`.
             let mut lines = String::new();
-            let named_metrics =
-                settings::write_sweep_metrics(&mut lines, sweep, if sweep.has_show { &displayed } else { &[] }, width);
+            let named_metrics = metric_tables::write_sweep_metrics(
+                &mut lines,
+                sweep,
+                if sweep.has_show { &displayed } else { &[] },
+                width,
+            );
             write_in_order(out, sweep, &phases, &lines);
             [named_metrics, displayed].concat()
         }
-        _ => settings::write_table(out, sweep, contents, width),
+        _ => metric_tables::write_table(out, sweep, contents, width),
     };
     if verbosity == Verbosity::Details {
-        settings::write_zero_note(out, &sweep.columns, width);
+        metric_tables::write_zero_note(out, &sweep.columns, width);
         out.push('\n');
-        settings::write_details(out, sweep, width);
+        metric_tables::write_details(out, sweep, width);
     }
     displayed
 }
 
 /// Builds the table for the setting that `choose` recommends, or the best so far.
-fn best_setting_sheet(sweep: &SweepSummary) -> form::Sheet {
+fn best_setting_sheet(sweep: &SweepSummary) -> outcome_tables::Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
     // The legend must not advise `--seeds`, which `choose` refuses for stored results.
     let sweep = SweepSummary { chooses_its_seeds: true, ..sweep.clone() };
-    let mut table = form::by_phase::setting_sheet(&sweep, best, DetailLevel::Standard);
+    let mut table = outcome_tables::by_phase::setting_sheet(&sweep, best, DetailLevel::Standard);
     table.labels.fill(sweep.setting_name(best).into());
     table
 }
@@ -160,7 +164,7 @@ fn best_setting_sheet(sweep: &SweepSummary) -> form::Sheet {
 fn write_grids_and_columns(out: &mut String, sweep: &SweepSummary, grids: &Grids<'_>, width: usize) -> Vec<Query> {
     let mut table = String::new();
     let displayed =
-        settings::write_requested_columns(&mut table, sweep, grids.has_other_axes() && grids.is_complete(), width);
+        metric_tables::write_requested_columns(&mut table, sweep, grids.has_other_axes() && grids.is_complete(), width);
     write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Summary, width), &table);
     displayed
 }
@@ -170,7 +174,7 @@ fn grids_with_notes(sweep: &SweepSummary, grids: &Grids<'_>, verbosity: Verbosit
     sheet::write_notes(
         &mut text,
         &grids.legend(verbosity),
-        &form::findings::for_grids(sweep, grids.is_complete()),
+        &outcome_tables::findings::for_grids(sweep, grids.is_complete()),
         width,
     );
     text
@@ -178,7 +182,7 @@ fn grids_with_notes(sweep: &SweepSummary, grids: &Grids<'_>, verbosity: Verbosit
 
 /// Writes the client outcomes and the named metrics, starting with whichever the sweep is about.
 fn write_in_order(out: &mut String, sweep: &SweepSummary, outcomes: &str, metrics: &str) {
-    let parts = if settings::has_leading_columns(sweep) { [metrics, outcomes] } else { [outcomes, metrics] };
+    let parts = if metric_tables::has_leading_columns(sweep) { [metrics, outcomes] } else { [outcomes, metrics] };
     out.push_str(&parts.join("\n"));
 }
 

@@ -1,11 +1,11 @@
 //! Renders `report --text --show TOPIC`: the header, the topic, and any violations.
 
-use super::{Verbosity, collapse_blank_lines, expectations, facts, notes, opening, run, settings, sweep, tail};
+use super::{Verbosity, collapse_blank_lines, expectations, facts, header, metric_tables, notes, run, sweep, tail};
 use crate::check::Verdict;
 use crate::results::settings_table::Column;
 use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::view::caveats::Caveats;
-use crate::view::form;
+use crate::view::outcome_tables;
 
 /// The topics to print.
 pub(crate) struct TopicView {
@@ -16,10 +16,10 @@ pub(crate) struct TopicView {
 impl TopicView {
     pub fn render_run(self, summary: &SingleRunSummary, width: usize) -> String {
         let mut out = String::new();
-        opening::write_for_run(&mut out, summary, width);
-        facts::write(&mut out, &settings::run_metric_lines(&self.columns, &[]), width);
+        header::write_for_run(&mut out, summary, width);
+        facts::write(&mut out, &metric_tables::run_metric_lines(&self.columns, &[]), width);
         if self.has_tail {
-            tail::write(&mut out, &form::tail::run_tables(summary), width);
+            tail::write(&mut out, &outcome_tables::tail::run_tables(summary), width);
         }
         out.push('\n');
 
@@ -41,12 +41,12 @@ impl TopicView {
         summary.columns = self.columns;
         summary.mechanisms.clear();
         if summary.settings.len() == 1 {
-            settings::write_sweep_metrics(&mut out, &summary, &[], width);
+            metric_tables::write_sweep_metrics(&mut out, &summary, &[], width);
         } else {
-            settings::write_requested_columns(&mut out, &summary, false, width);
+            metric_tables::write_requested_columns(&mut out, &summary, false, width);
         }
         if self.has_tail {
-            tail::write(&mut out, &form::tail::sweep_tables(&summary), width);
+            tail::write(&mut out, &outcome_tables::tail::sweep_tables(&summary), width);
         }
         out.push('\n');
 

@@ -15,7 +15,7 @@ use crate::measure::metrics::{MetricOp, Topic};
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::{SingleRunSummary, Value};
 use crate::scenario::spec::Store;
-use crate::view::form::DetailLevel;
+use crate::view::outcome_tables::DetailLevel;
 
 /// Returns the name and text of each line.
 pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(String, String)> {

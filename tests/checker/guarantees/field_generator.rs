@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
+use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
 use serde_json::{Value as Json, json};
 
 use super::generator::{RandomOption, apply_random_options, one_in, pick};

@@ -6,5 +6,5 @@ mod counterexamples;
 mod equivalent_forms;
 mod field_generator;
 mod generator;
+mod precondition_examples;
 mod random_search;
-mod witnesses;

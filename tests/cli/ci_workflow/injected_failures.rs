@@ -7,7 +7,7 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::{assert_exit, run};
+use crate::common::exit_status::{assert_exit, run};
 use crate::common::{
     Folder, TestRng, combined_output, copy, entries, first_lines, folder, one_line, replace_result_file, search_size,
     status, text,

@@ -18,8 +18,8 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_sim::protocol::coverage::CoveragePoint;
+use dynamo_sim::scenario::generate::swarm::{self, Additions, Swarm};
 use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::swarm::{self, Additions, Swarm};
 use dynamo_sim::{Host, Progress, Scenario};
 use serde_json::Value as Json;
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
 use dynamo_sim::scenario::schema;
-use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 use serde_json::Value as Json;
 
 pub const SEEDS: u64 = 3_000;
@@ -209,7 +209,7 @@ fn generated_paths() -> BTreeSet<String> {
 #[test]
 #[ignore = "slow"]
 fn random_scenarios_cover_every_field_not_exempted() {
-    assert_covers_schema(&generated_paths(), NOT_GENERATED, "src/scenario/swarm/variety.rs");
+    assert_covers_schema(&generated_paths(), NOT_GENERATED, "src/scenario/generate/swarm/rare_settings.rs");
 }
 
 pub fn assert_covers_schema(generated: &BTreeSet<String>, exempt: &[(&str, &[&str])], generator: &str) {

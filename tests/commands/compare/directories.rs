@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::commands::compare::assert_none_worse;
-use crate::common::outcomes::assert_exit;
+use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, copy, folder};
 
 const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },

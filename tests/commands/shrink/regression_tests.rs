@@ -3,7 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::outcomes::assert_exit;
+use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, copy_fixtures, entries, folder};
 
 /// Asserts that `test` fails with its buggy base, passes with the fix, and fails again once the fix is reverted.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::scenario::swarm;
+use dynamo_sim::scenario::generate::swarm;
 use dynamo_sim::{LatencyComponent, Scenario};
 
 use super::checked_paths;

@@ -19,7 +19,7 @@ mod placement;
 mod reads;
 mod riak;
 mod riak_measured;
-mod seeds;
+mod seed_nodes;
 mod vnodes;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};

@@ -4,8 +4,8 @@
 mod fan_out;
 mod keys;
 mod published;
-mod restarts;
 mod sizes;
+mod update_retries;
 
 use dynamo_sim::{Run, Scenario, Status};
 

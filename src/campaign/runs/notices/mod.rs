@@ -1,7 +1,7 @@
 //! Notices: warnings that the numbers of a run may mislead.
 
+pub(super) mod checker_memory;
 mod defaults;
-pub(super) mod forgotten;
 pub(crate) mod ineffective_faults;
 pub(crate) mod kind;
 pub(crate) mod load;

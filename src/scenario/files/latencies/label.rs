@@ -4,7 +4,7 @@ use super::MeasurementSetup;
 use super::keywords::{normalize_level, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
-use crate::scenario::scalars::{parse_duration, parse_rate};
+use crate::scenario::values::scalars::{parse_duration, parse_rate};
 use crate::workload::OpKind;
 
 /// The parsed `LABEL` in `--measured LABEL=FILE`.

@@ -2,15 +2,15 @@
 //!
 //! Nothing is dropped silently: each line or column that may hold latencies is used, named in a notice, or rejected.
 
+mod cassandra_stress;
 mod go_ycsb;
 mod hey;
 mod k6;
 mod label;
 mod latte;
+mod reliability;
 mod report;
 mod scylla_bench;
-mod stress;
-mod trust;
 mod vegeta;
 mod wrk;
 mod ycsb;
@@ -22,8 +22,8 @@ pub use series::{LatencySeries, MeasurementPoint, MeasurementSetup, Resolution};
 use columns::{QuantileRow, Quorums, RawSeries};
 use dynamo_sim_data::files::latencies::{columns, keywords, series};
 use keywords::{parse_op_kind, ycsb_operation};
+use reliability::{Discarded, UnusableSeries};
 use report::Report;
-use trust::{Discarded, UnusableSeries};
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
@@ -56,7 +56,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
     let reports = [
         ycsb::read(text, &lower, label.tag.as_deref())?,
         go_ycsb::read(text)?,
-        stress::read(text, &lower)?,
+        cassandra_stress::read(text, &lower)?,
         latte::read(text)?,
         scylla_bench::read(text)?,
         k6::read(text, label.tag.as_deref())?,
@@ -146,7 +146,7 @@ impl SeriesCollector<'_> {
             raw.resolution = Resolution::from_samples(&raw.samples);
             raw.count = Some(raw.samples.len() as u64);
         }
-        let Discarded { failure_rate, notes } = match trust::retain_reliable(&mut raw) {
+        let Discarded { failure_rate, notes } = match reliability::retain_reliable(&mut raw) {
             Ok(discarded) => discarded,
             Err(unusable) => {
                 self.unusable.push((series_name(&raw), unusable));
@@ -429,7 +429,7 @@ fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         points.dedup();
     }
     if points.is_empty() {
-        return Err(FileErrors::for_file(trust::NO_LATENCY));
+        return Err(FileErrors::for_file(reliability::NO_LATENCY));
     }
     Ok((points, max))
 }

@@ -7,11 +7,11 @@ use super::keywords::normalize_level;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::paste::strip_decorations;
+use crate::scenario::files::pasted_text::strip_decorations;
 use crate::scenario::files::quantile_labels::{parse_named_quantile, parse_quantile};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, DecimalMark, Dimension, ParseContext};
 use crate::scenario::text::excerpt;
+use crate::scenario::values::quantity::{self, DecimalMark, Dimension, ParseContext};
 
 const MAX_OPERATIONS: usize = 256;
 

@@ -5,8 +5,8 @@ use super::report::{Report, parse_count};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{Dimension, ParseContext};
 use crate::scenario::text::contains;
+use crate::scenario::values::quantity::{Dimension, ParseContext};
 
 /// The shortest timeout that wrk2 accepts.
 const MIN_TIMEOUT_NS: f64 = 1e9;

@@ -4,8 +4,8 @@
 
 use super::Percentiles;
 use crate::kernel::math::{exp, ln, normal_cdf, normal_quantile, sqrt};
-use crate::scenario::numbers::Fraction;
 use crate::scenario::spec::distribution::{QuantilePoint, Quantity};
+use crate::scenario::values::numbers::Fraction;
 
 /// The curve is flat beyond these normal scores, which affects one sample in 30,000 and one in 50 million respectively.
 const MIN_SCORE: f64 = -4.0;

@@ -1,7 +1,7 @@
 //! The `percentiles` form of a distribution, which is converted to `quantiles` during decoding.
 
 mod curve;
-mod straight_pieces;
+mod sparse_quantiles;
 
 use dynamo_sim_data::files::quantile_labels::parse_named_quantile;
 use serde_json::{Value as Json, json};
@@ -13,9 +13,9 @@ use crate::kernel::time::Span;
 use crate::measure::humanize::precise_percent;
 use crate::scenario::decode::{Decode, Definitions, wrong};
 use crate::scenario::errors::Errors;
-use crate::scenario::json::{Entry, Node, Value};
-use crate::scenario::numbers::Fraction;
-pub(in crate::scenario) use straight_pieces::sparse_quantiles_warning;
+use crate::scenario::syntax::json::{Entry, Node, Value};
+use crate::scenario::values::numbers::Fraction;
+pub(in crate::scenario) use sparse_quantiles::sparse_quantiles_warning;
 
 const MAX_FIELDS: usize = 200;
 

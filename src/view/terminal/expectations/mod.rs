@@ -6,19 +6,19 @@ mod rows;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::opening::{sole_run_property, sole_sweep_property};
+use super::header::{sole_run_property, sole_sweep_property};
 use super::{DIM, RESET, Verbosity, display_width, verdict_symbol, write_paragraph};
 use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::runs::notices::kind::HasNotices;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;
 use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
-use crate::view::form::selection::MAX_SHOWN_SETTINGS;
+use crate::view::outcome_tables::selection::MAX_SHOWN_SETTINGS;
 use passed::{DisplayedMetrics, unguaranteed_note};
 use rows::ExpectationRow;
 
@@ -98,7 +98,7 @@ pub(super) fn write_for_sweep(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let displayed = DisplayedMetrics { queries, is_declared: super::settings::has_custom_table(sweep) };
+    let displayed = DisplayedMetrics { queries, is_declared: super::metric_tables::has_custom_table(sweep) };
     let notices = sweep.typed_notices();
     let mut entries = Vec::new();
     let mut omitted_count = 0;

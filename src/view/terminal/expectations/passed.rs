@@ -6,7 +6,7 @@ use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::expectation_words::ExpectationText;
+use crate::results::summary::expectation_text::ExpectationText;
 use crate::scenario::expectations::CAN_FAIL;
 
 /// The metrics that the output already shows.

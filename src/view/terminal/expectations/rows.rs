@@ -1,12 +1,12 @@
 //! Formats expectations as rows: what was measured and where, the value, and the target.
 
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;
 use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
 use crate::results::summary::expectation_kind::ExpectationKind;
-use crate::results::summary::expectation_words::ExpectationText;
+use crate::results::summary::expectation_text::ExpectationText;
 use crate::results::summary::{
     PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
 };

@@ -7,7 +7,7 @@ mod soundness;
 
 use std::process::Command;
 
-use dynamo_sim::scenario::swarm;
+use dynamo_sim::scenario::generate::swarm;
 use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 

@@ -1,6 +1,6 @@
 //! Compares the `riak-3` preset with the measurements in `tests/data/riak`, and generates `results/reference/riak.md`.
 
-mod plans;
+mod experiments;
 mod records;
 
 use std::ops::Range;
@@ -81,7 +81,7 @@ fn with_versioning(scenario: Json, versioning: &str) -> Json {
 
 fn compare_long_partition(table: &mut ComparisonTable) {
     table.start_experiment("cut120", "Two nodes (A) are cut off from three (B) for 120 s");
-    let cut = |kinds: &[&str]| plans::cut(120, 30, kinds);
+    let cut = |kinds: &[&str]| experiments::cut(120, 30, kinds);
     let runs = Runs::simulate(&cut(&["cold", "pr", "new", "pw", "sib"]));
     let waiting = Runs::simulate(&with(cut(&["nf"]), "cluster.reads.not_found", "waits"));
     // These measures depend on the phases of five timers, so they need many seeds.
@@ -118,7 +118,7 @@ fn compare_long_partition(table: &mut ComparisonTable) {
 
 fn compare_short_partition(table: &mut ComparisonTable) {
     table.start_experiment("cut20", "The same cut for 20 s");
-    let (runs, during) = (Runs::simulate(&plans::cut(20, 70, &["cold", "new"])), ("first40", 10.0..30.0));
+    let (runs, during) = (Runs::simulate(&experiments::cut(20, 70, &["cold", "new"])), ("first40", 10.0..30.0));
     table.add_ratio("gets that fail, % ●", &runs, &["cold"], &during, ["get_failed", "gets"]);
     table.add_ratio("puts that fail, % ●", &runs, &["new"], &during, ["put_failed", "puts"]);
     table.add_ratio("gets that take over 1 s, %", &runs, &["cold"], &during, ["get_slow", "gets"]);
@@ -132,13 +132,13 @@ fn compare_short_partition(table: &mut ComparisonTable) {
     table.add_lost_writes(
         "lost updates with `last_write_wins`, % †2",
         "lww",
-        &with_versioning(plans::cut(20, 70, &["lww"]), "last_write_wins"),
+        &with_versioning(experiments::cut(20, 70, &["lww"]), "last_write_wins"),
     );
 }
 
 fn compare_outages(table: &mut ComparisonTable) {
     table.start_experiment("kill1", "A node is killed, and is back after 60 s");
-    let (runs, down) = (Runs::simulate(&plans::kill()), ("down", 10.0..60.0));
+    let (runs, down) = (Runs::simulate(&experiments::kill()), ("down", 10.0..60.0));
     table.add_ratio("false “not found” at `r` = 1, %", &runs, &["cold1"], &down, ["not_found", "gets"]);
     table.add_ratio("the same at `r` = 2, %", &runs, &["cold2"], &down, ["not_found", "gets"]);
     table.add_ratio(
@@ -152,7 +152,7 @@ fn compare_outages(table: &mut ComparisonTable) {
     table.add_timing("all of them after, s ●", "handoff 100%", runs.handoff_time(100) - 70.0);
 
     table.start_experiment("wipe", "A node returns with an empty disk");
-    let runs = Runs::simulate(&plans::wipe(110, 110));
+    let runs = Runs::simulate(&experiments::wipe(110, 110));
     table.add_ratio(
         "false “not found” at `r` = 1 in 30 s, % ● †1",
         &runs,
@@ -161,7 +161,7 @@ fn compare_outages(table: &mut ComparisonTable) {
         ["not_found", "gets"],
     );
     let held = |scenario| mean(Runs::simulate(&scenario).ends.iter().map(|end| end.stored_keys[2] as f64));
-    let restored = held(plans::wipe(1, 45 + 490)) / held(with(plans::wipe(1, 1), "script", json!([])));
+    let restored = held(experiments::wipe(1, 45 + 490)) / held(with(experiments::wipe(1, 1), "script", json!([])));
     // Every predicted run had restored all replicas by then.
     table.add_row(
         "keys that anti-entropy restores in 490 s, % ●",
@@ -172,8 +172,8 @@ fn compare_outages(table: &mut ComparisonTable) {
 
 fn compare_siblings(table: &mut ComparisonTable) {
     table.start_experiment("siblings", "Sessions get and put two keys");
-    let without_dots = with_versioning(plans::siblings("nodvv"), "vector_clock");
-    let (dotted, merged) = (Runs::simulate(&plans::siblings("sib")), Runs::simulate(&without_dots));
+    let without_dots = with_versioning(experiments::siblings("nodvv"), "vector_clock");
+    let (dotted, merged) = (Runs::simulate(&experiments::siblings("sib")), Runs::simulate(&without_dots));
     for (label, runs, group) in [
         ("siblings per read, 2 sessions", &dotted, "sib2"),
         ("5 sessions", &dotted, "sib5"),
@@ -192,7 +192,7 @@ fn compare_membership_changes(table: &mut ComparisonTable) {
         [("join", "A fifth node joins", 4, ""), ("leave", "One of five nodes leaves", 5, " ●")]
     {
         table.start_experiment(step, title);
-        let scenario = plans::membership_change(step);
+        let scenario = experiments::membership_change(step);
         let [joined, left] = vnodes::ring_changes(nodes, 64).1;
         let moved =
             [mean_timing("real", step, "partitions moved") / 64.0, mean_timing("predicted", step, "movement.share")];

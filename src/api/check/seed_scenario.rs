@@ -1,0 +1,52 @@
+//! Converts one seed of `check` into a standalone scenario that gives the same run.
+
+use crate::api::scenario::derived_source::DerivedSource;
+use crate::api::{Error, Scenario, Status};
+use crate::campaign::shrink::faults::without_chaos;
+use crate::scenario::build::run_config;
+use crate::scenario::decode::Decode;
+use crate::scenario::spec::Spec;
+use crate::scenario::syntax::pretty_print;
+
+impl Scenario {
+    /// Returns whether `check` runs this scenario with random faults.
+    #[doc(hidden)]
+    pub fn check_draws_faults(&self) -> bool {
+        let loaded = self.clone().chaos(true).seed(1).load_validated();
+        loaded.is_ok_and(|(loaded, _)| loaded.settings.iter().any(|setting| setting.spec.chaos.is_some()))
+    }
+
+    /// Returns the scenario text of the run that `check` generates for this seed, with its faults as script steps. With
+    /// several settings, returns the first that fails, or else the first one.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`Scenario::run`], or [`Error::Input`] if several seeds were selected.
+    #[doc(hidden)]
+    pub fn run_of_check(&self) -> Result<String, Error> {
+        let selection = self.clone().chaos(true).select(usize::MAX)?;
+        let to_text = |spec: &Spec| pretty_print::format_pretty(&spec.encode());
+        let mut first = None;
+        for setting in &selection.campaign.loaded.settings {
+            let spec = setting.spec.single(selection.seed);
+            let with_chaos = to_text(&spec);
+            let has_failed = self.fails_with_text(&with_chaos)?;
+            // Steps cannot express every random fault exactly. If that changes the verdict, the faults stay in `chaos`.
+            let built = run_config(&spec, selection.seed, &selection.campaign.loaded.files).ok();
+            let scripted = built.map(|built| to_text(&without_chaos(&spec, &built)));
+            let text = scripted
+                .filter(|scripted| self.fails_with_text(scripted).is_ok_and(|fails| fails == has_failed))
+                .unwrap_or(with_chaos);
+            if has_failed {
+                return Ok(text);
+            }
+            first.get_or_insert(text);
+        }
+        Ok(first.expect("a scenario has a setting"))
+    }
+
+    fn fails_with_text(&self, text: &str) -> Result<bool, Error> {
+        let source = DerivedSource { name: self.source.name().into(), text: text.into(), parent: self.source.clone() };
+        Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
+    }
+}

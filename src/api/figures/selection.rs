@@ -1,0 +1,350 @@
+//! Builds the selected figures: built-in ones, custom ones, and those defined in the scenario's `show`.
+
+use std::sync::Arc;
+
+use super::edits::{restyle_all, unknown_line_message};
+use super::group_figures;
+use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, InputFile, Results};
+use crate::plot::Drawing;
+use crate::results::reader;
+use crate::results::summary::{SettingSummary, Summary};
+use crate::scenario::input_error::InputError;
+use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity, parse_topic};
+use crate::scenario::show::options::{
+    FigureKind, FigureOptions, StyleOverride, UNWINDOWED_FIGURES, WINDOWED_FIGURES, no_window_error, parse_percentile,
+};
+use crate::scenario::show::tail;
+use crate::view::figures::{self, Request};
+
+#[derive(Default)]
+pub(in crate::api) struct SelectedFigures {
+    pub figures: Vec<Figure>,
+    /// The number of figures at the front of the list that come from `show`.
+    pub configured_count: usize,
+    /// Notes for the user about missing data.
+    pub notes: Vec<String>,
+    /// The figures of `show` that could not be drawn, each with its reason.
+    pub omitted: Vec<String>,
+}
+
+impl FigureChoice {
+    /// Returns whether only topics are requested. Each topic is drawn as a card with all its metrics.
+    pub(in crate::api) fn has_only_topic_cards(&self, scope: &FigureScope) -> bool {
+        let FigureChoice::Metrics { y, x: None, by: None } = self else { return false };
+        let has_form = scope.by.is_some() || scope.kind.is_some() || !scope.baseline.is_empty();
+        !has_form && y.iter().all(|name| parse_topic(name).is_some())
+    }
+}
+
+impl Results {
+    pub(in crate::api) fn configured_figures(&self) -> &[FigureOptions] {
+        match &self.summary {
+            Summary::Run(run) => &run.figures,
+            Summary::Sweep(sweep) => &sweep.figures,
+        }
+    }
+
+    /// Builds the figures that `choice` selects. `includes_sparse` adds figures that are based on little data.
+    pub(in crate::api) fn select_figures(
+        &self,
+        choice: &FigureChoice,
+        scope: &FigureScope,
+        includes_sparse: bool,
+    ) -> Result<SelectedFigures, Error> {
+        let FigureScope { only, percentile, window, medians, tail, by, kind, baseline } = scope.clone();
+        let mut options = FigureOptions {
+            only,
+            percentile,
+            medians,
+            tail,
+            by,
+            kind,
+            baseline,
+            window: window.filter(|name| name != "all"),
+            ..FigureOptions::default()
+        };
+        let mut selected = SelectedFigures::default();
+        let kind = options.kind().map_err(|(_, error)| error.field("--kind"))?;
+        let (y, x, by) = match choice.clone() {
+            FigureChoice::All if kind == FigureKind::Table => (Vec::new(), None, None),
+            FigureChoice::All | FigureChoice::Named(_)
+                if kind != FigureKind::Markers || !options.baseline.is_empty() =>
+            {
+                return Err(Error::input(
+                    "--kind and --baseline need a number in --y; only `--kind table` has its own",
+                ));
+            }
+            FigureChoice::All => return self.named_figures(None, &self.resolve_axis_names(options)?, includes_sparse),
+            FigureChoice::Named(names) => {
+                return self.named_figures(Some(&names), &self.resolve_axis_names(options)?, includes_sparse);
+            }
+            FigureChoice::Metric { y, x, by } => (vec![y], Some(x), by),
+            FigureChoice::Metrics { y, x, by } => (y, x, by),
+        };
+        let is_axis = |name: &str| self.settings().iter().any(|setting| setting.value(name).is_some());
+        let is_run_dimension =
+            |name: &Option<String>| matches!(name.as_deref(), Some("time" | "region" | "client" | "window" | "node"));
+        let are_distributions = !y.is_empty()
+            && y.iter()
+                .all(|y| PlottedQuantity::from_name(y, &[]).is_ok_and(|y| matches!(y.source, DataSource::Samples(_))));
+        let has_tail = y.iter().any(|name| !matches!(tail::parse_window(name), Ok(None)));
+        let needs_no_axis = are_distributions || has_tail || choice.has_only_topic_cards(scope);
+        // A directory may hold single runs beside the intended sweep.
+        if !self.is_sweep() && !needs_no_axis && !is_run_dimension(if x.is_some() { &x } else { &by }) {
+            return Ok(selected);
+        }
+        let is_over_time = x.as_deref() == Some("time") && !is_axis("time");
+        options.x = x;
+        options.by = by.or(options.by);
+        let options = self.resolve_axis_names(options)?;
+        let share_figure = is_over_time || are_distributions || matches!(kind, FigureKind::Bars | FigureKind::Table);
+        let metric_groups = if kind == FigureKind::Table {
+            vec![&y[..]]
+        } else {
+            y.chunks(if share_figure { y.len().max(1) } else { 1 }).collect()
+        };
+        for y in metric_groups {
+            let options = FigureOptions { y: y.to_vec(), ..options.clone() };
+            selected.figures.extend(self.wrap_drawings(vec![self.custom_drawing(&options, &mut selected.notes)?]));
+        }
+        group_figures(&mut selected.figures, &[]);
+        Ok(selected)
+    }
+
+    /// Resolves axes that the options give by path, as `--axis` does, to their names.
+    fn resolve_axis_names(&self, mut options: FigureOptions) -> Result<FigureOptions, Error> {
+        let axes = options.only.iter().chain(&options.baseline).map(|(axis, _)| axis);
+        if axes.chain(&options.x).chain(&options.by).any(|name| name.contains('.')) {
+            options.resolve_axis_paths(&self.numbers()?.parts.axis_paths);
+        }
+        Ok(options)
+    }
+
+    /// Returns the table in the text summary of a sweep, with intervals.
+    #[cfg(feature = "cli")]
+    pub(in crate::api) fn summary_table(&self) -> Option<crate::plot::table::Table> {
+        let options = FigureOptions { kind: Some("table".into()), ..FigureOptions::default() };
+        self.wrap_drawings(vec![self.custom_drawing(&options, &mut Vec::new()).ok()?]).first()?.table().ok().cloned()
+    }
+
+    fn configured_styles(&self) -> Vec<StyleOverride> {
+        let rules = match &self.summary {
+            Summary::Run(run) => &run.styles,
+            Summary::Sweep(sweep) => &sweep.styles,
+        };
+        rules.iter().filter_map(|rule| StyleOverride::parse(rule).ok()).collect()
+    }
+
+    /// Returns a note for each rule of `show.style` that matches no line in any figure.
+    fn unused_style_notes(&self, figures: &mut [Figure]) -> Vec<String> {
+        let mut figures = Vec::from_iter(figures);
+        let mut unused = self.configured_styles();
+        restyle_all(&mut figures, &mut unused);
+        // A renamed line was styled under its old name.
+        let renames = || self.configured_figures().iter().flat_map(|figure| &figure.rename);
+        unused.retain(|change| renames().all(|rule| !rule.contains(&change.label)));
+        unused
+            .iter()
+            .map(|change| format!("show.style: {}", unknown_line_message(&change.label, &mut figures)))
+            .collect()
+    }
+
+    /// Builds the figures of `show`, followed by the built-in figures.
+    fn named_figures(
+        &self,
+        names: Option<&[String]>,
+        scope: &FigureOptions,
+        includes_sparse: bool,
+    ) -> Result<SelectedFigures, Error> {
+        let mut selected = SelectedFigures::default();
+        let mut latencies = Vec::new();
+        let mut others = Vec::new();
+        for name in names.into_iter().flatten() {
+            let Some(options) = scope.to_custom_latency_figure(name) else {
+                others.push(name.clone());
+                continue;
+            };
+            let mut drawing = self.custom_drawing(&options, &mut selected.notes)?;
+            *drawing.name_mut() = name.clone() + &name_suffix(scope.by.as_deref(), scope.window.as_deref());
+            latencies.push(drawing);
+        }
+        if (scope.by.is_some() || scope.tail) && (names.is_none() || !others.is_empty()) {
+            let option = if scope.tail {
+                "--tail needs a distribution in --y"
+            } else {
+                "--by needs --y, or --figure with a built-in figure of latency"
+            };
+            return Err(Error::input(option));
+        }
+        let mut built_in =
+            [latencies, self.built_in_drawings(names.map(|_| &others[..]), scope, includes_sparse)?].concat();
+        let is_wanted =
+            |options: &&FigureOptions| names.map_or(scope.window.is_none(), |names| names.contains(&options.name));
+        for configured in self.configured_figures().iter().filter(is_wanted) {
+            let mut options = configured.clone();
+            options.only.retain(|(axis, _)| scope.only.iter().all(|(other, _)| other != axis));
+            options.only.extend(scope.only.clone());
+            options.percentile = scope.percentile.clone().or(options.percentile);
+            options.medians |= scope.medians;
+            options.name.extend(scope.window.iter().map(|window| format!("-in-{window}")));
+            options.window = scope.window.clone().or(options.window);
+            match self.build_configured_figure(&options, &mut selected.notes) {
+                Ok(figures) => selected.figures.extend(figures),
+                Err(error) if names.is_some() => return Err(error),
+                Err(error) => selected.omitted.push(format!("`{}` of `show` is not drawn: {error}", configured.name)),
+            }
+        }
+        let unselected =
+            self.configured_figures().iter().filter(|options| !selected.figures.is_empty() && !is_wanted(options));
+        let unselected =
+            unselected.filter_map(|options| self.build_configured_figure(options, &mut Vec::new()).ok()).flatten();
+        let unselected = Vec::from_iter(unselected);
+        group_figures(&mut selected.figures, &unselected);
+        built_in.retain(|drawing| selected.figures.iter().all(|figure| figure.name() != drawing.caption().name));
+        selected.configured_count = selected.figures.len();
+        selected.figures.extend(self.wrap_drawings(built_in));
+        if names.is_none() && scope.only.is_empty() && scope.window.is_none() {
+            selected.notes.extend(self.unused_style_notes(&mut selected.figures));
+        }
+        Ok(selected)
+    }
+
+    fn build_configured_figure(&self, options: &FigureOptions, notes: &mut Vec<String>) -> Result<Vec<Figure>, Error> {
+        let mut drawings = match &options.figure {
+            Some(name) => self.built_in_drawings(Some(std::slice::from_ref(name)), options, true)?,
+            None => vec![self.custom_drawing(options, notes)?],
+        };
+        if drawings.is_empty() {
+            return Err(Error::input("these results have no data for it"));
+        }
+        for name in drawings.iter_mut().map(Drawing::name_mut) {
+            // A built-in figure may have a file for each value of an axis.
+            let value =
+                options.figure.as_ref().and_then(|figure| strip_window_suffix(name, options).strip_prefix(figure));
+            *name = format!("{}{}", options.name, value.unwrap_or_default());
+        }
+        let mut figures = self.wrap_drawings(drawings);
+        let FigureOptions { rename, x_axis, y_axis, .. } = options.clone();
+        let references = options.references.iter().map(|(name, text)| InputFile::from_text(name, text)).collect();
+        notes.extend(FigureEdits { rename, x_axis, y_axis, references, ..FigureEdits::default() }.apply(&mut figures)?);
+        // A rule may refer to a line by its new name.
+        restyle_all(&mut Vec::from_iter(&mut figures), &mut self.configured_styles());
+        let layout = options.layout().map_err(|(field, error)| error.field(field))?;
+        for figure in &mut figures {
+            figure.layout = layout;
+            figure.format.clone_from(&options.format);
+        }
+        Ok(figures)
+    }
+
+    fn built_in_drawings(
+        &self,
+        names: Option<&[String]>,
+        options: &FigureOptions,
+        includes_sparse: bool,
+    ) -> Result<Vec<Drawing>, Error> {
+        let request = self.figure_request(options, includes_sparse)?;
+        let unwindowed = names
+            .into_iter()
+            .flatten()
+            .find(|name| options.window.is_some() && UNWINDOWED_FIGURES.contains(&name.as_str()));
+        if let Some(name) = unwindowed {
+            return Err(no_window_error(name).field("--window").into());
+        }
+        let mut drawings = match (self.tables()?, &options.window) {
+            (tables, None) => figures::build_drawings(tables, &request),
+            (reader::Results::Run(_), Some(_)) => Vec::new(),
+            (reader::Results::Sweep(sweep), Some(window)) => {
+                let narrowed =
+                    self.numbers()?.restrict_to_window(sweep, window).map_err(|error| self.query_error(error))?;
+                let mut drawings = figures::build_drawings(&reader::Results::Sweep(Box::new(narrowed)), &request);
+                drawings.retain(|drawing| {
+                    WINDOWED_FIGURES.iter().any(|name| figures::matches_name(drawing.caption().name, name))
+                });
+                drawings
+            }
+        };
+        let is_named = |drawing: &Drawing| {
+            names.is_none_or(|names| names.iter().any(|name| figures::matches_name(drawing.caption().name, name)))
+        };
+        drawings.retain(is_named);
+        for drawing in &mut drawings {
+            drawing.name_mut().extend(options.window.iter().map(|name| format!("-in-{name}")));
+        }
+        drawings.splice(..0, self.default_tail_figures(&request, &options.window).into_iter().filter(is_named));
+        Ok(drawings)
+    }
+
+    fn custom_drawing(&self, options: &FigureOptions, notes: &mut Vec<String>) -> Result<Drawing, Error> {
+        let request = self.figure_request(options, true)?;
+        if let Some(window) =
+            tail::figure_window(options).map_err(|(field, error)| error.field(format!("--{field}")))?
+        {
+            return self.tail_figure(&request, &window);
+        }
+        let (drawing, warnings) =
+            figures::custom_figure(self.tables()?, &request, options).map_err(|error| self.query_error(error))?;
+        notes.extend(warnings);
+        Ok(drawing)
+    }
+
+    fn figure_request(&self, options: &FigureOptions, includes_sparse: bool) -> Result<Request, Error> {
+        let percentile = options
+            .percentile
+            .as_deref()
+            .map(parse_percentile)
+            .transpose()
+            .map_err(|error| error.field("--percentile"))?;
+        let mut request =
+            Request { filters: options.only.clone(), percentile, includes_sparse, medians: options.medians };
+        if let Summary::Sweep(sweep) = &self.summary {
+            request.resolve(sweep).map_err(|error| self.figure_error(error))?;
+        }
+        Ok(request)
+    }
+
+    fn figure_error(&self, error: InputError) -> Error {
+        self.query_error(error.into())
+    }
+
+    /// Wraps drawings as figures of these results, and applies the styles of `show`.
+    fn wrap_drawings(&self, mut drawings: Vec<Drawing>) -> Vec<Figure> {
+        let has_failures = match &self.summary {
+            Summary::Sweep(sweep) => sweep.has_failures(),
+            Summary::Run(run) => run.harm_count(crate::campaign::harms::CheckHarmKind::FailedOperations).is_some(),
+        };
+        if !has_failures {
+            for label in drawings.iter_mut().flat_map(Drawing::labels_mut) {
+                *label = figures::edits::strip_failures_qualifier(label);
+            }
+        }
+        let settings: Arc<[SettingSummary]> = match &self.summary {
+            Summary::Sweep(sweep) => sweep.settings[..].into(),
+            Summary::Run(_) => Arc::default(),
+        };
+        let mut step_labels = Default::default();
+        if drawings.iter().any(|drawing| matches!(drawing, Drawing::Chart(chart) if !chart.shades.is_empty()))
+            && let Ok(numbers) = self.numbers()
+        {
+            step_labels = numbers.step_labels();
+        }
+        let figure = |drawing| Figure {
+            settings: Arc::clone(&settings),
+            step_labels: step_labels.clone(),
+            ..Figure::from_drawing(drawing)
+        };
+        let mut figures: Vec<_> = drawings.into_iter().map(figure).collect();
+        restyle_all(&mut Vec::from_iter(&mut figures), &mut self.configured_styles());
+        figures
+    }
+}
+
+/// Returns the suffix that the options `by` and `window` add to the file name of a built-in figure.
+pub(in crate::api) fn name_suffix(by: Option<&str>, window: Option<&str>) -> String {
+    let by = by.map(|by| format!("-by-{}", figures::sanitize_file_name(by)));
+    by.into_iter().chain(window.filter(|name| *name != "all").map(|name| format!("-in-{name}"))).collect()
+}
+
+fn strip_window_suffix<'a>(name: &'a str, options: &FigureOptions) -> &'a str {
+    options.window.as_ref().and_then(|window| name.strip_suffix(&format!("-in-{window}"))).unwrap_or(name)
+}

@@ -1,0 +1,119 @@
+//! Prevents a command from overwriting its input files, a scenario, or finished results.
+
+use std::path::{Path, PathBuf};
+
+use crate::api::results::stored_source::data_file_hash;
+use crate::api::{Error, Scenario};
+use crate::results::folders::names::RESULT_FILES;
+use crate::results::folders::replacement::is_result_file;
+use crate::results::provenance::DataHashes;
+use crate::results::untrusted;
+use crate::scenario::Loaded;
+
+/// Fails if writing `output` would destroy one of the `inputs`, or finished results.
+pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+    if output.is_file() && is_result_file(output) {
+        return Err(overwrite_error(output, "is a file of finished results"));
+    }
+    check_not_input(output, inputs)
+}
+
+/// Fails if `output` holds a scenario. Results do not record their scenario's path, so only the content can identify
+/// it.
+#[cfg(feature = "cli")]
+pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
+    if crate::scenario::syntax::file_kind::looks_like_scenario(output) {
+        return Err(overwrite_error(output, "looks like a scenario"));
+    }
+    Ok(())
+}
+
+fn check_not_input(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+    // A terminal or a pipe may be both input and output.
+    if output.is_file() && inputs.iter().any(|input| is_same_path(input.as_ref(), output)) {
+        return Err(overwrite_error(output, "is an input of this command"));
+    }
+    Ok(())
+}
+
+fn overwrite_error(output: &Path, reason: &str) -> Error {
+    Error::for_file(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
+}
+
+pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
+    matches!((path.canonicalize(), other.canonicalize()), (Ok(path), Ok(other)) if path == other)
+}
+
+/// Fails if `output` has the name or the content of a data file. This is for scenarios whose folder is unknown, such as
+/// those of stored results.
+fn check_not_data_file(output: &Path, data: &DataHashes) -> Result<(), Error> {
+    if data.is_empty() || !output.is_file() {
+        return Ok(());
+    }
+    let output_hash = untrusted::read(output, Scenario::MAX_BYTES).ok().and_then(|bytes| data_file_hash(&bytes));
+    for (name, hash) in data {
+        if Path::new(name).file_name() == output.file_name() || Some(hash) == output_hash.as_ref() {
+            return Err(overwrite_error(output, "looks like a data file of the scenario"));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(feature = "cli")]
+impl crate::api::Results {
+    /// Fails if writing `output` could destroy a data file of the stored scenario.
+    pub(crate) fn check_output(&self, output: &Path) -> Result<(), Error> {
+        check_not_data_file(output, &self.manifest.data.clone().flatten().unwrap_or_default())
+    }
+}
+
+impl Scenario {
+    /// Fails if writing `output` would destroy this scenario, a file that it needs, or finished results.
+    pub(crate) fn check_output(&self, output: &Path) -> Result<(), Error> {
+        self.check_derived_output(output)?;
+        check_not_input(output, self.file.as_slice())
+    }
+
+    /// Like [`Scenario::check_output`], but for a derived scenario, which may replace the scenario's own file.
+    pub(crate) fn check_derived_output(&self, output: &Path) -> Result<(), Error> {
+        if !output.is_file() {
+            return Ok(());
+        }
+        let (loaded, _) = self.load_validated()?;
+        check_overwrite(output, &self.dependency_paths(&loaded))?;
+        if self.file.is_none() {
+            let hashes = loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
+            check_not_data_file(output, &hashes.collect())?;
+        }
+        Ok(())
+    }
+
+    /// Fails if results in `directory` could overwrite this scenario or a file that it needs.
+    pub(in crate::api) fn check_output_directory(&self, directory: &Path, loaded: &Loaded) -> Result<(), Error> {
+        let mut inputs = self.dependency_paths(loaded);
+        if let Some(file) = &self.file {
+            // A stored scenario may be run into its own result directory, since it is written back unchanged.
+            let is_written_back =
+                file.ends_with("scenario.json") && std::fs::read(file).is_ok_and(|text| text == loaded.text.as_bytes());
+            if !is_written_back {
+                inputs.push(file.clone());
+            }
+        }
+        for name in RESULT_FILES {
+            check_not_input(&directory.join(name), &inputs)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the paths of the base scenarios and the data files.
+    fn dependency_paths(&self, loaded: &Loaded) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        if let Some(Ok(bases)) = self.source.bases() {
+            files.extend(bases.file_names().skip(1).map(PathBuf::from));
+        }
+        if let Some(file) = &self.file {
+            files.extend(loaded.files.hashes.keys().map(|name| file.with_file_name(name)));
+        }
+        files
+    }
+}

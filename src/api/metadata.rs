@@ -1,0 +1,91 @@
+//! Metadata of the program: its version, its schemas, and the names of fields, metrics and figures.
+
+use std::path::Path;
+
+use super::{Error, Listing};
+#[cfg(debug_assertions)]
+use crate::kernel::mutant::{self, Mutant};
+use crate::measure::Metric;
+use crate::protocol::coverage::CoveragePoint;
+use crate::results::files::{pretty, write_new};
+pub use crate::results::provenance::BUILD;
+pub use crate::results::provenance::program;
+
+/// Returns the JSON Schema of scenario files.
+pub fn schema() -> String {
+    pretty(&crate::scenario::published_schema())
+}
+
+/// Returns the JSON Schema of `summary.json` and `manifest.json`, in all their formats.
+pub fn results_schema() -> String {
+    pretty(&crate::results::summary::schema())
+}
+
+/// Returns the paths of the fields that [`Scenario::set`](crate::Scenario::set) can override.
+pub fn field_paths() -> Vec<String> {
+    crate::scenario::overrides::paths::fields(&crate::scenario::schema()).into_iter().collect()
+}
+
+/// Returns the paths of all metrics.
+pub fn metric_paths() -> Vec<String> {
+    Metric::all().iter().map(Metric::to_string).collect()
+}
+
+/// Returns the sections of `list --metrics`: each heading with its metrics and their one-line descriptions.
+pub fn metrics_by_topic() -> Vec<(String, Vec<Listing>)> {
+    let listings = |entries: Vec<(String, String)>| entries.into_iter().map(|(name, about)| Listing { name, about });
+    let sections = crate::measure::metrics::catalogue().into_iter();
+    sections.map(|section| (section.heading, listings(section.entries).collect())).collect()
+}
+
+/// Returns the names of the standard figures.
+pub fn figure_names() -> impl Iterator<Item = &'static str> {
+    crate::view::figures::known()
+}
+
+/// Returns the coverage points, which are the rare states that runs count, each with a one-line description.
+pub fn coverage_points() -> Vec<Listing> {
+    CoveragePoint::ALL.iter().map(|point| Listing { name: point.name().into(), about: point.about().into() }).collect()
+}
+
+/// Writes a file, such as a page, a figure or an export, either completely or not at all.
+///
+/// # Errors
+///
+/// Returns [`Error::Output`] if the file cannot be written.
+pub fn write_file(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> Result<(), Error> {
+    Ok(write_new(path.as_ref(), bytes.as_ref())?)
+}
+
+/// A bug that a debug build can activate, to show that a property detects it.
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct SeededBug {
+    /// The ID that `plant_bug` takes.
+    pub id: &'static str,
+    /// The location and effect of the bug.
+    pub about: String,
+}
+
+/// Returns all seeded bugs.
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+pub fn seeded_bugs() -> impl Iterator<Item = SeededBug> {
+    Mutant::ALL.iter().map(|bug| SeededBug { id: bug.id(), about: format!("{}: {}", bug.place(), bug.what()) })
+}
+
+/// Activates a seeded bug for the whole process. Returns a notice, or `None` if there is no such bug.
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+pub fn plant_bug(id: &str) -> Option<String> {
+    let bug = Mutant::from_id(id)?;
+    mutant::plant(Some(bug));
+    Some(mutant::notice(bug))
+}
+
+/// Suggests the field path that a name such as `nodes` or `vnodes` may refer to.
+#[cfg(feature = "cli")]
+pub(crate) fn suggest_field_path(name: &str) -> Option<String> {
+    crate::scenario::diagnostics::fixes::suggest_path_for_flag(name, &crate::scenario::schema())
+}

@@ -1,0 +1,6 @@
+//! Analytical estimates (`nines`, `predict`), and scenarios modelled on a real cluster (`import`, `fit`).
+
+pub(super) mod fit;
+pub(super) mod import;
+pub(super) mod nines;
+pub(super) mod predict;

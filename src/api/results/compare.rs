@@ -1,0 +1,112 @@
+//! Compares two sets of results to find regressions.
+
+use super::stored_source::StoredSource;
+use crate::api::{Changes, Error, Results};
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
+use crate::encoding::Encoded;
+use crate::results::compare::ComparisonSide;
+use crate::results::files::pretty;
+use crate::results::journal::FINISHED;
+use crate::view::ci;
+
+/// Options for [`Results::compare_with`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct CompareOptions {
+    /// The relative difference above which a value counts as worse or better; by default 0.05.
+    pub tolerance: f64,
+}
+
+impl Default for CompareOptions {
+    fn default() -> CompareOptions {
+        CompareOptions { tolerance: 0.05 }
+    }
+}
+
+impl Results {
+    /// Finds the regressions and improvements of `new` relative to these results. Nothing is simulated.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the two results have no setting in common.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::{Scenario, Status};
+    ///
+    /// let scenario = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "1s",
+    ///   "cluster": { "nodes": 3, "replication": { "r": 2, "w": 2, "quorum": "strict" } },
+    ///   "network": { "client": "1ms", "within_region": { "exponential": { "mean": "10ms" } } },
+    ///   "clients": [{ "rate": "40/s", "mix": { "write_then_read": 1 } }]
+    /// }"#)?.seeds(5);
+    /// let old = scenario.sweep()?;
+    /// let new = scenario.set("cluster.replication.r", 1)?.sweep()?;
+    ///
+    /// // R + W no longer exceeds N, so the guarantee against stale reads is lost.
+    /// assert_eq!(old.compare(&new)?.status(), Status::Violated);
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
+    pub fn compare(&self, new: &Results) -> Result<Changes, Error> {
+        self.compare_with(new, &CompareOptions::default())
+    }
+
+    /// Like [`compare`](Results::compare), with options.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`compare`](Results::compare), or [`Error::Input`] if the tolerance is not between 0 and 1.
+    pub fn compare_with(&self, new: &Results, options: &CompareOptions) -> Result<Changes, Error> {
+        if !(0.0..=1.0).contains(&options.tolerance) {
+            return Err(Error::input("the tolerance must be from 0% to 100%, like 5% or 0.05"));
+        }
+        let journal = |results: &Results| {
+            results.file_names().find(|name| *name == FINISHED).map(|name| results.file(name)).transpose()
+        };
+        let journals = [journal(self)?, journal(new)?];
+        let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
+        let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
+            let partial = results.manifest.partial.as_ref()?;
+            let description =
+                format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
+            Some(Omission::new(&description, "the results are partial", OmissionKind::ExcludedByUser))
+        });
+        let missing = Vec::from_iter(missing);
+        let old = ComparisonSide::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
+        let new = ComparisonSide::new(new.tables()?, journals[1].as_deref(), &sources[1])?;
+        let mut changes = Changes::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
+        changes.left_out.extend(missing);
+        Ok(changes)
+    }
+}
+
+impl Changes {
+    /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Summary, width)
+    }
+
+    /// Returns the comparison with all rows and replay commands, as `--details` prints it.
+    #[cfg(feature = "cli")]
+    pub fn details(&self, width: usize) -> String {
+        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Details, width)
+    }
+
+    /// Returns all fields, the status and the statement as JSON.
+    pub fn json(&self) -> String {
+        pretty(&self.encode())
+    }
+
+    /// Returns a Markdown report for a pull request, with the verdict first.
+    pub fn markdown(&self) -> String {
+        ci::changes::markdown(self)
+    }
+
+    /// Returns a JUnit XML report for CI systems, with a test case for each row.
+    pub fn junit(&self) -> String {
+        ci::changes::suite(self).to_xml()
+    }
+}

@@ -1,0 +1,155 @@
+//! The follow-up commands that the command line suggests for stored results.
+
+use std::path::Path;
+
+use crate::api::{Nines, Policies, Results, Scenario};
+use crate::cluster::notice::{HasNotices, NoticeSubject};
+use crate::measure::Metric;
+use crate::results::command::{assignments, quoted, replay_command};
+use crate::results::outcomes::OPERATIONS_MIN;
+use crate::results::summary::Summary;
+
+/// The line width of piped output.
+const MAX_LINE_WIDTH: usize = 100;
+
+/// The number of operations that a P99 needs.
+const TAIL_HINT_OPERATIONS: u64 = 1_000;
+
+impl Results {
+    /// Returns the suggested next commands. With details, there is also one for each of the first violating runs.
+    pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
+        let replays = self.violation_replay_commands().into_iter().map(|command| format!("Violated: {command}"));
+        let steps = replays.chain([self.default_next_step(policies)]);
+        let mut lines: Vec<_> = steps.take(if has_details { usize::MAX } else { 1 }).collect();
+        lines.extend(self.topics_hint());
+        if let Summary::Run(run) = &self.summary
+            && run.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN)
+        {
+            lines.push(format!("Timeline: dynamo-sim report {}", self.cli_argument()));
+        }
+        lines.extend(self.tail_hint());
+        lines.join("\n")
+    }
+
+    /// Suggests the latency breakdown if the results lack it, and have enough operations for a tail.
+    fn tail_hint(&self) -> Option<String> {
+        let (verb, outcomes, is_sampled) = match &self.summary {
+            Summary::Run(run) => ("run", &run.outcomes, run.metric(&Metric::RunSample).is_some()),
+            Summary::Sweep(sweep) if sweep.has_cases() || self.manifest.is_choice() => return None,
+            Summary::Sweep(sweep) => ("sweep", &sweep.outcomes, sweep.is_sampled),
+        };
+        let has_load = outcomes.iter().any(|outcome| outcome.count >= TAIL_HINT_OPERATIONS);
+        if is_sampled || !has_load || self.stored_tail().is_some() {
+            return None;
+        }
+        Some(format!("Tail: {verb} again with --show tail to see where the slowest requests spent their time"))
+    }
+
+    /// Suggests `--show` with the topics of a sweep that has client load. Returns `None` for a choice, for a sweep with
+    /// cases, or if the user already selected metrics to show.
+    fn topics_hint(&self) -> Option<String> {
+        let Summary::Sweep(sweep) = &self.summary else { return None };
+        let has_requested_metrics = sweep.columns.iter().any(|column| column.asked);
+        if has_requested_metrics || sweep.is_script() || sweep.has_cases() || self.manifest.is_choice() {
+            return None;
+        }
+        let (first, others) = sweep.topics.split_first()?;
+        let mut line = format!("More: dynamo-sim report {} --text --show {first}", self.cli_argument());
+        if !others.is_empty() {
+            let alternatives = format!("(or {})", others.join(", "));
+            let fits = line.len() + alternatives.len() + 3 <= MAX_LINE_WIDTH;
+            line += if fits { "   " } else { "\n      " };
+            line += &alternatives;
+        }
+        Some(line)
+    }
+
+    /// Estimates the nines of a scenario that has nothing to run because it was written for `nines`.
+    pub(crate) fn fallback_nines(&self, policies: &Policies) -> Option<Nines> {
+        let notices = match &self.summary {
+            Summary::Run(run) => run.typed_notices(),
+            Summary::Sweep(sweep) => sweep.typed_notices(),
+        };
+        let is_for_nines = notices.iter().any(|notice| notice.subject == Some(NoticeSubject::FailuresWithoutDuration));
+        let has_more = match &self.summary {
+            Summary::Run(run) => !run.steps.is_empty() || !run.expect.is_empty() || !run.columns.is_empty(),
+            Summary::Sweep(sweep) => {
+                !sweep.harms.is_empty() || !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked)
+            }
+        };
+        (is_for_nines && !has_more).then(|| self.scenario(policies).ok()?.nines().ok())?
+    }
+
+    /// Returns the commands that repeat the first violating runs of a stored sweep.
+    pub(in crate::api) fn violation_replay_commands(&self) -> Vec<String> {
+        let (Summary::Sweep(sweep), Some(path)) = (&self.summary, self.path()) else { return Vec::new() };
+        if self.manifest.is_choice() {
+            return Vec::new();
+        }
+        let mut commands = Vec::new();
+        for run in sweep.runs_to_replay() {
+            let setting = if sweep.settings.len() > 1 { Some(run.setting) } else { None };
+            commands.push(replay_command(path, &self.manifest, setting, run.seed));
+        }
+        commands
+    }
+
+    fn default_next_step(&self, policies: &Policies) -> String {
+        let names = self.configured_figures().iter().map(|figure| figure.name.as_str()).collect::<Vec<_>>().join(",");
+        match &self.summary {
+            _ if !names.is_empty() => {
+                format!("Draw: dynamo-sim plot {} --figure {}", self.cli_argument(), quoted(&names))
+            }
+            Summary::Run(_) => format!("Repeat: {}", self.replay_command(policies)),
+            // The few operations of a script give nothing to draw.
+            Summary::Sweep(sweep)
+                if self.manifest.is_choice() || sweep.tail_latencies.is_empty() && !sweep.has_cases() =>
+            {
+                format!("Report: dynamo-sim report {}", self.cli_argument())
+            }
+            Summary::Sweep(_) => format!("Draw: dynamo-sim plot {}", self.cli_argument()),
+        }
+    }
+
+    /// Returns a note on the options and data files of these results that are missing from `given`, a scenario read
+    /// from their `scenario.json`.
+    pub(crate) fn missing_options_note(&self, given: &Scenario) -> Option<String> {
+        let policies = given.sharing_source().policies();
+        let unset = self
+            .manifest
+            .overrides()
+            .iter()
+            .filter(|(path, _)| given.set.iter().all(|(given_path, _)| given_path != path));
+        let mut options = assignments(&unset.cloned().collect::<Vec<_>>());
+        let stored = self.scenario(&policies).ok();
+        let (first, last) = self.manifest.provenance().header.seeds;
+        let base = stored.as_ref().unwrap_or(given).load_validated().ok().map(|(loaded, _)| loaded.base);
+        if given.seeds.is_none() && base.is_none_or(|base| base.sweep.seeds.bounds(base.seed.0) != (first, last)) {
+            options += &if first == last { format!(" --seed {first}") } else { format!(" --seeds {first}..{last}") };
+        }
+        if stored.is_some_and(|stored| stored.chaos) && !given.chaos {
+            options += " --chaos";
+        }
+        let data = self.manifest.data.iter().flatten().flat_map(|files| files.keys());
+        let missing = data.filter(|file| given.sharing_source().file(file).is_err()).map(String::as_str);
+        let omitted: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
+        if omitted.is_empty() {
+            return None;
+        }
+
+        let omitted = omitted.join(" and ");
+        let command = self.replay_command(&policies);
+        Some(format!("this file alone leaves out {omitted}; `{command}` repeats a stored run"))
+    }
+
+    fn replay_command(&self, policies: &Policies) -> String {
+        policies.rewrite_command(&format!("dynamo-sim replay {}", self.cli_argument()))
+    }
+
+    /// Returns the command-line argument that names these results.
+    fn cli_argument(&self) -> String {
+        let path = self.path().unwrap_or(Path::new("")).to_string_lossy();
+        // The bare name would refer to the built-in example.
+        if Scenario::example(&path).is_ok() { format!("./{path}") } else { quoted(&path) }
+    }
+}

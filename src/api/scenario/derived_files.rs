@@ -1,0 +1,38 @@
+//! The files of a derived scenario, such as a counterexample, which must still find the original's data files.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use crate::api::Scenario;
+use crate::api::results::stored_source::data_file_hash;
+use crate::results::data_copies;
+use crate::results::files::NewFile;
+use crate::scenario::overrides::rewrite::with_files_renamed;
+
+impl Scenario {
+    /// Returns the files to write for the scenario `json` at `path`, starting with the scenario itself. The new
+    /// scenario refers to this scenario's data files. Data files of stored results are not at their original paths, so
+    /// they are copied beside it.
+    pub(in crate::api) fn derived_files(&self, path: &Path, json: &str) -> Vec<NewFile> {
+        let source_dir = absolute_parent(Path::new(self.source.name()))
+            .filter(|source_dir| Some(source_dir) != absolute_parent(path).as_ref());
+        let mut copies = BTreeMap::new();
+        let json = with_files_renamed(json, |file| {
+            if self.stored_runs.is_none() {
+                return source_dir
+                    .as_ref()
+                    .map_or(file.into(), |source_dir| source_dir.join(file).to_string_lossy().into());
+            }
+            // The parameter of a policy may also be called `file`.
+            let Ok(bytes) = self.source.file(file) else { return file.into() };
+            let name = data_copies::copy_name(file, &data_file_hash(&bytes).unwrap_or_default());
+            copies.insert(path.with_file_name(&name), bytes);
+            name
+        });
+        [(path.into(), json.into())].into_iter().chain(copies).map(|(path, bytes)| NewFile { path, bytes }).collect()
+    }
+}
+
+fn absolute_parent(file: &Path) -> Option<PathBuf> {
+    Some(std::path::absolute(file).ok()?.parent()?.into())
+}

@@ -1,0 +1,30 @@
+//! The source of a scenario that was generated from another scenario.
+
+use std::sync::Arc;
+
+use crate::api::{Policies, Source};
+
+/// A generated scenario text that shares the data files and policies of the scenario it was derived from.
+pub(in crate::api) struct DerivedSource {
+    pub name: String,
+    pub text: String,
+    pub parent: Arc<dyn Source + Send>,
+}
+
+impl Source for DerivedSource {
+    fn name(&self) -> &str {
+        &self.name
+    }
+    fn text(&self) -> &str {
+        &self.text
+    }
+    fn policies(&self) -> Policies {
+        self.parent.policies()
+    }
+    fn parsed_files(&self) -> Option<&crate::scenario::source::ParseCache> {
+        self.parent.parsed_files()
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        self.parent.file(name)
+    }
+}

@@ -1,0 +1,219 @@
+//! Builds regression tests that extend the user's file. A test sets only what its counterexample needs, so it follows
+//! changes to that file's cluster.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+use serde_json::{Value as Json, json};
+
+use crate::api::files::overwrite_guard::is_same_path;
+use crate::api::scenario::derived_source::DerivedSource;
+use crate::api::{Error, Scenario, Status};
+use crate::campaign::exhaustive::PROBING_CLIENT;
+use crate::campaign::shrink::requests::original_group_name;
+use crate::measure::humanize::truncated_list;
+use crate::scenario::decode::Decode;
+use crate::scenario::extends::{diff, regression};
+use crate::scenario::overrides::rewrite::with_files_renamed;
+use crate::scenario::spec::Spec;
+use crate::scenario::sweep::combinations::axis_labels;
+use crate::scenario::syntax::pretty_print;
+use crate::scenario::{Draft, Setting};
+
+/// The fields of the user's file that describe the cluster rather than an experiment.
+const CLUSTER_FIELDS: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];
+
+/// A regression test whose paths are relative to the directory of its base.
+pub(in crate::api) struct RegressionTest {
+    base: PathBuf,
+    file: Json,
+}
+
+impl Scenario {
+    /// Returns the file that this scenario was loaded from, if it still exists with the same text.
+    pub(in crate::api) fn source_file(&self) -> Option<&Path> {
+        let has_same_text =
+            |path: &&Path| Scenario::load(path).is_ok_and(|loaded| loaded.source.text() == self.source.text());
+        self.file.as_deref().filter(|path| path.is_file()).filter(has_same_text)
+    }
+
+    /// Fails if a test would overwrite a file that it extends.
+    pub(in crate::api) fn check_not_base(&self, path: &Path, is_test: bool) -> Result<(), Error> {
+        let bases = self.source.bases().into_iter().flatten().flat_map(|bases| bases.file_names()).map(Path::new);
+        if self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
+            Err(Error::for_file(&path.to_string_lossy())("the test extends this file, so it needs another name"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Converts `shrunk`, a standalone regression test for `setting`, into a test that extends the user's file.
+    pub(in crate::api) fn test_from_shrunk(&self, setting: &Setting, shrunk: &Spec) -> Option<RegressionTest> {
+        let full_draft = Draft::read(self.sharing_source(), &self.set).ok()?;
+        let (_, draft) = full_draft.combinations().find(|(values, _)| *values == axis_labels(&setting.values))?;
+        let mut target = draft.to_json();
+        let before = draft.decode_with_all_defaults()?.encode();
+        let after = shrunk.encode();
+        apply_changes(&mut target, [&before, &after], &CLUSTER_FIELDS);
+        target["about"] = after["about"].clone();
+        target["expect"] = after["expect"].clone();
+        let group_of = |client: &str| original_group_name(&setting.spec, client);
+        self.build_test(&target, &group_of).or_else(|| {
+            // In version 2 this timeout is derived from the delays, which the counterexample has replaced.
+            let timeout = shrunk.cluster.coordination.peer_timeout.encode();
+            target["cluster"]["coordination"]["peer_timeout"] = timeout;
+            self.build_test(&target, &group_of)
+        })
+    }
+
+    /// Converts a standalone counterexample of the exhaustive search into a test that extends the user's file.
+    pub(in crate::api) fn test_from_counterexample(
+        &self,
+        counterexample: &str,
+        groups: &BTreeMap<String, String>,
+    ) -> Option<RegressionTest> {
+        let mut target: Json = serde_json::from_str(counterexample).ok()?;
+        let original = Draft::read(self.sharing_source(), &self.set).ok()?.to_json();
+        for field in CLUSTER_FIELDS.into_iter().filter(|field| original.get(field).is_some()) {
+            target.as_object_mut()?.entry(field).or_insert_with(|| original[field].clone());
+        }
+        self.build_test(&target, &|client| groups.get(client).cloned())
+    }
+
+    /// Builds a test from the changes that turn the user's file into `target`. Returns `None` if there is no such file,
+    /// or if the test does not fail.
+    fn build_test(&self, target: &Json, group_of: &dyn Fn(&str) -> Option<String>) -> Option<RegressionTest> {
+        let base = self.source_file()?;
+        let original = Draft::read(self.sharing_source(), &[]).ok()?.to_json();
+        let mut file = json!({ "version": original["version"], "extends": base.file_name()?.to_str()? });
+        file["about"] = target["about"].clone();
+        mark_as_test(&mut file);
+        let mut changes = diff::diff_from_base(&regression::inherited_fields(&original, target), target);
+        changes.retain(|field, _| !["$schema", "origins", "expect"].contains(&field.as_str()));
+        file.as_object_mut()?.extend(changes);
+        file["expect"] = target["expect"].clone();
+        regression::groups::extract(&mut file, &original, group_of);
+
+        // A test with its own delays needs an inter-region delay, in case its base gains regions.
+        let network = file["network"].clone();
+        let has_region_delays = !network["between_regions"].is_null() || !network["round_trips"].is_null();
+        if !network["within_region"].is_null() && !has_region_delays {
+            file["network"]["between_regions"] = network["within_region"].clone();
+        }
+
+        if !self.is_violated(&file.to_string()) {
+            return None;
+        }
+        Some(RegressionTest { base: base.into(), file: self.guard_against_ring_changes(file)? })
+    }
+
+    /// Creates a scenario from `text` that shares this scenario's data files, policies and memory limit.
+    pub(in crate::api) fn derive(&self, text: &str) -> Scenario {
+        let source = DerivedSource { name: "test.json".into(), text: text.into(), parent: self.source.clone() };
+        Scenario::from_source(source).max_memory(self.max_memory)
+    }
+
+    /// Returns whether the run of the scenario derived from `text` violates an expectation.
+    pub(in crate::api) fn is_violated(&self, text: &str) -> bool {
+        self.derive(text).run().is_ok_and(|run| run.status() == Status::Violated)
+    }
+}
+
+/// Marks a standalone scenario as a regression test.
+pub(in crate::api) fn mark_as_test(file: &mut Json) {
+    file[regression::FIELD] = json!({});
+}
+
+/// Copies the fields that differ between two encoded scenarios from `after` into `target`, except those in `kept`.
+fn apply_changes(target: &mut Json, [before, after]: [&Json; 2], kept: &[&str]) {
+    let names =
+        [&*target, before, after].map(|json| json.as_object().into_iter().flatten().map(|(name, _)| name.clone()));
+    for name in names.into_iter().flatten().collect::<Vec<_>>() {
+        match name.as_str() {
+            name if kept.contains(&name) || before[name] == after[name] => {}
+            // A store has defaults for some of these fields.
+            "network" => apply_changes(&mut target["network"], [&before["network"], &after["network"]], &[]),
+            name => target[name] = after[name].clone(),
+        }
+    }
+}
+
+impl RegressionTest {
+    /// Returns the test as the text of a file in `directory`.
+    pub fn text_in(&self, directory: &Path) -> String {
+        let folder = relative_path(directory, self.base.parent().unwrap_or(Path::new("")));
+        let relocate = |name: &str| if Path::new(name).has_root() { name.into() } else { format!("{folder}{name}") };
+        let mut file = self.file.clone();
+        file["extends"] = relocate(file["extends"].as_str().unwrap_or_default()).into();
+        with_files_renamed(&pretty_print::format_pretty(&file), relocate)
+    }
+
+    /// Returns the cluster settings that the test overrides, and in which it therefore does not follow its base.
+    fn overridden_settings(&self) -> Vec<String> {
+        let mut paths = Vec::new();
+        push_paths(&self.file["cluster"], "cluster", &mut paths);
+        let items = |field: &str| self.file[field].as_array().into_iter().flatten();
+        if items("script").any(sets_quorum) || items("clients").any(has_quorum) {
+            paths.push("the clients' own quorums".into());
+        }
+        paths
+    }
+}
+
+fn has_quorum(object: &Json) -> bool {
+    ["n", "r", "w", "quorum"].iter().any(|field| object.get(field).is_some())
+}
+
+fn sets_quorum(step: &Json) -> bool {
+    let Some(fields) = step.as_object() else { return false };
+    step["client"] != PROBING_CLIENT && fields.values().any(has_quorum)
+}
+
+/// Describes where a test does not follow the user's file, if anywhere. Without an `extension`, the test is standalone.
+pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option<String> {
+    let Some(test) = extension else {
+        return Some(
+            "the test has a copy of the cluster, since its story does not fail on top of your file; mend that copy too"
+                .into(),
+        );
+    };
+    let mut caveats = Vec::new();
+    let settings = test.overridden_settings();
+    if !settings.is_empty() {
+        caveats.push(format!(
+            "the test sets {} itself, whatever its base has",
+            truncated_list(settings.iter().map(String::as_str), 4)
+        ));
+    }
+    if !test.file[regression::FIELD]["ring"].is_null() {
+        caveats.push("the test depends on the ring, so it cannot pass once the nodes or tokens change".into());
+    }
+    (!caveats.is_empty()).then(|| caveats.join("; "))
+}
+
+fn push_paths(value: &Json, path: &str, paths: &mut Vec<String>) {
+    match value {
+        Json::Object(fields) => {
+            fields.iter().for_each(|(name, field)| push_paths(field, &format!("{path}.{name}"), paths))
+        }
+        Json::Null => {}
+        _ => paths.push(path.into()),
+    }
+}
+
+/// Returns the relative path from one directory to another, with a forward slash after each component on any platform.
+/// `from` need not exist yet.
+fn relative_path(from: &Path, to: &Path) -> String {
+    let [from, to] = [from, to].map(real_path);
+    let shared = from.components().zip(to.components()).take_while(|(component, other)| component == other).count();
+    let up = if shared == 0 { 0 } else { from.components().count() - shared };
+    let down = to.components().skip(shared).filter(|component| *component != Component::RootDir);
+    "../".repeat(up) + &String::from_iter(down.map(|component| format!("{}/", component.as_os_str().to_string_lossy())))
+}
+
+/// Returns the absolute path with symbolic links resolved, since `..` leaves the directory that a link points to.
+fn real_path(path: &Path) -> PathBuf {
+    let path = std::path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.into());
+    let resolve = |ancestor: &Path| Some(ancestor.canonicalize().ok()?.join(path.strip_prefix(ancestor).ok()?));
+    path.ancestors().find_map(resolve).unwrap_or_else(|| path.clone())
+}

@@ -1,0 +1,124 @@
+//! Prevents a regression test from passing only because the ring of its base scenario has changed.
+
+use serde_json::{Value as Json, json};
+
+use crate::api::{Scenario, Status};
+use crate::scenario::build::{current_roles, key_position};
+use crate::scenario::decode::Decode;
+use crate::scenario::extends::regression;
+use crate::scenario::files::Files;
+use crate::scenario::spec::{Action, Nodes, Spec};
+
+/// The seeds that are tried for each cluster size. They give other tokens and delays.
+const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;
+
+/// The number of seeds for a test that fails only in some runs.
+const RACE_SEED_COUNT: u64 = 100;
+
+/// The lowest failure rate at which that many seeds reliably include a failing one.
+const MIN_FAILURE_RATE: f64 = 0.125;
+
+/// The maximum number of keys that are tried as the key that defines the roles.
+const MAX_ROLE_KEYS: usize = 4;
+
+impl Scenario {
+    /// Adds node roles to a failing test, so that it fails on any ring. If that does not work, the test records its
+    /// ring instead, and is inconclusive on other rings.
+    pub(in crate::api) fn guard_against_ring_changes(&self, mut test: Json) -> Option<Json> {
+        let (loaded, _) = self.derive(&test.to_string()).load_validated().ok()?;
+        let spec = &loaded.settings.first()?.spec;
+
+        let keys = keys_for_roles(spec);
+        for key in keys.iter().take(MAX_ROLE_KEYS) {
+            let Some(mut candidate) = with_roles(&test, spec, &loaded.files, key, &keys) else { continue };
+            if !self.is_violated(&candidate.to_string()) {
+                continue;
+            }
+            let failure_rate = self.failure_rate_on_other_rings(&candidate, spec);
+            if failure_rate < MIN_FAILURE_RATE {
+                continue;
+            }
+            // Each node samples its own service times, so with other nodes in the roles a race may need another seed.
+            if failure_rate < 1.0 {
+                candidate["sweep"] = json!({ "seeds": RACE_SEED_COUNT });
+            }
+            return Some(candidate);
+        }
+
+        test[regression::FIELD]["ring"] = spec.ring_digest().encode();
+        Some(test)
+    }
+
+    /// Returns a test's failure rate with other seeds and more nodes, or 0 if it never fails at one of the cluster
+    /// sizes.
+    fn failure_rate_on_other_rings(&self, test: &Json, spec: &Spec) -> f64 {
+        let mut variants = vec![test.clone()];
+        if let Nodes::Count(count) = spec.cluster.nodes {
+            for larger in [count + 1, count * 2] {
+                let mut variant = test.clone();
+                variant["cluster"]["nodes"] = larger.into();
+                variants.push(variant);
+            }
+        }
+
+        let mut statuses = Vec::new();
+        for mut variant in variants {
+            let mut size_statuses = Vec::new();
+            for seed in OTHER_SEEDS {
+                variant["seed"] = seed.into();
+                // A ring with explicit tokens is invalid at other sizes.
+                if let Ok(run) = self.derive(&variant.to_string()).run() {
+                    size_statuses.push(run.status());
+                }
+            }
+            if !size_statuses.is_empty() && !size_statuses.contains(&Status::Violated) {
+                return 0.0;
+            }
+            statuses.extend(size_statuses);
+        }
+        let failures = statuses.iter().filter(|status| **status == Status::Violated).count();
+        failures as f64 / statuses.len().max(1) as f64
+    }
+}
+
+/// Returns the keys that a script uses outside its control steps, last used first. The list is empty if roles cannot
+/// describe the test.
+fn keys_for_roles(spec: &Spec) -> Vec<&String> {
+    // Roles cannot express whether a joining node takes over the key.
+    let has_join = spec.script.iter().any(|step| matches!(step.action, Action::Join(_)));
+    if has_join || !spec.clients.is_empty() {
+        return Vec::new();
+    }
+    let mut keys = Vec::new();
+    for step in spec.script.iter().rev() {
+        let is_control = step.name.as_ref().is_some_and(|name| name.starts_with("control-"));
+        for key in step.action.keys() {
+            if !is_control && !keys.contains(&key) {
+                keys.push(key);
+            }
+        }
+    }
+    keys
+}
+
+/// Returns a test that finds its nodes by `key`. All `keys` move to its position, so they share replicas on any ring.
+fn with_roles(test: &Json, spec: &Spec, files: &Files, key: &str, keys: &[&String]) -> Option<Json> {
+    let script = spec.script.encode().to_string();
+    let roles = current_roles(spec, files, key, |name| script.contains(&Json::from(name).to_string()));
+    let mut fields = test.as_object()?.clone();
+    if spec.roles.is_none() {
+        let script_index = fields.keys().position(|field| field == "script")?;
+        fields.shift_insert(script_index, "roles".into(), roles.encode());
+    }
+    let mut test = Json::from(fields);
+
+    if keys.len() > 1 {
+        let position = key_position(spec, files, key)?.encode();
+        for &key in keys {
+            let entry = &mut test["keys"][key];
+            entry["at"] = position.clone();
+            entry.as_object_mut()?.shift_remove("first");
+        }
+    }
+    Some(test)
+}

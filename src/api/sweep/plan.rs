@@ -1,0 +1,308 @@
+//! The runs of a validated scenario, and the destination of their results.
+
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use crate::api::{Error, Host, OutputError, Scenario};
+use crate::campaign::runs::result::RunSummary;
+use crate::campaign::{Campaign, Replication};
+use crate::cluster::notice::HasNotices;
+use crate::protocol::plugin;
+use crate::results::files::is_provisional;
+#[cfg(feature = "cli")]
+use crate::results::folders::destination::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
+use crate::results::folders::replacement::{FORCE, Permission, replacement_note};
+use crate::results::provenance::{DataHashes, Provenance};
+#[cfg(feature = "cli")]
+use crate::results::reuse::ReusableRuns;
+use crate::results::run_dir::RunDir;
+use crate::scenario::sweep::describe;
+
+/// The runs of a validated scenario: each setting with each seed.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::example("smallest")?.axis("nodes", "cluster.nodes", [3, 6])?;
+/// let plan = scenario.seeds(1..=4).validate()?;
+///
+/// assert_eq!(plan.setting_count(), 2);
+/// assert_eq!(plan.seeds(), 1..=4);
+/// assert_eq!(plan.run_count(), 2 * 4);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Plan {
+    pub(in crate::api) scenario: Scenario,
+    pub(in crate::api) campaign: Arc<Campaign>,
+    pub(in crate::api) notices: Vec<String>,
+    /// N, R and W by setting.
+    pub(in crate::api) replication: Vec<Replication>,
+}
+
+impl Scenario {
+    /// Validates the scenario, its overrides and the first run of each setting, without simulating the runs.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if there are no seeds or more than a million runs, if a [`setting`](Scenario::setting) is
+    ///   selected, if a run cannot be configured, or if an option such as [`precision`](Scenario::precision) or
+    ///   [`show`](Scenario::show) is invalid for the scenario.
+    pub fn validate(&self) -> Result<Plan, Error> {
+        self.plan(self.sweep_campaign()?)
+    }
+
+    pub(in crate::api) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {
+        let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.input_error(reason))?;
+        let mut notices = campaign.loaded.texts_for_part(notices);
+        if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
+            notices.push("a history is written only for a single run; --seed picks one".into());
+        }
+        Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
+    }
+
+    /// Returns the scenario as JSON, with its overrides applied and the defaults of its `store` written out. The result
+    /// gives the same runs.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the text is not JSON, or if the path of an override cannot be followed.
+    pub fn expanded(&self) -> Result<String, Error> {
+        Ok(crate::scenario::Draft::read(self.sharing_source(), &self.set)?.to_expanded_text())
+    }
+}
+
+impl Plan {
+    /// Returns the name of the experiment.
+    pub fn name(&self) -> &str {
+        &self.campaign.loaded.name
+    }
+
+    /// Returns caveats about the scenario that affect how far its results can be trusted.
+    pub fn notices(&self) -> &[String] {
+        &self.notices
+    }
+
+    /// Returns the number of settings.
+    pub fn setting_count(&self) -> usize {
+        self.campaign.loaded.settings.len()
+    }
+
+    /// Returns the seeds of each setting. A sweep that adds seeds adaptively may use only some of them.
+    pub fn seeds(&self) -> RangeInclusive<u64> {
+        self.campaign.seeds.0..=self.campaign.seeds.1
+    }
+
+    /// Returns the number of runs, which is an upper limit if the sweep adds seeds adaptively.
+    pub fn run_count(&self) -> usize {
+        self.setting_count() * self.seeds().count()
+    }
+
+    /// Returns whether the scenario has client groups, as opposed to only a script.
+    pub fn has_clients(&self) -> bool {
+        !self.campaign.loaded.base.clients.is_empty()
+    }
+
+    /// Returns whether the plan's runs store metrics beyond the default ones.
+    #[cfg(feature = "cli")]
+    pub(crate) fn stores_extra_metrics(&self) -> bool {
+        let shown = &self.campaign.loaded.show_config;
+        !shown.extra_metrics.is_empty() || !shown.extra_histograms.is_empty() || shown.records_tail
+    }
+
+    /// Returns the hash of the scenario and its overrides.
+    pub fn hash(&self) -> String {
+        format!("{:032x}", self.campaign.loaded.hash)
+    }
+
+    /// Returns all overrides as path and value, including the overrides generated for bounds and for the candidates of
+    /// a choice.
+    pub fn overrides(&self) -> &[(String, String)] {
+        &self.scenario.set
+    }
+
+    /// Returns the hash of each data file, by name.
+    pub fn data_files(&self) -> DataHashes {
+        Provenance::from_campaign(&self.campaign, None).data.unwrap_or_default()
+    }
+
+    /// Replaces the plan's [`Host`], which controls threads, cancellation and progress reports.
+    pub fn host(self, host: Arc<dyn Host>) -> Plan {
+        Plan { scenario: self.scenario.host(host), ..self }
+    }
+
+    /// Sets whether the plan's single run records the history of its operations.
+    pub fn history(self, history: bool) -> Plan {
+        Plan { scenario: self.scenario.history(history), ..self }
+    }
+
+    /// Returns the command that repeats a run.
+    pub(in crate::api) fn replay_command(&self, setting: u32, seed: u64) -> String {
+        let setting = if self.setting_count() > 1 { format!(" --setting {setting}") } else { String::new() };
+        self.scenario.command_with("replay", &format!("{setting} --seed {seed}"))
+    }
+
+    /// Returns the error message for a run that panicked, or `None` for any other run.
+    pub(in crate::api) fn panic_message(&self, run: &RunSummary) -> Option<String> {
+        let message = run.failed.as_ref()?;
+        let values = describe(&self.campaign.loaded.settings.get(run.setting as usize)?.values);
+        let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
+        let file = self.scenario.cli_argument();
+        let replay = self.replay_command(run.setting, run.seed);
+        let blame = if plugin::is_policy_failure(message) { "" } else { "a bug of the program: " };
+        Some(format!("{file}{setting}, seed {}: {blame}{message}; {replay}", run.seed))
+    }
+
+    pub(in crate::api) fn report_panic(&self, run: &RunSummary) {
+        self.panic_message(run).inspect(|message| self.scenario.host.notify(message));
+    }
+
+    /// Chooses the directory to which a command writes these runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn choose_folder(&self, request: &FolderRequest<'_>) -> ChosenFolder {
+        request.resolve(&NewRuns {
+            scenario: self.name(),
+            provenance: &Provenance::from_campaign(&self.campaign, None),
+            extends_sweep_in: &|path| ReusableRuns::open(path, &self.campaign).is_some(),
+        })
+    }
+
+    /// Returns whether the destination holds an interrupted sweep of exactly these runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn has_journal_in(&self, destination: &Destination) -> bool {
+        has_matching_journal(destination.path(), &Provenance::from_campaign(&self.campaign, None))
+    }
+
+    /// Locks a directory for results that are written in a single step.
+    pub(in crate::api) fn prepare_directory(
+        &self,
+        destination: &Destination,
+        provenance: &Provenance,
+    ) -> Result<RunDir, Error> {
+        self.scenario.check_output_directory(destination.path(), &self.campaign.loaded)?;
+        let directory = RunDir::prepare_with_provenance(destination.path(), provenance, destination.permission())?;
+        self.report_previous_contents(&directory, destination);
+        Ok(directory)
+    }
+
+    /// Tells the host whether the directory's previous results are overwritten or moved to a backup.
+    pub(in crate::api) fn report_previous_contents(&self, directory: &RunDir, destination: &Destination) {
+        if destination.reports_overwrites && !directory.losses.is_empty() {
+            self.scenario.host.notify(&replacement_note(&directory.losses.join(" and "), directory.path()));
+        }
+        if let Some((build, backup)) = directory.backup() {
+            let (from, to) = (directory.path().display(), backup.display());
+            self.scenario.host.notify(&format!("note: {from} held results of {build}; they are now in {to}"));
+        }
+    }
+
+    /// Creates an [`Error::Stored`] that names the scenario's file.
+    pub(in crate::api) fn stored_error(&self, reason: String) -> Error {
+        Error::Stored { file: Some(self.scenario.source.name().into()), reason }
+    }
+}
+
+/// An output directory for results, with options. Any path converts into a destination with the default options.
+#[derive(Clone, Debug)]
+pub struct Destination {
+    pub(in crate::api) path: PathBuf,
+    pub(in crate::api) existing: Existing,
+    pub(in crate::api) long_table: bool,
+    /// Whether a [`SpotCheck`](crate::api::SpotCheck) precedes and follows the runs of a sweep.
+    pub(crate) has_spot_checks: bool,
+    /// Whether the command has no `--resume`, and resumes its interrupted sweep automatically.
+    pub(crate) resumes_automatically: bool,
+    /// The command-line options that error messages recommend for overwriting this directory.
+    pub(crate) force_hint: String,
+    /// Whether the host is notified of overwritten results.
+    pub(crate) reports_overwrites: bool,
+}
+
+/// How to treat an output directory that is not empty.
+///
+/// Complete results of the same runs are always replaced. Results of the same scenario from another build are moved to
+/// `earlier/` beside the directory. A sweep with more seeds reuses the runs of a finished sweep, except with
+/// `Overwrite`. Only sweeps and shards can be resumed; elsewhere the resuming variants act like `Refuse`.
+#[doc(alias = "OverwritePolicy")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Existing {
+    /// Unrelated content in the directory is an error.
+    #[default]
+    Refuse,
+    /// Other results are replaced.
+    Overwrite,
+    /// An interrupted sweep is resumed; it is an error if there is none.
+    Resume,
+    /// An interrupted sweep is resumed if there is one.
+    ResumeIfInterrupted,
+}
+
+impl Destination {
+    /// Creates a destination with the default options. A missing directory is created when results are written.
+    pub fn new(path: impl Into<PathBuf>) -> Destination {
+        Destination {
+            path: path.into(),
+            existing: Existing::Refuse,
+            long_table: false,
+            has_spot_checks: false,
+            resumes_automatically: false,
+            force_hint: FORCE.into(),
+            reports_overwrites: false,
+        }
+    }
+
+    /// Sets how existing content of the directory is treated.
+    pub fn existing(self, existing: Existing) -> Destination {
+        Destination { existing, ..self }
+    }
+
+    /// Sets whether a sweep also writes `long.csv`, with a row for each run, window and metric.
+    pub fn long_table(self, long_table: bool) -> Destination {
+        Destination { long_table, ..self }
+    }
+
+    /// Returns the path of the output directory.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Fails if `long.csv` was requested. Called for results that lack the per-run rows which that table needs.
+    pub(in crate::api) fn reject_long_table(&self) -> Result<(), Error> {
+        if self.long_table { Err(Error::input("only `sweep_into` and `merge` write long.csv")) } else { Ok(()) }
+    }
+
+    pub(in crate::api) fn permission(&self) -> Permission<'_> {
+        if self.existing == Existing::Overwrite {
+            Permission::OverwriteAll
+        } else {
+            Permission::SameRuns { force_advice: &self.force_hint }
+        }
+    }
+}
+
+impl<P: AsRef<Path>> From<P> for Destination {
+    fn from(path: P) -> Destination {
+        Destination::new(path.as_ref())
+    }
+}
+
+/// Checks that a file can be written, and that an existing file is overwritten only with `overwrite`.
+pub(in crate::api) fn check_writable(path: &Path, overwrite: bool) -> Result<(), OutputError> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    let reason = if path.is_dir() {
+        "is a directory"
+    } else if path.exists() && !overwrite && !is_provisional(path) {
+        "already exists; --force overwrites it"
+    } else if folder.is_some_and(|folder| !folder.is_dir()) {
+        "there is no such directory"
+    } else {
+        return Ok(());
+    };
+    Err(OutputError { path: path.to_path_buf(), reason: reason.into() })
+}

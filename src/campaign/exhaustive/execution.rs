@@ -1,0 +1,269 @@
+//! An execution as plain data: operations, the gaps between them, and the choices made in each.
+//!
+//! Nodes are identified by their index among the participants of the execution's case.
+
+use super::schedules::Operation;
+use crate::kernel::time::Span;
+use crate::network::Leg;
+use crate::protocol::disk::DiskFate;
+use crate::scenario::generate::swarm::FaultKind;
+
+/// The reason why a node is unreachable.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum OutageKind {
+    Down(DiskFate),
+    /// The node is on the far side of a partition, with all nodes that are partitioned in the same phase.
+    Partitioned,
+    Paused,
+}
+
+/// How long before its operation an outage begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Onset {
+    Sudden,
+    /// Early enough for the failure detector to notice.
+    Detected,
+    /// Early enough that hints are no longer stored for the affected nodes.
+    PastHintWindow,
+}
+
+/// A deviation from a fault-free, timely run, or one outcome of a random decision.
+///
+/// A message is identified by its leg and by the replica that sends or receives it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Choice {
+    /// A read prefers this replica.
+    ReadFrom(usize),
+    /// A write is forwarded or relayed to this node.
+    ForwardTo(usize),
+    /// A read skips its optional repair.
+    NoRepair,
+    Late(Leg, usize),
+    Lost(Leg, usize),
+    /// This coordinator's confirmation of a write that was forwarded to it is lost.
+    ConfirmationLost(usize),
+    /// The node is unreachable during an operation.
+    Unreachable {
+        node: usize,
+        kind: OutageKind,
+        onset: Onset,
+    },
+    /// The clock that timestamps a write is skewed during it: the clock of coordinator `node`, or else the client's.
+    Skew {
+        node: Option<usize>,
+        is_ahead: bool,
+    },
+    /// An outage continues through a gap and the next operation, and still counts as one fault.
+    StaysUnreachable(usize),
+    /// The node crashes and restarts within a gap.
+    Crash(usize, DiskFate),
+    Wipe(usize),
+    Join(usize),
+    /// Time passes, so that late messages arrive, a join completes, and tombstones and hints expire. With a span, only
+    /// that much time passes, after which one more node has learned of a step of the join.
+    Wait(Option<Span>),
+}
+
+impl OutageKind {
+    pub const fn code(self) -> u64 {
+        match self {
+            OutageKind::Down(disk) => 3 + disk as u64,
+            OutageKind::Partitioned => 1,
+            OutageKind::Paused => 2,
+        }
+    }
+}
+
+impl Choice {
+    /// Returns the kind of fault, or `None` if the choice is not a fault.
+    pub const fn fault_kind(self) -> Option<FaultKind> {
+        use Choice::*;
+        Some(match self {
+            ReadFrom(_) | ForwardTo(_) | NoRepair | Late(..) | StaysUnreachable(_) | Wait(_) => return None,
+            Lost(..) | ConfirmationLost(_) => FaultKind::Link,
+            Unreachable { kind: OutageKind::Partitioned, .. } => FaultKind::Cut,
+            Unreachable { kind: OutageKind::Paused, .. } => FaultKind::Pause,
+            Unreachable { kind: OutageKind::Down(disk), .. } | Crash(_, disk) => match disk {
+                DiskFate::Kept => FaultKind::Crash,
+                DiskFate::TailLost => FaultKind::PowerFailure,
+                DiskFate::Lost => FaultKind::LostDisk,
+            },
+            Wipe(_) => FaultKind::LostDisk,
+            Skew { .. } => FaultKind::Skew,
+            Join(_) => FaultKind::MembershipChange,
+        })
+    }
+
+    /// Returns whether the choice becomes a script step of its own.
+    pub const fn has_script_step(self) -> bool {
+        self.fault_kind().is_some() && !matches!(self, Choice::Lost(..))
+    }
+
+    pub const fn is_partition(self) -> bool {
+        matches!(self, Choice::Unreachable { kind: OutageKind::Partitioned, .. })
+    }
+
+    pub const fn node(self) -> Option<usize> {
+        use Choice::*;
+        match self {
+            ReadFrom(node) | ForwardTo(node) | Late(_, node) | Lost(_, node) | Unreachable { node, .. } => Some(node),
+            StaysUnreachable(node) | Crash(node, _) | Wipe(node) | Join(node) | ConfirmationLost(node) => Some(node),
+            Skew { node, .. } => node,
+            NoRepair | Wait(_) => None,
+        }
+    }
+
+    /// Encodes the effect of the choice as a number, ignoring the node that it affects.
+    pub(super) const fn code(self) -> u64 {
+        let (kind, detail) = match self {
+            Choice::Late(leg, _) => (1, leg as u64),
+            Choice::Lost(leg, _) => (2, leg as u64),
+            Choice::Unreachable { kind: outage, onset: Onset::PastHintWindow, .. } => (14, outage.code()),
+            Choice::Unreachable { kind: outage, onset, .. } => (3, 2 * outage.code() + onset as u64),
+            Choice::Skew { is_ahead, .. } => (4, is_ahead as u64),
+            Choice::StaysUnreachable(_) => (5, 0),
+            Choice::Crash(_, disk) => (6, disk as u64),
+            Choice::Wipe(_) => (7, 0),
+            Choice::Join(_) => (8, 0),
+            Choice::Wait(None) => (9, 0),
+            Choice::Wait(Some(time)) => (9, time.0),
+            Choice::ReadFrom(_) => (10, 0),
+            Choice::ForwardTo(_) => (11, 0),
+            Choice::NoRepair => (12, 0),
+            Choice::ConfirmationLost(_) => (13, 0),
+        };
+        detail << 8 | kind
+    }
+}
+
+/// An operation, or the gap before or after one.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Phase {
+    pub at: Span,
+    /// The operation and the node that its client contacts; `None` for a gap.
+    pub operation: Option<(Operation, usize)>,
+    pub choices: Vec<Choice>,
+}
+
+impl Phase {
+    pub const fn gap(at: Span) -> Phase {
+        Phase { at, operation: None, choices: Vec::new() }
+    }
+
+    /// Returns the choices in script order, with a single one for a whole partition.
+    ///
+    /// A detected outage begins early. In a gap, a join precedes the wait, and the wait precedes the other faults.
+    pub fn ordered_choices(&self) -> Vec<Choice> {
+        let mut ordered = Vec::with_capacity(self.choices.len());
+        let mut has_cut = false;
+        for rank in 0..3 {
+            for &choice in &self.choices {
+                let choice_rank = match choice {
+                    Choice::Unreachable { onset: Onset::Detected | Onset::PastHintWindow, .. } | Choice::Join(_) => 0,
+                    Choice::Wait(_) => 1,
+                    _ => 2,
+                };
+                if choice_rank == rank && !(has_cut && choice.is_partition()) {
+                    has_cut |= choice.is_partition();
+                    ordered.push(choice);
+                }
+            }
+        }
+        ordered
+    }
+
+    /// Returns the number of faults that `extra` would add. All partitioned nodes together count as one.
+    pub(super) fn count_added_faults(&self, extra: &[Choice]) -> u32 {
+        let mut faults = 0;
+        let mut has_cut = false;
+        for choice in extra {
+            match choice.fault_kind() {
+                Some(FaultKind::Cut) => has_cut = true,
+                Some(_) => faults += 1,
+                None => {}
+            }
+        }
+        faults + u32::from(has_cut && !self.choices.iter().any(|choice| choice.is_partition()))
+    }
+}
+
+/// An outage that lasts until the end of an execution.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OpenOutage {
+    pub node: usize,
+    pub kind: OutageKind,
+    /// The index of the phase in which the outage began.
+    pub phase: usize,
+}
+
+/// A sequence of phases on one case.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Execution {
+    /// The index among the scope's cases, which determines the key and the clients.
+    pub case: usize,
+    /// Never empty. Executions that extend another share its earlier phases.
+    pub phases: Vec<std::sync::Arc<Phase>>,
+    pub faults: u32,
+    /// How many of the faults are lost messages.
+    pub(super) lost_messages: u32,
+}
+
+impl Execution {
+    pub(super) fn new(case: usize, at: Span) -> Execution {
+        Execution { case, phases: vec![Phase::gap(at).into()], faults: 0, lost_messages: 0 }
+    }
+
+    pub fn last_phase(&self) -> &Phase {
+        &self.phases[self.phases.len() - 1]
+    }
+
+    pub fn choices(&self) -> impl Iterator<Item = Choice> {
+        self.phases.iter().flat_map(|phase| phase.choices.iter().copied())
+    }
+
+    pub fn operations(&self) -> Vec<Operation> {
+        self.phases.iter().filter_map(|phase| Some(phase.operation?.0)).collect()
+    }
+
+    /// Returns a copy with `choices` added to the last phase.
+    pub(super) fn with_choices(&self, choices: &[Choice]) -> Execution {
+        let mut execution = self.clone();
+        let mut last = self.last_phase().clone();
+        execution.faults += last.count_added_faults(choices);
+        execution.lost_messages +=
+            choices.iter().filter(|choice| matches!(choice, Choice::Lost(..) | Choice::ConfirmationLost(_))).count()
+                as u32;
+        last.choices.extend_from_slice(choices);
+        execution.phases[self.phases.len() - 1] = last.into();
+        execution
+    }
+
+    pub(super) fn followed_by(&self, phase: Phase) -> Execution {
+        let mut execution = self.clone();
+        execution.faults += Phase::gap(phase.at).count_added_faults(&phase.choices);
+        execution.phases.push(phase.into());
+        execution
+    }
+
+    /// Returns the gap at whose start the outage of `node` that began in `phase` ends; `None` if it never does.
+    pub fn outage_end(&self, phase: usize, node: usize) -> Option<&Phase> {
+        let ends =
+            |phase: &&Phase| phase.operation.is_none() && !phase.choices.contains(&Choice::StaysUnreachable(node));
+        self.phases[phase..].iter().map(|phase| &**phase).find(ends)
+    }
+
+    /// Returns the outages that last until the end of the execution.
+    pub(super) fn open_outages(&self) -> Vec<OpenOutage> {
+        let mut open = Vec::new();
+        for phase in 0..if self.faults == 0 { 0 } else { self.phases.len() } {
+            for choice in &self.phases[phase].choices {
+                if let Choice::Unreachable { node, kind, .. } = *choice
+                    && self.outage_end(phase, node).is_none()
+                {
+                    open.push(OpenOutage { node, kind, phase });
+                }
+            }
+        }
+        open
+    }
+}

@@ -1,0 +1,160 @@
+//! Tracks the open goals, and what they require of an execution given its operations so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::execution::Execution;
+use super::goals::Goal;
+use super::job::GoalOutcome;
+use super::schedules::{Operation, Schedule, schedules_for};
+use super::scope::Scope;
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::result::Checks;
+use crate::workload::OpKind;
+
+/// What the open goals require after a prefix of operations.
+#[derive(Default)]
+pub(super) struct Lookahead {
+    /// Whether the schedule of any open goal begins with the prefix.
+    pub has_open_goal: bool,
+    pub next_operations: Vec<Operation>,
+    /// Whether the prefix ends with a read, after which nothing matters.
+    pub ends_with_final_read: bool,
+    pub has_later_write: bool,
+    /// Whether the prefix can lead to a violation only if one of its writes was acknowledged.
+    pub needs_acknowledgement: bool,
+    /// Whether some goal must be checked once the cluster has settled after the prefix.
+    pub needs_settling: bool,
+    /// Whether the prefix begins the schedule of a goal that clients cannot observe.
+    pub checks_mechanisms: bool,
+}
+
+/// The kinds of goal to check besides those that clients observe immediately. Each kind takes time to check.
+#[derive(Clone, Copy)]
+pub(super) struct CheckSelection {
+    pub is_settled: bool,
+    pub rings: bool,
+    pub mechanisms: bool,
+}
+
+impl CheckSelection {
+    const fn index(self) -> usize {
+        self.is_settled as usize | (self.rings as usize) << 1 | (self.mechanisms as usize) << 2
+    }
+
+    fn includes(self, goal: &Goal) -> bool {
+        (self.is_settled || !goal.needs_settling())
+            && (self.rings || !goal.concerns_rings())
+            && (self.mechanisms || goal.is_always_reported())
+    }
+}
+
+/// The goals of a search, with their schedules and their outcomes so far.
+pub(super) struct GoalTracker<'a> {
+    goals: &'a [Goal],
+    /// Indexed by goal, then by case.
+    schedules: Vec<Vec<Vec<Schedule>>>,
+    /// The outcome of each goal; `None` while it is open.
+    pub outcomes: Vec<Option<GoalOutcome>>,
+    /// A cache, keyed by the case and the operations.
+    lookaheads: BTreeMap<u128, Arc<Lookahead>>,
+    /// Indexed by `CheckSelection::index`.
+    checks: [Arc<Checks>; 8],
+}
+
+impl<'a> GoalTracker<'a> {
+    pub fn new(scope: &'a Scope) -> GoalTracker<'a> {
+        let goal_schedules = |goal: &Goal| {
+            scope.cases.iter().map(|case| schedules_for(goal.property, &case.clients, scope.traits)).collect()
+        };
+        let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(goal_schedules).collect();
+        let outcomes = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| {
+            if schedules.iter().all(Vec::is_empty) {
+                Some(GoalOutcome::NotTested("the clients have no operations for it"))
+            } else if scope.needs_longer_settle.contains(&goal.property) {
+                Some(GoalOutcome::NotTested("repairs take too long; raise `settle`"))
+            } else {
+                None
+            }
+        });
+        let goals = &scope.goals[..];
+        let outcomes = outcomes.collect();
+        let (lookaheads, checks) = Default::default();
+        let mut tracker = GoalTracker { goals, schedules, outcomes, lookaheads, checks };
+        tracker.refresh_caches();
+        tracker
+    }
+
+    /// Returns the open goals with their indices.
+    pub fn open_goals(&self) -> impl Iterator<Item = (usize, &Goal)> {
+        self.goals.iter().enumerate().filter(|(index, _)| self.outcomes[*index].is_none())
+    }
+
+    pub fn record_outcome(&mut self, goal: usize, outcome: GoalOutcome) {
+        if self.outcomes[goal].is_none() {
+            self.outcomes[goal] = Some(outcome);
+            self.refresh_caches();
+        }
+    }
+
+    fn refresh_caches(&mut self) {
+        self.lookaheads.clear();
+        self.checks = std::array::from_fn(|index| self.build_checks(index));
+    }
+
+    fn build_checks(&self, index: usize) -> Arc<Checks> {
+        let selection =
+            CheckSelection { is_settled: index & 1 != 0, rings: index & 2 != 0, mechanisms: index & 4 != 0 };
+        let goals = || self.open_goals().map(|(_, goal)| goal).filter(|goal| selection.includes(goal));
+        Arc::new(Checks {
+            properties: goals().map(|goal| goal.property).collect(),
+            queries: goals().filter_map(|goal| goal.metric.clone()).collect(),
+            facts: BTreeSet::from([Fact::LateWrite, Fact::Opportunities]),
+            omits_notices: true,
+            ..Checks::default()
+        })
+    }
+
+    pub fn checks(&self, selection: CheckSelection) -> &Arc<Checks> {
+        &self.checks[selection.index()]
+    }
+
+    /// Returns the lookahead for the operations of an execution, optionally followed by `extra`.
+    pub fn lookahead(&mut self, execution: &Execution, extra: Option<Operation>) -> Arc<Lookahead> {
+        let mut key = execution.case as u128;
+        for phase in &execution.phases {
+            if let Some((operation, _)) = phase.operation {
+                key = key << 24 | u128::from(operation.code());
+            }
+        }
+        let key = extra.map_or(key, |operation| key << 24 | u128::from(operation.code()));
+        if let Some(cached) = self.lookaheads.get(&key) {
+            return Arc::clone(cached);
+        }
+        let lookahead =
+            Arc::new(self.compute_lookahead(
+                execution.case,
+                &execution.operations().into_iter().chain(extra).collect::<Vec<_>>(),
+            ));
+        self.lookaheads.insert(key, Arc::clone(&lookahead));
+        lookahead
+    }
+
+    fn compute_lookahead(&self, case: usize, operations: &[Operation]) -> Lookahead {
+        let mut lookahead =
+            Lookahead { ends_with_final_read: true, needs_acknowledgement: true, ..Lookahead::default() };
+        for (index, goal) in self.open_goals() {
+            for rest in self.schedules[index][case].iter().filter_map(|schedule| schedule.strip_prefix(operations)) {
+                let has_later_write = rest.iter().any(|operation| operation.kind != OpKind::Get);
+                lookahead.has_open_goal = true;
+                lookahead.next_operations.extend(rest.first().filter(|next| !lookahead.next_operations.contains(next)));
+                lookahead.ends_with_final_read &= rest.is_empty() && goal.concerns_reads();
+                lookahead.has_later_write |= has_later_write;
+                lookahead.needs_acknowledgement &= goal.concerns_acknowledged_writes() && !has_later_write;
+                lookahead.needs_settling |= goal.needs_settling();
+                lookahead.checks_mechanisms |= !goal.is_always_reported();
+            }
+        }
+        lookahead
+    }
+}

@@ -1,0 +1,112 @@
+//! Runs one execution and checks it against the open goals.
+
+use std::sync::Arc;
+
+use super::execution::{Choice, Execution, Phase};
+use super::goal_tracker::{CheckSelection, GoalTracker};
+use super::goals::Goal;
+use super::scope::Scope;
+use super::script::{Ending, KEY};
+use super::state::State;
+use crate::campaign::runs::facts::RunFacts;
+use crate::campaign::runs::result::RunResult;
+use crate::campaign::runs::simulate::simulate_observed;
+use crate::check::Finding;
+use crate::check::opportunities::Opportunities;
+use crate::check::probe::{Probe, ProbeReport};
+use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
+use crate::scenario::spec::Spec;
+
+/// The result of the search for one goal.
+#[derive(Clone, Debug)]
+pub(crate) enum GoalOutcome {
+    /// A counterexample. No execution with fewer faults violates the goal.
+    Violated {
+        execution: Execution,
+        spec: Box<Spec>,
+        example: String,
+    },
+    /// All executions with up to this many faults were tried; `None` if not even the fault-free ones were.
+    Survived(Option<u32>),
+    NotTested(&'static str),
+}
+
+/// An execution that is waiting to be run.
+pub(crate) struct Job {
+    pub(super) execution: Execution,
+    /// The state in which the last phase begins.
+    pub(super) start_state: Arc<State>,
+    /// The end time of the execution, if it has already run and must now run until the cluster has settled.
+    pub(super) ended_at: Option<Span>,
+    pub(super) checks_mechanisms: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct JobResult {
+    pub(super) report: ProbeReport,
+    pub(super) digest: u128,
+    pub(super) opportunities: Opportunities,
+    pub(super) violations: Vec<(usize, GoalOutcome)>,
+}
+
+/// Returns the open goals that a run violates, with their indices.
+fn violated_goals<'a>(tracker: &'a GoalTracker<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
+    if run.values.is_empty() && !run.findings.values().any(|finding| matches!(finding, Finding::Violated { .. })) {
+        return Vec::new();
+    }
+    tracker.open_goals().filter(|(_, goal)| goal.find_violation(run).is_some()).collect()
+}
+
+impl Job {
+    pub(super) fn run(&self, scope: &Scope, tracker: &GoalTracker<'_>) -> Result<JobResult, InputError> {
+        let mut result = JobResult::default();
+        let mut ended_at = self.ended_at;
+        let execution = &self.execution;
+        let rings =
+            execution.phases.len() == 1 || matches!(execution.last_phase().choices.last(), Some(Choice::Join(_)));
+        let checks =
+            |is_settled| tracker.checks(CheckSelection { is_settled, rings, mechanisms: self.checks_mechanisms });
+        if ended_at.is_none() {
+            let config = scope.build_config(&scope.build_spec(execution, Ending::Open))?;
+            let key = config.keys.id(KEY).expect("a story has its key");
+            let mut probe = Probe::new(key, &scope.cases[execution.case].nodes);
+            let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe]);
+            // A violation is only suspected here: a short run may end while a coordinator still holds a copy that will
+            // become a hint.
+            let is_valid = probe.report.lost_messages <= execution.lost_messages && !probe.report.has_overtaking_write;
+            let is_suspect = is_valid && !violated_goals(tracker, &run).is_empty();
+            result.digest = run.end.digest;
+            result.opportunities = run.opportunities();
+            ended_at = if is_suspect { probe.report.inspected_at } else { None };
+            result.report = probe.report;
+        }
+        let Some(at) = ended_at.map(|at| scope.timing.round_up(at)) else { return Ok(result) };
+        let execution = execution.followed_by(Phase::gap(at));
+        let run_settled = |spec: Spec| -> Result<(Spec, RunResult), InputError> {
+            let run = simulate_observed(&scope.build_config(&spec)?, 0, checks(true), false, Vec::new());
+            Ok((spec, run))
+        };
+        let plain = run_settled(scope.build_spec(&execution, Ending::Settled(at)))?;
+        result.digest ^= plain.1.end.digest;
+        for (goal_index, goal) in violated_goals(tracker, &plain.1) {
+            let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
+            let has_same_violation =
+                |(_, run): &(Spec, RunResult)| goal.find_violation(run).is_some() && key_in(run) == key_in(&plain.1);
+            let mut with_control = None;
+            if execution.faults > 0 {
+                with_control =
+                    run_settled(scope.build_spec(&execution, Ending::WithControl(at))).ok().filter(has_same_violation);
+            }
+            let at_fixed_times = with_control.as_ref().unwrap_or(&plain);
+            let chained = run_settled(scope.chain_steps(&execution, &at_fixed_times.0)).ok().filter(has_same_violation);
+            let (spec, run) = chained.as_ref().unwrap_or(at_fixed_times);
+            let execution = execution.clone();
+            let example = goal.find_violation(run).unwrap_or_default();
+            result
+                .violations
+                .push((goal_index, GoalOutcome::Violated { execution, spec: Box::new(spec.clone()), example }));
+        }
+        Ok(result)
+    }
+}

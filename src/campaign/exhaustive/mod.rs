@@ -1,0 +1,34 @@
+//! The exhaustive search of `check`. It runs every small execution on a scenario's cluster: first those without a
+//! fault, then those with one, and so on (`docs/methods/stories.md`).
+//!
+//! An execution, which the manual calls a *story*, is a script of a few operations on one key. It is an ordinary
+//! scenario, and uses the same protocol code and checker as any other run.
+
+mod cases;
+mod clients;
+mod contacts;
+mod execution;
+mod faults;
+mod goal_tracker;
+mod goals;
+mod job;
+mod nondeterminism;
+mod quorums;
+mod schedules;
+mod scope;
+mod script;
+mod search;
+mod state;
+mod successors;
+#[cfg(test)]
+mod tests;
+mod timing;
+
+pub(crate) use execution::{Choice, Execution, Onset, OutageKind, Phase};
+pub(crate) use faults::FaultKindSet;
+pub(crate) use goals::{Goal, is_sla};
+pub(crate) use job::GoalOutcome;
+pub(crate) use schedules::NextStart;
+pub(crate) use scope::Scope;
+pub(crate) use script::{KEY, PROBING_CLIENT};
+pub(crate) use search::{Limits, Search, SearchOutcome};

@@ -1,0 +1,355 @@
+//! Generates the successors of an execution, which add faults or a wait to its last phase.
+//!
+//! A fault that cannot affect the outcome needs no execution. So faults target only messages that the run has sent, or
+//! nodes that hold data for the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No fault kind substitutes
+//! for another.
+
+use super::cases::SearchCase;
+use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind, Phase};
+use super::faults::FaultKindSet;
+use super::quorums::{mask_contains, mask_indices};
+use super::schedules::Operation;
+use super::scope::Scope;
+use super::state::State;
+use crate::check::probe::{NodeMask, NodeState, ProbeReport};
+use crate::network::Leg;
+use crate::protocol::config::StampClock;
+use crate::protocol::disk::DiskFate;
+use crate::scenario::generate::swarm::FaultKind;
+use crate::scenario::spec::Versioning;
+use crate::workload::OpKind;
+
+const LOSSY_LEGS: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest, Leg::ReadRepair, Leg::Forward];
+
+/// Choices that are made together.
+pub(super) type Choices = Vec<Choice>;
+
+/// An execution with the report of its run, from which its successors are generated.
+pub(super) struct Successors<'a> {
+    pub scope: &'a Scope,
+    pub case: &'a SearchCase,
+    pub execution: &'a Execution,
+    pub report: &'a ProbeReport,
+    pub outages: &'a [OpenOutage],
+    /// Whether to skip executions that cannot differ from others. Only tests disable this.
+    pub prunes: bool,
+    /// Whether the last phase is a read of which only the result matters.
+    pub is_last_read: bool,
+    /// Whether no further operation follows.
+    pub is_last_operation: bool,
+}
+
+impl Successors<'_> {
+    /// Returns the first node for each distinct hash in `among`, or all of them without pruning.
+    pub fn distinct_nodes(&self, among: NodeMask, node_hashes: &[u64]) -> Vec<usize> {
+        let mut nodes: Vec<usize> = Vec::new();
+        for node in mask_indices(among) {
+            if !self.prunes || !nodes.iter().any(|earlier| node_hashes[*earlier] == node_hashes[node]) {
+                nodes.push(node);
+            }
+        }
+        nodes
+    }
+
+    pub fn all_nodes(&self) -> NodeMask {
+        NodeMask::MAX >> (NodeMask::BITS as usize - self.case.nodes.len())
+    }
+
+    /// Returns the nodes that are unreachable.
+    pub fn unreachable_nodes(&self) -> NodeMask {
+        self.outages.iter().fold(0, |mask, outage| mask | 1 << outage.node)
+    }
+
+    /// Returns the nodes affected by the last phase's choices that satisfy `predicate`.
+    pub fn affected_nodes(&self, predicate: impl Fn(Choice) -> bool) -> NodeMask {
+        let mut nodes = 0;
+        for choice in &self.execution.last_phase().choices {
+            if let Some(node) = choice.node()
+                && predicate(*choice)
+            {
+                nodes |= 1 << node;
+            }
+        }
+        nodes
+    }
+
+    /// Returns the faults that may be added to the last operation. Unless `may_add_fault` is set, only those that widen
+    /// its partition are returned.
+    pub fn operation_faults(&self, start_state: &State, node_hashes: &[u64], may_add_fault: bool) -> Vec<Choices> {
+        let Some((operation, via)) = self.execution.last_phase().operation else { return Vec::new() };
+        if self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation) {
+            return Vec::new();
+        }
+        let partition = self.execution.last_phase().choices.iter().find(|choice| choice.is_partition());
+        // Faults are added before late messages, except where late messages decide which replicas are repaired.
+        let has_late = self.prunes && self.affected_nodes(|choice| matches!(choice, Choice::Late(..))) != 0;
+        let faulty = self.affected_nodes(|choice| choice.fault_kind().is_some());
+        let mut alternatives = Vec::new();
+        let among = if self.prunes { self.report.contacted() | 1 << via } else { self.all_nodes() };
+        for node in self.distinct_nodes(
+            if may_add_fault || partition.is_some() { among & !self.unreachable_nodes() } else { 0 },
+            node_hashes,
+        ) {
+            // An unresponsive replica makes a read miss more only if that replica holds a write.
+            if self.prunes && self.is_last_read && !start_state.nodes[node].has_write {
+                continue;
+            }
+            let is_untouched = !self.prunes || !mask_contains(faulty, node) && !has_late;
+            let mut choices = if may_add_fault {
+                self.message_losses((operation, via), node, is_untouched, has_late)
+            } else {
+                Vec::new()
+            };
+            match (is_untouched, partition) {
+                (true, Some(&Choice::Unreachable { kind, onset, .. })) if self.may_partition(node, via) => {
+                    choices.push(Choice::Unreachable { node, kind, onset });
+                    choices.extend(
+                        self.node_outages(node, via, &start_state.nodes[node])
+                            .filter(|choice| may_add_fault && !choice.is_partition()),
+                    );
+                }
+                (true, _) if may_add_fault => choices.extend(self.node_outages(node, via, &start_state.nodes[node])),
+                _ => {}
+            }
+            let may_relay = self.may_relay(operation, node);
+            for choice in choices {
+                alternatives.push(vec![choice]);
+                let also_drops_write = choice == Choice::ConfirmationLost(node)
+                    && mask_contains(self.report.messages(Leg::WriteRequest), via)
+                    && !self.execution.last_phase().choices.contains(&Choice::Late(Leg::WriteRequest, via));
+                if also_drops_write {
+                    alternatives.push(vec![choice, Choice::Late(Leg::WriteRequest, via)]);
+                }
+                if may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)) {
+                    alternatives.push(vec![choice, Choice::ForwardTo(node)]);
+                }
+            }
+        }
+        if may_add_fault && !has_late && partition.is_none() {
+            alternatives.extend(self.isolating_partitions(via));
+        }
+        alternatives
+    }
+
+    /// Returns whether a write may be relayed through `node`, whose fault then keeps it from that node's region.
+    fn may_relay(&self, operation: Operation, node: usize) -> bool {
+        let region = |index: usize| self.case.participants[index].region;
+        let relays = || mask_indices(self.affected_nodes(|choice| matches!(choice, Choice::ForwardTo(_))));
+        self.scope.traits.relays_writes
+            && operation.kind != OpKind::Get
+            && self.execution.last_phase().operation.is_some_and(|(_, via)| region(via) != region(node))
+            && relays().into_iter().all(|relay| region(relay) != region(node))
+    }
+
+    fn message_losses(
+        &self,
+        (operation, via): (Operation, usize),
+        node: usize,
+        is_untouched: bool,
+        has_late: bool,
+    ) -> Choices {
+        if ![node, via].iter().any(|index| self.case.participants[*index].faults.contains(FaultKind::Link)) {
+            return Choices::new();
+        }
+        let matters = |leg: &Leg| match leg {
+            _ if !mask_contains(self.report.messages(*leg), node) => false,
+            _ if self.execution.last_phase().choices.contains(&Choice::Lost(*leg, node)) => false,
+            _ if !self.prunes => !self.execution.last_phase().choices.contains(&Choice::Late(*leg, node)),
+            Leg::ReadRepair => {
+                let is_late = self.execution.last_phase().choices.contains(&Choice::Late(*leg, node));
+                !self.is_last_read && !is_late && Some(node) != self.report.coordinator
+            }
+            // A second fault at the same node adds nothing, unless the two affect the two requests of an update.
+            _ => is_untouched || operation.kind == OpKind::Update && !has_late,
+        };
+        let mut choices: Choices =
+            LOSSY_LEGS.iter().filter(|leg| matters(leg)).map(|leg| Choice::Lost(*leg, node)).collect();
+
+        let may_confirm = self.report.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
+        // A lost confirmation may be added after late messages, since it also drops the on-time messages to the
+        // contacted node.
+        let may_lose_confirmation = may_confirm
+            && (is_untouched || !mask_contains(self.affected_nodes(|choice| choice.fault_kind().is_some()), node))
+            && !self.execution.last_phase().choices.contains(&Choice::ConfirmationLost(node));
+        if may_lose_confirmation {
+            choices.push(Choice::ConfirmationLost(node));
+        }
+        choices
+    }
+
+    fn may_partition(&self, node: usize, via: usize) -> bool {
+        node != via && self.case.participants[node].faults.contains(FaultKind::Cut)
+    }
+
+    fn onsets(&self) -> Vec<Onset> {
+        let mut onsets = vec![Onset::Sudden];
+        if self.scope.timing.detection_time.is_some() {
+            onsets.push(Onset::Detected);
+        }
+        let is_write =
+            self.execution.last_phase().operation.is_some_and(|(operation, _)| operation.kind != OpKind::Get);
+        if is_write && self.scope.timing.time_past_hint_window.is_some() {
+            onsets.push(Onset::PastHintWindow);
+        }
+        onsets
+    }
+
+    /// Returns the possible outages of `node`. A client never contacts a node that is down, and the contacted node
+    /// `via` is always on the near side of a partition.
+    fn node_outages(&self, node: usize, via: usize, state: &NodeState) -> impl Iterator<Item = Choice> {
+        let faults = self.case.participants[node].faults;
+        let mut kinds = Vec::new();
+        if node != via {
+            kinds.extend(self.distinct_crashes(faults, state).into_iter().map(OutageKind::Down));
+        }
+        if self.may_partition(node, via) {
+            kinds.push(OutageKind::Partitioned);
+        }
+        if faults.contains(FaultKind::Pause) {
+            kinds.push(OutageKind::Paused);
+        }
+        let onsets = if node == via { vec![Onset::Sudden] } else { self.onsets() };
+        let mut outages = Vec::new();
+        for kind in kinds {
+            outages.extend(onsets.iter().map(|&onset| Choice::Unreachable { node, kind, onset }));
+        }
+        outages.into_iter()
+    }
+
+    /// Returns the allowed crashes that differ in the data that the node loses.
+    pub fn distinct_crashes(&self, faults: FaultKindSet, state: &NodeState) -> Vec<DiskFate> {
+        let mut fates = Vec::new();
+        for (disk, loses_more) in
+            [(DiskFate::Kept, true), (DiskFate::TailLost, state.is_unflushed), (DiskFate::Lost, state.has_write)]
+        {
+            if faults.has_crash(disk) && (fates.is_empty() || loses_more || !self.prunes) {
+                fates.push(disk);
+            }
+        }
+        fates
+    }
+
+    /// Returns the partitions that isolate the contacted node.
+    fn isolating_partitions(&self, via: usize) -> Vec<Choices> {
+        let far = mask_indices(self.all_nodes() & !self.unreachable_nodes() & !(1 << via));
+        let is_possible = self.case.participants[via].faults.contains(FaultKind::Cut) && !far.is_empty();
+        let cut = |&onset: &Onset| {
+            far.iter()
+                .map(|&node| Choice::Unreachable { node, kind: OutageKind::Partitioned, onset })
+                .collect::<Vec<_>>()
+        };
+        if is_possible { self.onsets().iter().map(cut).collect() } else { Vec::new() }
+    }
+
+    /// Returns the skews of the last write's clock: ahead if another write follows, and behind if one came before.
+    pub fn clock_skews(&self, has_later_write: bool) -> Choices {
+        let Some((operation, via)) =
+            self.execution.last_phase().operation.filter(|(operation, _)| operation.kind != OpKind::Get)
+        else {
+            return Vec::new();
+        };
+        let coordinator = self.report.coordinator.unwrap_or(via);
+        let (node, may_be_skewed) = match &self.scope.spec.cluster.versioning {
+            Versioning::LastWriteWins(stamps) if stamps.clock == StampClock::Client => {
+                (None, self.scope.faults.may_skew(&self.case.clients.role(operation.client).group))
+            }
+            scheme => (
+                Some(coordinator),
+                scheme.keeps_one_version() && self.case.participants[coordinator].faults.contains(FaultKind::Skew),
+            ),
+        };
+        if !may_be_skewed
+            || self.execution.last_phase().choices.iter().any(|choice| matches!(choice, Choice::Skew { .. }))
+        {
+            return Vec::new();
+        }
+        let has_earlier_write =
+            self.execution.operations().iter().filter(|operation| operation.kind != OpKind::Get).count() > 1;
+        let directions = [(true, has_later_write), (false, has_earlier_write)];
+        directions
+            .into_iter()
+            .filter(|(_, matters)| *matters)
+            .map(|(is_ahead, _)| Choice::Skew { node, is_ahead })
+            .collect()
+    }
+
+    /// Returns the faults that may be added to the last gap.
+    pub fn gap_faults(&self, node_hashes: &[u64]) -> Choices {
+        let mut choices = Vec::new();
+        let untouched = self.all_nodes() & !self.affected_nodes(|_| true);
+        for node in self.distinct_nodes(if self.execution.phases.len() > 1 { untouched } else { 0 }, node_hashes) {
+            let state = &self.report.nodes[node];
+            let faults = self.case.participants[node].faults;
+            let is_volatile = !self.prunes || state.is_unflushed || state.is_coordinating || state.has_hints;
+            let matters = |disk: &DiskFate| is_volatile || state.has_write && *disk == DiskFate::Lost;
+            choices.extend(
+                self.distinct_crashes(faults, state).into_iter().filter(matters).map(|disk| Choice::Crash(node, disk)),
+            );
+            if faults.has_wipe() && (state.has_write || !self.prunes) {
+                choices.push(Choice::Wipe(node));
+            }
+        }
+        if let Some(joiner) = self.case.joiner
+            && !self.has_join()
+        {
+            choices.push(Choice::Join(joiner));
+        }
+        choices
+    }
+
+    pub fn has_join(&self) -> bool {
+        self.case.joiner.is_some_and(|node| self.execution.choices().any(|choice| choice == Choice::Join(node)))
+    }
+
+    /// Returns whether hints or tombstones may expire, or a join may make progress.
+    pub fn is_time_sensitive(&self) -> bool {
+        let timing = &self.scope.timing;
+        let mut operations = self.execution.phases.iter().filter_map(|phase| phase.operation);
+        let has_tombstones =
+            timing.tombstone_lifetime.is_some() && operations.any(|(operation, _)| operation.kind == OpKind::Delete);
+        timing.hint_lifetime.is_some() || has_tombstones || self.has_join()
+    }
+
+    /// Returns the non-fault choices for the last gap: waiting, or continuing one of the `open_outages`.
+    pub fn non_fault_gap_choices(&self, open_outages: &[OpenOutage]) -> Vec<Choices> {
+        let touched = self.affected_nodes(|_| true);
+        let mut alternatives = Vec::new();
+        for outage in open_outages.iter().filter(|outage| !mask_contains(touched, outage.node)) {
+            let is_cut = |other: &OpenOutage| other.kind == OutageKind::Partitioned && other.phase == outage.phase;
+            let together =
+                open_outages.iter().filter(|other| other.node == outage.node || is_cut(outage) && is_cut(other));
+            alternatives.push(together.map(|other| Choice::StaysUnreachable(other.node)).collect());
+        }
+        let tombstones_expire = self.scope.timing.tombstone_lifetime.is_some();
+        let hints_expire = self.scope.timing.hint_lifetime.is_some();
+        let is_pending = |state: &NodeState| {
+            state.has_incoming_write
+                || state.is_coordinating
+                || state.has_tombstone && tombstones_expire
+                || state.has_hints && hints_expire
+        };
+        let has_wait = self.execution.last_phase().choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
+        if !has_wait && (self.report.nodes.iter().any(is_pending) || self.has_join()) {
+            alternatives.push(vec![Choice::Wait(None)]);
+        }
+        alternatives
+    }
+
+    /// If the execution has just waited for a join, returns variants that wait only until a node learns of one of its
+    /// steps.
+    pub fn shorter_waits(&self) -> Vec<Execution> {
+        let phase = self.execution.last_phase();
+        let pause = self.scope.timing.pause;
+        let Some((Choice::Wait(None), others)) = phase.choices.split_last() else { return Vec::new() };
+        let changes = self.report.view_changes.iter().filter(|at| **at > phase.at + pause);
+        let mut waits: Vec<_> = changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)).collect();
+        waits.dedup();
+        let shortened = |wait| {
+            let mut execution = self.execution.clone();
+            let choices = [others, &[Choice::Wait(Some(wait))]].concat();
+            execution.phases[self.execution.phases.len() - 1] = Phase { choices, ..*phase }.into();
+            execution
+        };
+        waits.into_iter().map(shortened).collect()
+    }
+}

@@ -1,0 +1,193 @@
+//! Evaluates a campaign's runs, applying all the rules in `verdicts`.
+//!
+//! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
+//! fix.
+
+use crate::campaign::advice::answer::build_answer;
+use crate::campaign::advice::axes::Contender;
+use crate::campaign::advice::evidence::Evidence;
+use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
+use crate::check::expectation::Subject;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Campaign;
+use crate::campaign::runs::facts::RunRef;
+use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::decision::Decision;
+use crate::campaign::verdicts::missing_values::is_excluded;
+use crate::campaign::verdicts::untested::OpportunityCheck;
+use crate::campaign::verdicts::{bound_rule, sampling_caveats, untested};
+use crate::check::{Judgement, Verdict};
+use crate::cluster::outcome::RunEnd;
+use crate::measure::humanize::truncated_list;
+use crate::scenario::spec::{DistSpec, Spec};
+
+impl Campaign {
+    /// Evaluates the expectations. If a shrunk failure may have vanished because of different random draws, the verdict
+    /// says so.
+    pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<Judgement> {
+        let mut judgements = self.risks.evaluate(&self.expectations, summaries);
+        bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
+        let opportunities = &|setting| untested::opportunities(summaries, setting);
+        OpportunityCheck { expectations: &self.expectations, opportunities }.apply(&self.loaded, &mut judgements);
+        sampling_caveats::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
+        for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
+            if let [run] = summaries.for_setting(judgement.setting)
+                && run.failed.is_none()
+                && let Some(caveat) = self.shrink_caveat(run.seed, run.digest)
+            {
+                judgement.because = format!("{}; {caveat}", judgement.because);
+            }
+        }
+        judgements
+    }
+
+    /// Passes a `--require` bound that a setting's pooled runs meet, if the individual runs merely lack samples.
+    pub(super) fn pass_by_pooled_runs(
+        &self,
+        judgements: &mut [Judgement],
+        summaries: &RunSummaries,
+        contenders: &[Contender],
+        evidence: &Evidence,
+    ) {
+        if !self.loaded.has_required_bounds() || self.loaded.base.has_cases() {
+            return;
+        }
+        let answer = LazyCell::new(|| build_answer(&self.trial(), contenders, evidence, None));
+        for judgement in judgements {
+            let index = judgement.expectation as usize;
+            if judgement.verdict != Verdict::NotJudged
+                || !bound_rule::lacks_only_samples(&self.expectations[index], judgement.setting, summaries)
+            {
+                continue;
+            }
+            if answer.is_met(index, judgement.setting as usize) {
+                judgement.verdict = Verdict::Held;
+                judgement.because = "met by all runs together; single runs have too few samples".into();
+            } else if !answer.is_violated(index, judgement.setting as usize) {
+                judgement.because += "; with more --seeds, the runs may meet it together";
+            }
+        }
+    }
+
+    /// Appends the seeds that leave an expectation inconclusive to its reason, unless all seeds do.
+    pub(super) fn name_inconclusive_seeds(&self, judgements: &mut [Judgement], summaries: &RunSummaries) {
+        let is_inconclusive = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
+        if !judgements.iter().any(is_inconclusive) {
+            return;
+        }
+        let mut inconclusive_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
+        for runs in summaries.split_by_seed() {
+            for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_inconclusive) {
+                let Some(summary) = runs.for_setting(setting).first() else { continue };
+                let run = RunRef { runs: &runs, setting, seed: 0 };
+                if !is_excluded(&self.loaded, &self.expectations[expectation as usize], &run) {
+                    inconclusive_seeds.entry((expectation, setting)).or_default().push(summary.seed.to_string());
+                }
+            }
+        }
+        for judgement in judgements.iter_mut().filter(|judgement| is_inconclusive(judgement)) {
+            let Some(seeds) = inconclusive_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
+            if seeds.len() < summaries.for_setting(judgement.setting).len() {
+                let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
+                judgement.because += &format!(" ({noun} {})", truncated_list(seeds.iter().map(String::as_str), 3));
+            }
+        }
+    }
+
+    /// Builds the checklist for the runs that produced these judgements.
+    pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
+        const NO_BOUND: &str =
+            "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
+        let is_choice = self.sampling == Sampling::Choice;
+        let sweep_handling = handling_from_judgements(judgements);
+        let handling = |index: usize, setting: u32| match &self.expectations[index].subject {
+            _ if is_choice && !self.is_bound(index) => Handling::Unsupported(NO_BOUND),
+            // A setting in which a property cannot hold is never chosen.
+            Subject::Property { .. } if is_choice => Handling::Evaluated,
+            _ => sweep_handling(index, setting),
+        };
+        let steps_skip_reason = is_choice.then_some(NO_BOUND);
+        let removed = &self.options.left_out[..];
+        Checklist::new(
+            &self.loaded,
+            &self.expectations,
+            &CommandScope { handling: &handling, steps_skip_reason, removed },
+        )
+    }
+
+    /// Returns whether `choose` turns all of an expectation into bounds.
+    fn is_bound(&self, index: usize) -> bool {
+        let bound_count = self.requirements.iter().filter(|requirement| requirement.bound.expectation == index).count();
+        match &self.expectations[index].subject {
+            Subject::Metric { bounds, .. } => bound_count == bounds.len(),
+            Subject::Property { .. } => bound_count > 0,
+        }
+    }
+
+    /// Returns the decision for one judgement of these runs.
+    pub(crate) fn decision(&self, judgement: &Judgement, summaries: &RunSummaries) -> Decision {
+        let opportunities = &|setting| untested::opportunities(summaries, setting);
+        OpportunityCheck { expectations: &self.expectations, opportunities }.decision(judgement)
+    }
+
+    /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
+    pub(crate) fn mark_violating(&self, summaries: &mut RunSummaries, judgements: &[Judgement]) {
+        let blamed = |judgement: &Judgement| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
+        let violated = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
+        if violated.is_empty() {
+            return;
+        }
+        let violating_runs = |runs: RunSummaries| {
+            let settings = self
+                .evaluate(&runs)
+                .into_iter()
+                .filter_map(|judgement| blamed(&judgement).filter(|key| violated.contains(key)));
+            settings.filter_map(move |(_, setting)| Some((setting, runs.for_setting(setting).first()?.seed)))
+        };
+        summaries.violating = summaries.split_by_seed().flat_map(violating_runs).collect();
+    }
+
+    /// Adds the caveat about shrinking to each step of a run that had an unexpected result.
+    pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
+        let Some(caveat) = self.shrink_caveat(seed, end.digest) else { return };
+        let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
+        for reasons in broken.filter(|reasons| !reasons.is_empty()) {
+            reasons.push(caveat.clone());
+        }
+    }
+
+    /// Returns why this run may differ from the one that `shrink` saw.
+    fn shrink_caveat(&self, seed: u64, digest: u128) -> Option<String> {
+        const ADVICE: &str =
+            "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
+        let spec = &self.loaded.base;
+        // With an override, an axis or another seed, the user expects a different run anyway.
+        if seed != spec.seed.0 || self.loaded.is_overridden() || !spec.sweep.axes.is_empty() {
+            return None;
+        }
+        match spec.digest {
+            Some(shrunk) if shrunk.0 == digest => None,
+            Some(shrunk) => Some(format!(
+                "the file was shrunk by another build, or edited since (it was shrunk with digest {shrunk}, this run has \
+                 {digest:032x}), {ADVICE}"
+            )),
+            None if is_legacy_seed_dependent_shrink(spec) => Some(format!(
+                "the file relies on random draws and has no digest; if it was shrunk by another build, the draws differ \
+                 here, {ADVICE}"
+            )),
+            None => None,
+        }
+    }
+}
+
+/// Recognises files shrunk by version 0.1.0, which have no digest even if they depend on the seed.
+fn is_legacy_seed_dependent_shrink(spec: &Spec) -> bool {
+    let reuses_stream = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
+    let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(reuses_stream);
+    let has_fixed_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());
+    let draws_delays = !matches!(spec.network.within_region, DistSpec::Constant(_)) && !has_fixed_delays;
+    has_draws || spec.about.starts_with("Broken: ") && (draws_delays || !spec.clients.is_empty())
+}

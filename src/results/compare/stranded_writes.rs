@@ -1,0 +1,50 @@
+//! Makes lost writes comparable with results from before version 0.14, which did not count stranded writes as lost.
+
+use std::rc::Rc;
+
+use super::metric_changes;
+use super::run::StoredRun;
+use crate::campaign::harms::CheckHarmKind;
+use crate::check::Property;
+use crate::measure::humanize::pluralize;
+use crate::measure::{Metric, MetricValue};
+
+/// If only one side counted stranded writes, removes them from its lost writes. Returns a note if there were any.
+pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<String> {
+    let predates_metric =
+        |run: &StoredRun| run.stranded.is_none() && run.harms.contains_key(&CheckHarmKind::LostWrites);
+    if !runs.iter().flatten().any(predates_metric) {
+        return None;
+    }
+    let excluded: u64 = runs.iter_mut().flatten().map(exclude_stranded_writes).sum();
+    if excluded == 0 {
+        return None;
+    }
+    Some(format!(
+        "not compared: {} (`lost.stranded`), which versions before 0.14 did not count; run the baseline again",
+        pluralize(excluded, "lost write")
+    ))
+}
+
+/// Removes the stranded writes from a run's lost writes, and returns their number.
+fn exclude_stranded_writes(run: &mut StoredRun) -> u64 {
+    let Some(stranded @ 1..) = run.stranded else { return 0 };
+    if let Some(lost) = run.harms.get_mut(&CheckHarmKind::LostWrites) {
+        let remaining = lost.count.saturating_sub(stranded);
+        // The displayed values are pooled from the stored row.
+        let (row, _) = Rc::make_mut(&mut run.record);
+        for (metric, value) in &mut row.columns {
+            if let (Metric::LostWrites | Metric::LostFraction, MetricValue::Number(number)) = (metric, value) {
+                *number = *number * remaining as f64 / lost.count.max(1) as f64;
+            }
+        }
+        run.metrics = metric_changes::metrics_by_subset(row);
+        lost.count = remaining;
+    }
+    let property = Property::NoLostAcknowledgedWrites;
+    let mut harms = run.harms.iter().filter(|(kind, _)| kind.declaration().ruled_out_by == Some(property));
+    if harms.all(|(_, events)| events.count == 0) {
+        run.violated.retain(|violated| *violated != property);
+    }
+    stranded
+}

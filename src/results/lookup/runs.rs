@@ -1,0 +1,219 @@
+//! Reads the metrics of each stored run from whichever files contain them.
+
+use std::collections::BTreeMap;
+use std::io::BufReader;
+
+use super::MetricReader;
+use super::ResultFiles;
+use super::tidy_tables::TidyTable;
+use crate::campaign::aggregate::subsets::OperationSubset;
+use crate::campaign::aggregate::{Distributions, Row, Values};
+use crate::check::expectation::{Narrow, Query};
+use crate::check::query::REGION_PREFIX;
+use crate::encoding::Named;
+use crate::measure::metrics::{HintCount, MetricOp};
+use crate::measure::{Metric, MetricValue};
+use crate::results::error::{Cause, StoredError};
+use crate::results::journal::{FINISHED, finished};
+use crate::results::outcomes::{Outcome, builder};
+use crate::results::reader::SweepFiles;
+use crate::results::summary::{SingleRunSummary, Value};
+
+/// A callback that receives a run's setting, seed, metrics and latencies.
+type RunVisitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
+
+impl MetricReader<'_> {
+    /// Rebuilds the outcome table, for result formats that do not store all of it.
+    pub(in crate::results) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
+        let compares_phases = matches!(self.files, ResultFiles::Sweep(sweep) if !sweep.values.phases.is_empty());
+        let table = builder::build_table(compares_phases, |visit| {
+            self.for_each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
+        })?;
+        Ok(builder::filter_for_storage(table))
+    }
+
+    pub(super) fn for_each_run(&self, visit: &mut RunVisitor<'_>) -> Result<(), StoredError> {
+        let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
+        let upgrade_row = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
+        let mut rows = match self.files {
+            ResultFiles::Sweep(_) if self.store.contains(FINISHED) => {
+                let lines = BufReader::new(self.store.reader(FINISHED)?);
+                return finished::for_each_run(
+                    &self.store.file_path(FINISHED),
+                    lines,
+                    &mut |setting, seed, row, latencies| {
+                        visit(setting, seed, &upgrade_row(with_client_metrics(row)), &latencies);
+                    },
+                );
+            }
+
+            ResultFiles::Sweep(sweep) => rows_from_csv(sweep, &columns),
+            ResultFiles::Run(run) => [(
+                (0, run.values.seed),
+                Row { samples: self.read_run_samples()?, ..row_from_summary(&run.values, &columns) },
+            )]
+            .into(),
+        };
+        let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
+        self.for_each_csv_row(TidyTable::Slices.file_name(), &mut |cells| {
+            let &[seed, window, group, region, nodes, step, metric, _, value, ref lower_bound @ ..] =
+                cells.get(seed_column..)?
+            else {
+                return None;
+            };
+            let row = rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?;
+            let Some(query) = parse_query(metric, [window, group, region, nodes, step]) else { return Some(()) };
+            match lower_bound.first().and_then(|lower_bound| lower_bound.parse().ok()) {
+                // The other files record only that the duration has not ended.
+                Some(lower_bound) => row.replace(query, MetricValue::AtLeast(lower_bound)),
+                None => row.asked.push((query, value.parse().map_or(MetricValue::TooFewSamples, to_metric_value))),
+            }
+            Some(())
+        })?;
+        for ((setting, seed), row) in rows {
+            visit(setting, seed, &upgrade_row(row), &Distributions::default());
+        }
+        Ok(())
+    }
+
+    /// Calls `read` with the cells of each row of `file`, if it was stored. `read` returns `None` for a malformed row.
+    pub(super) fn for_each_csv_row(
+        &self,
+        file: &str,
+        read: &mut dyn FnMut(&[&str]) -> Option<()>,
+    ) -> Result<(), StoredError> {
+        if !self.has_file(file) {
+            return Ok(());
+        }
+        dynamo_sim_data::tidy_csv::for_each_row(&mut self.store.reader(file)?, read)
+            .map_err(|line| Cause::DamagedLine.at_line(self.store.file_path(file), line))
+    }
+}
+
+/// Parses the cells of a table row into a query. Returns `None` if this build has no such metric.
+pub(super) fn parse_query(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
+    let non_empty = |name: &str| (!name.is_empty()).then(|| name.to_string());
+    let narrow = Narrow {
+        window: non_empty(window).filter(|name| name != "all"),
+        client: non_empty(group).or(non_empty(region).map(|name| format!("{REGION_PREFIX}{name}"))),
+        nodes: non_empty(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
+        step: non_empty(step),
+    };
+    Some(Query { metric: Metric::from_path(metric)?, narrow })
+}
+
+fn to_metric_value(number: f64) -> MetricValue {
+    if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never }
+}
+
+fn sorted_values(values: impl Iterator<Item = (Metric, MetricValue)>) -> Values {
+    BTreeMap::from_iter(values).into_iter().collect()
+}
+
+fn rows_from_csv(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<(usize, u64), Row> {
+    let columns: Vec<_> = columns.iter().filter(|(column, _)| sweep.runs.has(column)).collect();
+    let runs = sweep.runs.rows().filter_map(|cells| {
+        let values = columns.iter().filter_map(|(column, metric)| {
+            // The file does not distinguish too few samples from no data.
+            let too_few = || metric.quantile().filter(|q| *q < 1.0).map(|_| MetricValue::TooFewSamples);
+            Some(((*metric).clone(), cells.number(column).map(to_metric_value).or_else(too_few)?))
+        });
+        let row = Row { columns: sorted_values(values), ..Row::default() };
+        Some(((cells.text("setting").parse().ok()?, cells.text("seed").parse().ok()?), row))
+    });
+    runs.collect()
+}
+
+fn row_from_summary(run: &SingleRunSummary, columns: &BTreeMap<String, Metric>) -> Row {
+    let during = run
+        .overview
+        .iter()
+        .flat_map(|overview| &overview.clients_during.0)
+        .map(|client| (Some("during".into()), client));
+    let client_values = run.clients.0.iter().map(|client| (None, client)).chain(during);
+    let node_values = run.nodes.0.iter().flat_map(|(node, values)| {
+        let narrow = Narrow { nodes: Some(vec![node.clone()]), ..Narrow::default() };
+        summary_values(columns, values)
+            .into_iter()
+            .map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
+    });
+    Row {
+        columns: summary_values(columns, &run.metrics),
+        windows: run.windows.0.iter().map(|(name, values)| (name.clone(), summary_values(columns, values))).collect(),
+        parts: client_values
+            .map(|(window, (name, values))| {
+                (OperationSubset { window, clients: Some(name.clone()) }, summary_values(columns, values))
+            })
+            .collect(),
+        asked: node_values.collect(),
+        unfinished_times: run.unfinished_times.clone(),
+        ..Row::default()
+    }
+}
+
+fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> Values {
+    sorted_values(values.0.iter().filter_map(|(column, value)| {
+        let metric = columns.get(column)?.clone();
+        // The file uses null both for a duration that never ended and for too few samples.
+        let missing = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
+            MetricValue::Never
+        } else {
+            MetricValue::TooFewSamples
+        };
+        Some((metric, value.as_f64().map_or(missing, MetricValue::Number)))
+    }))
+}
+
+/// Marks hint and gossip durations that were still in progress at the end of a run, which formats before 12 omit.
+fn with_unfinished_times(mut row: Row) -> Row {
+    let pending = Metric::Hints(HintCount::Pending);
+    let settle = Narrow { window: Some("settle".into()), ..Narrow::default() };
+    let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
+    let has_split_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
+    for (metric, is_unfinished) in [
+        (Metric::HintsDrainTime, hints > Some(0.0)),
+        (Metric::GossipConvergenceRounds, has_split_rings),
+        (Metric::GossipConvergenceTime, has_split_rings),
+    ] {
+        if is_unfinished {
+            row.replace(Query { metric, narrow: Narrow::default() }, MetricValue::Never);
+        }
+    }
+    row
+}
+
+/// Derives group and region metrics that journals before format 12 store only as the counts for drills and tables.
+fn with_client_metrics(mut row: Row) -> Row {
+    let groups = row.groups.iter().map(|group| {
+        (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
+    });
+    let regions =
+        row.course.iter().flat_map(|timeline| &timeline.regions).filter(|region| !region.name.is_empty()).flat_map(
+            |region| {
+                region.windows.iter().map(|phase| {
+                    let window = Some(phase.window.clone()).filter(|name| name != "all");
+                    (
+                        window,
+                        format!("{REGION_PREFIX}{}", region.name),
+                        [phase.operations, phase.failed, phase.reads, phase.stale],
+                    )
+                })
+            },
+        );
+    let sample = row.sample_factor() as f64;
+    for (window, clients, counts) in groups.chain(regions) {
+        let [operations, failed, reads, stale] = counts.map(|count| count as f64 * sample);
+        let numbers = [
+            (Metric::Count(MetricOp::Ops), operations),
+            (Metric::Success(MetricOp::Ops), (operations - failed) / operations),
+            (Metric::StaleReads, if reads > 0.0 { stale } else { f64::NAN }),
+            (Metric::StaleFraction, stale / reads),
+        ];
+        let values = numbers
+            .into_iter()
+            .filter(|entry| entry.1.is_finite())
+            .map(|entry| (entry.0, MetricValue::Number(entry.1)));
+        row.parts.push((OperationSubset { window, clients: Some(clients) }, values.collect()));
+    }
+    row
+}

@@ -1,0 +1,531 @@
+//! The features of each store that the model lacks. docs/reference/gaps.md lists these gaps, and a scenario or run that
+//! is affected by one gets a notice.
+
+use std::collections::BTreeSet;
+
+use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
+use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
+use crate::kernel::time::Span;
+use crate::measure::metrics::{FailureReason, MetricOp, Stat};
+use crate::measure::{Measured, Metric, Scope};
+use crate::network::CutSpec;
+use crate::protocol::admin::{Admin, Task};
+use crate::protocol::config::{Deletes, Hedge, JoinMode};
+use crate::protocol::disk::DiskFate;
+use crate::protocol::level::Scope as LevelScope;
+use crate::scenario::analysis::effects::Timeline;
+use crate::scenario::analysis::quorums::QuorumRequirements;
+use crate::scenario::decode::Decode;
+use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
+use crate::scenario::spec::{Action, PutContext, Ring, Spec, TokenChoice, Versioning};
+use crate::workload::config::ContextRule;
+
+/// How to detect that a gap affects a scenario or a run.
+enum Trigger {
+    /// The gap is not detected, because it affects every run or cannot be expressed in a scenario.
+    None,
+    Scenario(fn(&Spec) -> bool),
+    Run(fn(&RunConfig, &Measured) -> bool),
+}
+
+struct Gap {
+    stores: &'static [Store],
+    /// What the store does, and what the model does instead.
+    description: &'static str,
+    trigger: Trigger,
+}
+
+const CASSANDRA: &[Store] = &[Cassandra41, Cassandra50];
+const SCYLLADB: &[Store] = &[ScyllaDb6];
+const CASSANDRA_AND_SCYLLADB: &[Store] = &[Cassandra41, Cassandra50, ScyllaDb6];
+const RIAK: &[Store] = &[Riak3];
+
+const fn gap(stores: &'static [Store], sign: Trigger, what: &'static str) -> Gap {
+    Gap { stores, description: what, trigger: sign }
+}
+
+const GAPS: &[Gap] = &[
+    gap(
+        CASSANDRA,
+        Trigger::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
+        "a killed node loses the hints of its last 10 s; here they survive",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(|_, run| {
+            run.stats(&Scope::default()).hints_created > 0
+                && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
+        }),
+        "a node that leaves hands the hints that it holds to a member; here they stay with it",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Scenario(restarts_without_disk),
+        "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Scenario(seed_joins),
+        "a seed joins without data; here it streams, unless `transfer.joins` is `empty`",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Scenario(allocates_in_two_racks),
+        "tokens for three copies cannot be allocated in two racks, so a new node does not start; here it joins",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(membership_change_survives_crash),
+        "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(|_, run| !run.end().failed_joins.is_empty()),
+        "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Scenario(|spec| tombstones_expire(spec) && has_repairs(spec)),
+        "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
+         immediately, which is the worst case",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Scenario(has_repairs),
+        "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
+    ),
+    gap(
+        &Store::ALL,
+        Trigger::None,
+        "a write that too many replicas have failed has an error of its own; here it ends as early, but counts as a `timeout`",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(reads_time_out_at_coordinators),
+        "drivers retry some reads that time out at their coordinator; here they do not",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(|config, run| {
+            config.groups.iter().any(|group| group.driver.resends_gets)
+                && metric_value(run, Metric::Failures(MetricOp::Ops, FailureReason::NoCoordinator)) > 0.0
+        }),
+        "the Python driver sends a request that a node refuses to the next one, as Java's do if it is idempotent; here only `retries` does",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(relays_through_queues),
+        "a node relays a write to its data centre only once the write has passed its own queue; here immediately",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
+        "a replica reads a deadline on its own clock, so it drops all requests of a node that is a timeout behind; here \
+         deadlines ignore `skew`",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
+        "the time that a request has left counts from when a replica receives it; here also while the replica is paused or cut off",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::Run(|_, run| timeout_count(run, MetricOp::Put) > 0.0),
+        "a write that times out leaves no hints for silent replicas; here it does",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|_, run| {
+            metric_value(run, Metric::AdmissionRefused) > 0.0 || metric_value(run, Metric::QueueLengthMax) > 1e4
+        }),
+        "gets and puts have 50,000 places each, and a vnode refuses requests beyond 10,000; here they share the places, and \
+         vnodes have no limit",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(|_, run| {
+            timeout_count(run, MetricOp::Put) > 0.0 && metric_value(run, Metric::StorageUtilization) >= 0.95
+        }),
+        "a coordinator's own expired write goes to the end of its queue, and hints arrive a page at a time; here neither, and \
+         fewer writes fail under overload: 36 against 48 % at 110 % load",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::Run(|config, run| {
+            matches!(config.node.reads.hedge, Hedge::Percentile(_))
+                && metric_value(run, Metric::Count(MetricOp::Get)) > 0.0
+                && metric_value(run, Metric::StorageUtilization) >= 0.75
+        }),
+        "with storage 80 % busy, speculative retries make queues unstable: latencies differ widely between seeds, \
+         and the P99 was about half the real one",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::Run(saturates_connections),
+        "a Java driver has at most 1,024 requests in flight to a node, and version 3 queues 256 more for up to 5 s; here only \
+         `java-3` has that limit, for a silent replica and without the queue",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::Scenario(|spec| {
+            QuorumRequirements::from_spec(spec, &NameTable::of(spec))
+                .reads
+                .iter()
+                .any(|read| read.has_scope(LevelScope::EachRegion))
+        }),
+        "reads at `each_quorum` are refused; here they are served",
+    ),
+    gap(
+        RIAK,
+        Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
+        "without dots, a put that overlaps another brings back the siblings that the other replaced; here they stay replaced, so \
+         a contended key has up to five times too few",
+    ),
+    gap(
+        RIAK,
+        Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
+        "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer value; \
+         here the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: false`, use `newest_sibling`",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|_, run| {
+            let stats = run.stats(&Scope::default());
+            stats.puts_closed > 0 && stats.forwarded > 0
+        }),
+        "a put that was forwarded to a coordinator that is then killed waits for its timeout; here it ends with the crash",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(late_replicas_fill_slots),
+        "a get holds its place until all replicas have answered, so a slow one makes nodes refuse requests; here the place is \
+         free after the reply",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|config, _| has_disk_error(config)),
+        "the error of a vnode counts against its request; here a fallback is asked in its place",
+    ),
+    gap(
+        RIAK,
+        Trigger::Scenario(has_blind_deletes),
+        "a delete without a context reads one first; here it replaces only what its client has seen",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|config, run| {
+            config
+                .node
+                .coordination
+                .max_siblings
+                .is_some_and(|max| metric_value(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
+        }),
+        "every vnode counts siblings when it stores a put; here only the coordinator does, before its queue, so a backlog makes too many",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|config, run| {
+            config.node.cpu == Span::ZERO
+                && metric_value(run, Metric::Rate(MetricOp::Ops)) > 1e3 * config.node_names.len() as f64
+        }),
+        "requests cost CPU, but no figure is known; here they cost none unless you set `cluster.cpu`",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
+        "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
+    ),
+    gap(
+        RIAK,
+        Trigger::Run(|config, run| {
+            membership_change_survives_crash(config, run)
+                && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
+        }),
+        "only a leaving node hands off its partitions, so its leave waits while it is down; here other replicas complete it",
+    ),
+    gap(
+        &Store::ALL,
+        Trigger::Run(|config, _| config.retransmits_lost_packets()),
+        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
+         at 1 % loss, a real P99 was twice as high",
+    ),
+    gap(
+        &Store::ALL,
+        Trigger::Run(cuts_off_clients),
+        "TCP retransmits what a cut stops between clients and nodes; here it is lost",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
+        "compaction, garbage collection and disk time by size; `slow` and `pause` come near",
+    ),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
+        "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level",
+    ),
+    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "incremental repair and its segments, clock drift"),
+    gap(
+        CASSANDRA_AND_SCYLLADB,
+        Trigger::None,
+        "speculation in the second round of a read and in its repair; hint replay that blocks requests",
+    ),
+    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on the bytes of requests and on the hints in progress"),
+    gap(CASSANDRA, Trigger::None, "the limit of two hint targets"),
+    gap(
+        CASSANDRA,
+        Trigger::None,
+        "the Java driver 4 renews a connection on which more than 256 requests have timed out; here only that to a silent node",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::None,
+        "gossip has a connection of its own; here it shares one with requests, and waits behind their lost packets",
+    ),
+    gap(
+        CASSANDRA,
+        Trigger::None,
+        "a join that skips the ranges of a node that is down (`consistent.rangemovement=false`)",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::Scenario(|_| true),
+        "new keyspaces use tablets by default; here copies are placed and moved by tokens, as with tablets off",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::Scenario(tombstones_expire),
+        "with tablets, a tombstone is kept until a repair by default; here it expires, as in `tombstone_gc` mode `timeout`, \
+         so deleted values can return",
+    ),
+    gap(
+        SCYLLADB,
+        Trigger::None,
+        "a ping waits for up to 22 s, so a silent node is marked down after 22 to 24 s; here after 20 to 22 s, like a killed one",
+    ),
+    gap(SCYLLADB, Trigger::None, "shards and heat-weighted load balancing"),
+    gap(
+        RIAK,
+        Trigger::None,
+        "with the leveled backend, a read that has answered \"not found\" after two empty vnodes does not repair them from a \
+         later response; here it does, as with Bitcask",
+    ),
+    gap(
+        RIAK,
+        Trigger::None,
+        "`w` apart from `dw`, an actor for each partition, `node_confirms`, limits on the size of objects",
+    ),
+    gap(RIAK, Trigger::None, "fewer nodes than `n_val`; CRDTs beyond the sets and counters that clients merge"),
+];
+
+fn metric_value(run: &Measured, metric: Metric) -> f64 {
+    run.value(&metric, &Scope::default()).number().unwrap_or(0.0)
+}
+
+/// Returns the number of operations that timed out, excluding those that failed because their connection closed.
+fn timeout_count(run: &Measured, op: MetricOp) -> f64 {
+    let stats = run.stats(&Scope::default());
+    let closed = match op {
+        MetricOp::Get => stats.gets_closed,
+        MetricOp::Put => stats.puts_closed,
+        _ => stats.gets_closed + stats.puts_closed,
+    };
+    let sample = run.value(&Metric::RunSample, &Scope::default()).number().unwrap_or(1.0);
+    metric_value(run, Metric::Failures(op, FailureReason::Timeout)) - closed as f64 * sample
+}
+
+/// Returns whether clients may have seen reads time out at the coordinator. A driver that gives up first never does.
+fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
+    let outwaits_coordinator = config.groups.iter().any(|group| {
+        let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
+        coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|timeout| timeout > coordinator))
+    });
+    outwaits_coordinator && timeout_count(run, MetricOp::Get) > 0.0
+}
+
+fn relays_through_queues(config: &RunConfig, run: &Measured) -> bool {
+    let stats = run.stats(&Scope::default());
+    config.network.regions > 1 && stats.puts_coordinated > 0 && metric_value(run, Metric::StorageUtilization) >= 0.75
+}
+
+fn skews_past_timeout(spec: &Spec) -> bool {
+    let Some(timeout) = spec.cluster.coordination.write_timeout() else { return false };
+    any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
+}
+
+/// Returns whether a driver may have reached its in-flight limit: at a silent node, or on average by Little's law.
+fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
+    const IN_FLIGHT_MAX: f64 = 1_024.0;
+    let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
+    let latency_s = metric_value(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
+    let connections = (config.node_names.len() * config.groups.len()).max(1) as f64;
+    has_limit && timeout_count(run, MetricOp::Ops) >= IN_FLIGHT_MAX
+        || metric_value(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
+}
+
+/// Returns whether gets that wait for their last replica could occupy half of a node's request slots, by Little's law.
+/// Source: `riak_kv_get_fsm`, which ends after `waiting_read_repair`.
+fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
+    let Some(limit) = config.node.coordination.admission.limit else { return false };
+    let end = run.end();
+    let faults = end.faults.iter().filter(|fault| delays_responses(config, fault.step));
+    let load_end = end.load_ended_at.or(config.duration).unwrap_or(end.ended_at);
+    let lengths = faults.map(|fault| fault.to.map_or(load_end, |to| to.min(load_end)).0.saturating_sub(fault.from.0));
+    let longest = Span(lengths.max().unwrap_or(0));
+    let timeout = config.node.profiles[0].timeout.unwrap_or(Span::MAX);
+    let wait_s = longest.min(timeout).as_secs().max(2.0 * config.network.delay_exceeded(0.5) / 1e9);
+    metric_value(run, Metric::Rate(MetricOp::Get)) / config.node_names.len() as f64 * wait_s >= f64::from(limit) / 2.0
+}
+
+fn delays_responses(config: &RunConfig, step: u32) -> bool {
+    let RunAction::Fault(fault) = &config.steps[step as usize].action else { return false };
+    match fault {
+        Fault::Crash { silent, .. } => *silent,
+        Fault::Pause { .. } | Fault::Slow { .. } | Fault::Cut(_) | Fault::Link { .. } => true,
+        Fault::Wipe { .. } | Fault::DiskError { .. } | Fault::Skew { .. } | Fault::Load(_) => false,
+    }
+}
+
+/// Returns whether a crash began during a membership change that did not fail.
+fn membership_change_survives_crash(config: &RunConfig, run: &Measured) -> bool {
+    let end = run.end();
+    let is_crash = |step: u32| matches!(config.steps[step as usize].action, RunAction::Fault(Fault::Crash { .. }));
+    let crashes = || end.faults.iter().filter(|fault| is_crash(fault.step));
+    let mut moves = end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step));
+    moves.any(|change| crashes().any(|crash| change.from < crash.from && change.to.is_none_or(|to| crash.from < to)))
+}
+
+/// Returns the nodes that may join through the script or chaos.
+fn joining_nodes<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
+    let has_random_joins = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
+    let scripted = spec.script.iter().filter_map(|step| match &step.action {
+        Action::Join(join) => Some(&name_table.nodes[name_table.node(&join.node)?]),
+        _ => None,
+    });
+    scripted.chain(name_table.nodes.iter().filter(move |node| has_random_joins && !node.member))
+}
+
+/// Returns whether a seed node may join with data. Source: `StorageService.shouldBootstrap`.
+fn seed_joins(spec: &Spec) -> bool {
+    let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
+    spec.cluster.transfer.joins == JoinMode::WithData && joining_nodes(spec, &NameTable::of(spec)).any(is_seed)
+}
+
+/// Returns whether a joining node needs allocated tokens in a region with two racks. Source:
+/// `TokenAllocation.createStrategy`, which exempts the first node of a new rack.
+fn allocates_in_two_racks(spec: &Spec) -> bool {
+    let name_table = NameTable::of(spec);
+    let is_refused = |joiner: &NodeInfo| {
+        let members = name_table.nodes.iter().filter(|node| node.member && node.region == joiner.region);
+        let racks: BTreeSet<&String> = members.map(|node| &node.rack).collect();
+        let has_tokens = matches!(&spec.cluster.ring, Ring::Tokens(tokens) if tokens.get(&joiner.name).is_some());
+        racks.len() == 2 && racks.contains(&joiner.rack) && !has_tokens
+    };
+    spec.cluster.placement.tokens == TokenChoice::Allocated && joining_nodes(spec, &name_table).any(is_refused)
+}
+
+fn has_disk_error(config: &RunConfig) -> bool {
+    config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
+}
+
+/// Returns whether a network partition includes clients, and requests have timed out.
+fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
+    let is_client_cut =
+        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(includes_clients));
+    config.steps.iter().any(|step| is_client_cut(&step.action)) && timeout_count(run, MetricOp::Ops) > 0.0
+}
+
+fn includes_clients(cut: &CutSpec) -> bool {
+    match cut {
+        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
+        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
+    }
+}
+
+/// Returns whether a node may restart after a scripted crash whose effect on the disk satisfies `predicate`.
+fn restarts_after(spec: &Spec, predicate: impl Fn(DiskFate) -> bool) -> bool {
+    let name_table = NameTable::of(spec);
+    let timeline = Timeline::new(spec, &name_table);
+    let mut steps = spec.script.iter().enumerate();
+    steps.any(
+        |(i, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(i)),
+    )
+}
+
+fn restarts_without_disk(spec: &Spec) -> bool {
+    let crashes = spec.chaos.as_ref().and_then(|chaos| chaos.crash.as_on());
+    restarts_after(spec, |disk| disk == DiskFate::Lost) || crashes.is_some_and(|crash| crash.disk.lost > 0.0)
+}
+
+fn has_repairs(spec: &Spec) -> bool {
+    any_action(spec, starts_repair) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
+}
+
+fn starts_repair(action: &Action) -> bool {
+    match action {
+        Action::Run(run) => run.task == Task::AntiEntropy,
+        other => matches!(other, Action::Repair(_)),
+    }
+}
+
+fn tombstones_expire(spec: &Spec) -> bool {
+    let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes else { return false };
+    let deletes = spec.clients.iter().any(|group| group.deletes())
+        || any_action(spec, |action| matches!(action, Action::Delete(_)));
+    deletes && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
+}
+
+fn has_blind_deletes(spec: &Spec) -> bool {
+    let none = PutContext::Rule(ContextRule::None);
+    spec.clients.iter().any(|group| group.deletes())
+        || spec.script.iter().any(|step| matches!(&step.action, Action::Delete(delete) if delete.context == none))
+}
+
+impl Store {
+    pub(crate) fn name(self) -> String {
+        self.encode().as_str().expect("a store is a word").to_string()
+    }
+
+    /// Returns the store's official name.
+    fn title(self) -> &'static str {
+        match self {
+            Cassandra41 => "Cassandra 4.1",
+            Cassandra50 => "Cassandra 5.0",
+            ScyllaDb6 => "ScyllaDB 6",
+            Riak3 => "Riak 3",
+        }
+    }
+
+    fn notices(self, applies: impl Fn(&Trigger) -> bool) -> Vec<String> {
+        let gaps = GAPS.iter().filter(|gap| gap.stores.contains(&self) && applies(&gap.trigger));
+        gaps.map(|gap| format!("differs from {}: {}", self.title(), gap.description)).collect()
+    }
+
+    /// Returns a notice for each gap that affects a scenario.
+    pub(crate) fn scenario_gap_notices(self, spec: &Spec) -> Vec<String> {
+        self.notices(|trigger| matches!(trigger, Trigger::Scenario(applies) if applies(spec)))
+    }
+
+    /// Returns a notice for each gap that affects a run, or none if the run models no store.
+    pub(crate) fn run_gap_notices(config: &RunConfig, run: &Measured) -> Vec<String> {
+        let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
+        let applies = |trigger: &Trigger| matches!(trigger, Trigger::Run(applies) if applies(config, run));
+        store.map_or_else(Vec::new, |store| store.notices(applies))
+    }
+
+    /// Renders the table in docs/reference/gaps.md.
+    pub fn gaps_table() -> String {
+        let row = |gap: &Gap| {
+            let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];
+            let names: Vec<&str> =
+                names.iter().filter(|(store, _)| gap.stores.contains(store)).map(|entry| entry.1).collect();
+            let notice = match gap.trigger {
+                Trigger::None => "",
+                Trigger::Scenario(_) => "scenario",
+                Trigger::Run(_) => "run",
+            };
+            format!("| {} | {} | {notice} |\n", names.join(", "), gap.description)
+        };
+        format!("| store | not modelled | notice |\n|---|---|---|\n{}", GAPS.iter().map(row).collect::<String>())
+    }
+}

@@ -1,0 +1,109 @@
+//! Fixes unknown fields whose value must be translated along with their name, since renaming alone would change the
+//! meaning.
+
+use serde_json::{Value as Json, json};
+
+use super::field_suggestions;
+use super::fix::Fix;
+use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::values::numbers::parse_number;
+
+/// Each entry has the names of a boolean switch, the equivalent field, and that field's values for `true` and `false`.
+const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
+    ("sloppy sloppy_quorum", "cluster.replication.quorum", ["sloppy", "strict"]),
+    ("strict strict_quorum", "cluster.replication.quorum", ["strict", "sloppy"]),
+    ("allow_mult", "cluster.versioning", ["dotted", "newest_sibling"]),
+    ("lww last_write_wins", "cluster.versioning", ["last_write_wins", "dotted"]),
+    ("dvv dvv_enabled dotted_version_vectors", "cluster.versioning", ["dotted", "vector_clock"]),
+    ("rack_aware", "cluster.placement.spread", ["racks", "nodes"]),
+    ("token_aware ring_aware", "clients.#.routing", ["ring_aware", "load_balancer"]),
+];
+
+const PERCENT_SUFFIXES: [&str; 3] = ["percent", "percentage", "pct"];
+
+/// Returns the fix for the unknown field of `object` at `field_path`. `name` is the field's name in snake case.
+pub(super) fn translate_field(
+    root: &SchemaCursor<'_>,
+    object: &Node,
+    field_path: &[String],
+    name: &str,
+) -> Option<Fix> {
+    let (written_name, parent) = field_path.split_last()?;
+    let value = object.get(written_name)?;
+    let cursor = root.descend_path(parent);
+    let child_path = |field: &str| [parent, &[field.into()]].concat();
+    let (to, new_value) = match value.value {
+        Value::Bool(is_true) => {
+            let negated = ["no_", "disable_", "skip_", "without_"].iter().find_map(|prefix| name.strip_prefix(prefix));
+            let negated = negated.or(name.strip_suffix("_disabled"));
+            let name = negated.unwrap_or(name);
+            let is_on = is_true == negated.is_none();
+            match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|alias| alias == name)) {
+                Some((_, path, words)) => {
+                    // A client group and a step have their own `quorum`.
+                    let field = cursor.field_name(path.rsplit('.').next()?).map(child_path);
+                    let to = field.unwrap_or_else(|| path.split('.').map(String::from).collect());
+                    (to, json!(words[usize::from(!is_on)]))
+                }
+                None => (field_suggestions::candidate_paths(root, parent, negated?).into_iter().next()?, json!(is_on)),
+            }
+        }
+        _ if cursor.is_type("ClientGroup") => (child_path("mix"), infer_mix(object, name, parse_weight(name, value)?)?),
+        _ => return None,
+    };
+    Some(Fix { from: field_path.into(), to, value: Node::from_json(&new_value, &value.origin) })
+}
+
+/// Returns the `mix` field for a name such as `writes`, `read_ratio` or YCSB's `updateproportion`.
+fn mix_field(name: &str) -> Option<&'static str> {
+    let name = name.to_lowercase();
+    let stem = ["ratio", "fraction", "share", "proportion"]
+        .iter()
+        .chain(&PERCENT_SUFFIXES)
+        .find_map(|suffix| name.strip_suffix(suffix));
+    match stem.unwrap_or(&name).trim_end_matches(['_', 's']) {
+        "read" | "get" => Some("get"),
+        "write" | "put" => Some("put"),
+        "update" => Some("update"),
+        "delete" => Some("delete"),
+        _ => None,
+    }
+}
+
+fn parse_weight(name: &str, node: &Node) -> Option<f64> {
+    let (Value::Number(text) | Value::Text(text)) = &node.value else { return None };
+    let is_percent = PERCENT_SUFFIXES.iter().any(|suffix| name.to_lowercase().ends_with(suffix)) && !text.contains('%');
+    parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
+}
+
+/// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remaining operations need a
+/// weight too.
+fn infer_mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
+    let kind = mix_field(name)?;
+    let Value::Map(entries) = &group.value else { return None };
+    if let Some(mix) = group.get_non_null("mix") {
+        return (parse_weight(kind, mix.get(kind)?)? == weight).then(|| mix.to_json());
+    }
+    let shares = entries.iter().filter_map(|entry| mix_field(&entry.name).zip(parse_weight(&entry.name, &entry.node)));
+    let mut mix = Json::from_iter(shares.chain([(kind, weight)]));
+    let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
+    // Unless the values are percentages, `"writes": 2` could also mean W.
+    if weight > 1.0 || weight == 1.0 && ["read", "write"].contains(&name.trim_end_matches('s')) {
+        return ((total - 100.0).abs() < 1e-9).then_some(mix);
+    }
+    let rest = ((1.0 - total) * 1e9).round() / 1e9;
+    if let Some(other) = ["get", "put"].into_iter().find(|other| mix.get(other).is_none() && rest > 0.0) {
+        mix[other] = rest.into();
+    }
+    Some(mix)
+}
+
+/// Returns the message for an unknown group field that names an operation, if no `mix` is certain to be equivalent.
+pub(super) fn ambiguous_weight_message(group: &Node, name: &str) -> Option<String> {
+    mix_field(name)?;
+    if infer_mix(group, &name.to_lowercase(), parse_weight(name, group.get(name)?)?).is_some() {
+        return None;
+    }
+    Some("unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into())
+}

@@ -1,0 +1,7 @@
+//! Suggested fixes for invalid scenarios, and warnings about values that are probably unintended.
+
+pub(super) mod ambiguous_overrides;
+pub(crate) mod fixes;
+pub(super) mod sweep_warnings;
+pub(super) mod synonyms;
+pub(super) mod unsupported_features;

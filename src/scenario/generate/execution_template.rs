@@ -1,0 +1,81 @@
+//! Generates the scenario file for an execution of `check --exhaustive`: the user's cluster as written, with short
+//! delays.
+
+use serde_json::{Value as Json, json};
+
+use crate::kernel::time::Span;
+use crate::scenario::Draft;
+use crate::scenario::decode::Decode;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{DistSpec, Spec};
+use crate::scenario::syntax::pretty_print;
+
+/// The service time fields of `cluster`, each as a JSON pointer to its parent object and a field name.
+const SERVICE_TIMES: [(&str, &str); 5] =
+    [("", "cpu"), ("/storage", "read"), ("/storage", "write"), ("/storage", "throughput"), ("/storage/cache", "hit")];
+
+pub(crate) struct ExecutionTemplate(Json);
+
+/// The expectation that a generated file states about a property or metric.
+#[derive(Clone, Copy)]
+pub(crate) enum ExpectedOutcome<'a> {
+    Property(&'a str),
+    Violation(&'a str),
+    Zero(&'a str),
+}
+
+impl ExecutionTemplate {
+    /// Creates the template. Each message takes `hop`, and background work takes `slow`. `spec` is the decoded `draft`.
+    pub fn new(draft: &Draft<'_>, spec: &Spec, hop: Span, slow: Span) -> ExecutionTemplate {
+        let pick_fields = |from: &Json, fields: &[&str]| -> Json {
+            fields.iter().filter_map(|field| Some((*field, from.get(field)?.clone()))).collect()
+        };
+        let file = draft.to_json();
+        let mut json = pick_fields(&file, &["version", "store", "seed", "cluster"]);
+        for (parent, field) in SERVICE_TIMES {
+            json["cluster"].pointer_mut(parent).and_then(Json::as_object_mut).map(|fields| fields.shift_remove(field));
+        }
+        let storage = &spec.cluster.storage;
+        // A write stays in the buffer for as long as the disk write takes.
+        if storage.buffer.as_on().is_some() && storage.write != DistSpec::Constant(Span::ZERO) {
+            json["cluster"]["storage"]["write"] = slow.encode();
+        }
+        // Slow legs let a restarted node be read before it has its hints, and a joined node before it has its ranges.
+        let names = NameTable::of(spec);
+        let slow_legs =
+            [("hint", spec.cluster.hints.as_on().is_some()), ("transfer", names.nodes.iter().any(|node| !node.member))];
+        let slow_legs = slow_legs.iter().filter(|(_, is_used)| *is_used).map(|(leg, _)| (*leg, slow.encode()));
+        let delay = |hop: Span| match slow_legs.clone().count() {
+            0 => hop.encode(),
+            _ => json!({ "by_leg": Json::from_iter(slow_legs.clone().chain([("other", hop.encode())])) }),
+        };
+        json["network"] = pick_fields(&file["network"], &["connections", "reconnect_every"]);
+        json["network"]["within_region"] = delay(hop);
+        if names.regions.len() > 1 {
+            json["network"]["between_regions"] = delay(hop * 2);
+        }
+        ExecutionTemplate(json)
+    }
+
+    pub fn without_script(&self) -> String {
+        self.0.to_string()
+    }
+
+    /// Returns the file's text with the durations, keys and script of `execution`.
+    pub fn with_script(&self, execution: &Spec, expected: ExpectedOutcome<'_>, about: &str) -> String {
+        let mut file = json!({ "version": self.0["version"], "about": about });
+        let execution = execution.encode();
+        for (field, value) in self.0.as_object().into_iter().flatten() {
+            file[field] = value.clone();
+        }
+        for field in ["duration", "settle", "measure", "keys", "script"] {
+            file[field] = execution[field].clone();
+        }
+        file["expect"] = match expected {
+            ExpectedOutcome::Property(name) => json!([name]),
+            ExpectedOutcome::Violation(name) => json!([{ "property": name, "must": "break" }]),
+            ExpectedOutcome::Zero(name) => json!([{ "metric": name, "equals": 0 }]),
+        };
+        pretty_print::format_pretty(&file)
+    }
+}

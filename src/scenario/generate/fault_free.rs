@@ -1,0 +1,31 @@
+//! Separates the faults of a scenario from its configuration.
+
+use crate::scenario::spec::{Link, Spec};
+
+fn is_lossy(link: &&Link) -> bool {
+    [link.loss, link.duplicate].iter().flatten().any(|chance| chance.0 > 0.0)
+}
+
+impl Spec {
+    /// Returns the scenario without faults and without the script's membership commands.
+    pub(crate) fn without_faults(&self) -> Spec {
+        let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
+        healthy.script.retain(|step| !step.action.disturbs());
+        healthy.network.loss.0 = 0.0;
+        healthy.network.duplicate.0 = 0.0;
+        for link in &mut healthy.network.links {
+            link.loss = None;
+            link.duplicate = None;
+        }
+        healthy
+    }
+
+    /// Returns an opaque value for comparing the random (unscripted) faults of two scenarios.
+    pub(crate) fn random_faults_key(&self) -> impl PartialEq + use<> {
+        let network = &self.network;
+        let links = network.links.iter().filter(is_lossy);
+        let links = links.map(|link| Link { delay: None, bandwidth: None, fifo: None, ..link.clone() });
+        let random_faults = (self.chaos.clone(), self.failures.clone(), network.loss, network.duplicate);
+        (Vec::from_iter(links), random_faults)
+    }
+}

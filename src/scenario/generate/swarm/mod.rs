@@ -1,0 +1,475 @@
+//! Prepares a scenario for `check`: adds faults if it has none, and samples a different configuration for each seed.
+//!
+//! Runs that differ only in their random numbers find only the bugs that one configuration exposes. So each seed also
+//! samples the frequency and length of its faults and, in the built-in profile, the cluster's mechanisms (Groce, Zhang,
+//! Eide, Chen, Regehr, "Swarm Testing", 2012). The sampled values are a function of the scenario and the seed. Each
+//! field has its own random stream, so adding a field does not change the others. Values that the file sets are never
+//! overridden.
+
+mod chaos;
+mod fault_kinds;
+mod profile;
+mod rare_settings;
+mod sampler;
+mod stores;
+
+use std::borrow::Cow;
+
+use crate::check::Property;
+use crate::check::assumptions::Threat;
+use crate::kernel::time::Span;
+use crate::scenario::decode::{Decode, defaults};
+use crate::scenario::errors::Errors;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::source::{Memory, Source};
+use crate::scenario::spec::{Chaos, Expectation, Spec};
+use crate::scenario::syntax::json::Node;
+use crate::scenario::syntax::short_forms::expand_path;
+use crate::scenario::{Draft, Loaded};
+pub(crate) use chaos::CRASH_DISK_WEIGHTS;
+pub(crate) use fault_kinds::{FaultKind, Remedy};
+use sampler::FieldSampler;
+
+/// The name that selects the built-in profile in place of a file name.
+pub const BUILT_IN: &str = "@check";
+
+/// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
+/// default.
+const DEFAULT_SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
+
+/// Returns the source of the built-in profile.
+pub fn built_in() -> Memory {
+    Memory::new(BUILT_IN, include_str!("../../../../scenarios/check.json"))
+}
+
+/// The additions that `check` makes to a scenario.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Additions {
+    /// Only the expectation that all properties hold, if the file expects none.
+    Expectation,
+    /// That expectation, random faults if the file has none, and the values sampled for each seed.
+    Chaos,
+}
+
+/// A generator of the per-seed scenarios that `check` simulates. The file is read once for all seeds.
+#[derive(Clone)]
+pub struct Swarm<'a> {
+    draft: Draft<'a>,
+    additions: Additions,
+    is_built_in: bool,
+    /// The command-line overrides, as path and value.
+    overrides: Vec<(String, String)>,
+    /// The scenario's configuration of random faults.
+    chaos: Option<Chaos>,
+    /// The length of the interval in which faults may start.
+    chaos_duration: Span,
+    chaos_start: Span,
+    duration: Option<Span>,
+    members: usize,
+    has_spares: bool,
+    /// Whether at least N + 1 members would remain after a random leave.
+    may_shrink: bool,
+    has_clients: bool,
+    /// Whether the scenario has clients, and no faults other than those of `chaos`.
+    is_fault_free: bool,
+    chaos_added: bool,
+    properties_added: bool,
+    settle_replaced: bool,
+    /// Whether an axis sets weights of `chaos.crash.disk`. Sampling the other weights would change the meaning of the
+    /// swept ones.
+    sweeps_disks: bool,
+    sweeps_chaos: bool,
+    own_seed: u64,
+}
+
+/// Loads a scenario with the faults and settings that `check` samples for `seed`, which defaults to the scenario's own.
+/// Also returns the seed that was used.
+///
+/// # Errors
+/// Returns all errors in the scenario.
+pub fn load(source: &dyn Source, overrides: &[(String, String)], seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
+    let swarm = Swarm::read(source, overrides, Additions::Chaos)?;
+    let seed = seed.unwrap_or(swarm.own_seed());
+    Ok((swarm.loaded(seed)?, seed))
+}
+
+impl<'a> Swarm<'a> {
+    /// Reads a scenario and applies `overrides`, which are paths and values as for `--set`.
+    ///
+    /// # Errors
+    /// Returns all errors that the scenario has before any values are sampled.
+    pub fn read(
+        source: &'a dyn Source,
+        overrides: &[(String, String)],
+        additions: Additions,
+    ) -> Result<Swarm<'a>, Errors> {
+        let mut draft = Draft::read(source, overrides)?;
+        let base = draft.understand()?.base;
+        let properties_added = base.expect.iter().all(|expectation| expectation.property.is_none());
+        if properties_added {
+            draft.append("expect", &Expectation::of_property("all", None));
+        }
+        let is_fault_free = is_fault_free(&base);
+        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_fault_free;
+        if chaos_added {
+            draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
+        }
+        // A user who adds a class of faults on the command line still needs time for the cluster to recover.
+        let is_chaos_requested = additions == Additions::Chaos
+            && base.chaos.is_some()
+            && is_fault_free
+            && !Draft::read(source, &[])?.says("chaos");
+        let lacks_settle = (chaos_added || is_chaos_requested) && base.settle == Span::ZERO;
+        let settle_replaced = lacks_settle && draft.says("settle");
+        if lacks_settle {
+            draft.set("settle", &DEFAULT_SETTLE.encode_node(), "added")?;
+            if base.expect.iter().any(needs_repairs) {
+                let settings = draft.understand()?.settings;
+                let settle =
+                    settings.iter().map(|setting| setting.spec.min_settle_for_repair()).fold(DEFAULT_SETTLE, Span::max);
+                draft.set("settle", &settle.encode_node(), "added")?;
+            }
+            if !draft.says("measure.until_settled") {
+                draft.set("measure.until_settled", &true.encode_node(), "added")?;
+            }
+        }
+        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|prefix| sweeps_prefix(&base, prefix));
+        let nodes = NameTable::of(&base).nodes;
+        let members = nodes.iter().filter(|node| node.member).count();
+        let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
+        let from = chaos.as_ref().and_then(|chaos| chaos.from).unwrap_or(base.warmup);
+        let to = chaos.as_ref().and_then(|chaos| chaos.to).or(base.duration).unwrap_or(from);
+        Ok(Swarm {
+            draft,
+            additions,
+            is_built_in: source.name() == BUILT_IN,
+            overrides: overrides.iter().map(|(path, value)| (expand_path(path), value.clone())).collect(),
+            chaos,
+            chaos_duration: Span(to.0.saturating_sub(from.0)),
+            chaos_start: from,
+            duration: base.duration,
+            members,
+            has_spares: nodes.len() > members,
+            may_shrink: members > base.cluster.replication.n as usize + 1,
+            has_clients: !base.clients.is_empty(),
+            is_fault_free,
+            chaos_added,
+            properties_added,
+            settle_replaced,
+            sweeps_disks,
+            sweeps_chaos,
+            own_seed: base.seed.0,
+        })
+    }
+
+    /// Returns whether `check` added the expectation `all` because the file expects no property.
+    pub(crate) fn has_added_properties(&self) -> bool {
+        self.properties_added
+    }
+
+    /// Returns whether `check` replaced an explicit `settle` of zero.
+    pub(crate) fn has_replaced_settle(&self) -> bool {
+        self.settle_replaced
+    }
+
+    /// Returns the notice about fault classes that the file does not mention. Sampling sets all classes, so a sampled
+    /// scenario would not produce this notice.
+    pub(crate) fn unnamed_classes_notice(&self) -> Option<String> {
+        let notice = Chaos::implicit_classes_notice(&self.draft.tree)?;
+        if self.additions != Additions::Chaos {
+            return None;
+        }
+        (!self.is_built_in).then(|| format!("chaos: {notice}"))
+    }
+
+    /// Returns the seed that the scenario specifies.
+    pub fn own_seed(&self) -> u64 {
+        self.own_seed
+    }
+
+    /// Returns whether this is the built-in profile.
+    pub fn is_built_in(&self) -> bool {
+        self.is_built_in
+    }
+
+    /// Returns whether random faults were added because the file had no faults.
+    pub fn has_added_chaos(&self) -> bool {
+        self.chaos_added
+    }
+
+    /// Returns whether this is the built-in profile with all its fields sampled. Fields set on the command line are not
+    /// sampled, which may make some states unreachable.
+    pub fn is_whole_profile(&self) -> bool {
+        self.is_built_in && self.additions == Additions::Chaos && self.overrides.is_empty()
+    }
+
+    /// Returns the values sampled for `seed`, as paths and values like those of `--set`.
+    pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
+        let mut sampler = FieldSampler::new(seed, self.chaos_duration);
+        if self.additions == Additions::Chaos {
+            if self.is_built_in {
+                profile::sample_cluster(&mut sampler);
+                profile::sample_clients(&mut sampler);
+                if !PACE_PATHS.iter().any(|path| self.is_overridden(path)) {
+                    profile::sample_pace(&mut sampler);
+                }
+                profile::sample_fault_classes(&mut sampler);
+                let is_register = sampler.stream("register").chance(0.15);
+                if is_register {
+                    profile::configure_as_register(&mut sampler);
+                }
+                profile::limit_linearizability_search(&mut sampler);
+                match self.draft.store() {
+                    Some(store) => stores::sample_for_store(&mut sampler, store),
+                    // These values depend on each other and on the rest, so overriding one on the command line could
+                    // make the others invalid.
+                    None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
+                    None => self.sample_extensions(&mut sampler, is_register),
+                }
+                sampler.values.retain(|(path, _)| !self.is_overridden(path));
+            }
+            if let Some(chaos) = &self.chaos {
+                for value in self.sample_chaos(&sampler, chaos) {
+                    sampler.values.push((value.path(), value.encode()));
+                }
+            }
+        }
+        sampler.values
+    }
+
+    /// Samples the fields that depend on the sampled cluster: rare settings, store mechanisms and the schedule.
+    fn sample_extensions(&self, sampler: &mut FieldSampler, is_register: bool) {
+        let may_vary = !self.overrides.iter().any(|(path, _)| path.starts_with("clients"))
+            && !PACE_PATHS.iter().any(|path| self.is_overridden(path));
+        if may_vary {
+            let may_vary_replication = !stores::is_sampled(sampler);
+            rare_settings::sample(sampler, is_register, may_vary_replication);
+        }
+        stores::sample(sampler, is_register);
+        if may_vary {
+            rare_settings::sample_schedule(sampler, is_register);
+        }
+        profile::skew_only_nodes(sampler);
+    }
+
+    /// Returns the decoded and validated scenario with the values sampled for `seed`.
+    ///
+    /// # Errors
+    /// Returns all validation errors of the resulting scenario.
+    pub fn loaded(&self, seed: u64) -> Result<Loaded, Errors> {
+        self.draft(seed)?.understand()
+    }
+
+    /// Returns whether each seed needs [`Swarm::loaded`], because the profile also samples the cluster, or because an
+    /// axis must be applied after sampling. Otherwise [`Swarm::resample`] suffices, and all seeds have the same
+    /// guarantees.
+    pub(crate) fn decodes_each_seed(&self) -> bool {
+        self.is_built_in || self.sweeps_chaos && self.additions == Additions::Chaos
+    }
+
+    /// Applies the values sampled for `seed` to a setting that was decoded for another seed.
+    pub(crate) fn resample<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
+        let mut spec = Cow::Borrowed(decoded);
+        if let Some(base_chaos) = self.chaos.as_ref()
+            && self.additions == Additions::Chaos
+            && !self.decodes_each_seed()
+            && let Some(chaos) = &mut spec.to_mut().chaos
+        {
+            for value in &self.sample_chaos(&FieldSampler::new(seed, self.chaos_duration), base_chaos) {
+                value.apply(chaos);
+            }
+        }
+        spec
+    }
+
+    /// Returns the scenario with the crash disk weights that all seeds share, but without any seed-dependent values.
+    pub(crate) fn base_draft(&self) -> Result<Draft<'a>, Errors> {
+        let mut draft = self.draft.clone();
+        if self.chooses_disk_weights() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
+            draft.set_encoded(&chaos::ChaosValue::DiskWeights.path(), &CRASH_DISK_WEIGHTS.encode_node(), "added")?;
+        }
+        Ok(draft)
+    }
+
+    /// Returns the scenario with the values sampled for `seed`, before decoding and validation.
+    ///
+    /// # Errors
+    /// Fails if a sampled path cannot be resolved.
+    pub fn draft(&self, seed: u64) -> Result<Draft<'a>, Errors> {
+        let mut draft = self.draft.clone();
+        for (path, value) in self.drawn(seed) {
+            draft.set_encoded(&path, &value, &format!("seed {seed}"))?;
+        }
+        Ok(draft)
+    }
+
+    /// Returns whether the command line overrides this path, an ancestor or a descendant.
+    fn is_overridden(&self, path: &str) -> bool {
+        let is_ancestor =
+            |outer: &str, inner: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
+        self.overrides
+            .iter()
+            .any(|(overridden, _)| overridden == path || is_ancestor(overridden, path) || is_ancestor(path, overridden))
+    }
+
+    /// Returns whether `check` chooses the effect of crashes on disks, because the file leaves it unset.
+    fn chooses_disk_weights(&self) -> bool {
+        let path = "chaos.crash.disk";
+        self.additions == Additions::Chaos
+            && !self.is_built_in
+            && !self.is_overridden(path)
+            && !self.draft.says(path)
+            && !self.sweeps_disks
+    }
+}
+
+/// The paths whose values depend on the pace of a run. If the command line sets one, the profile keeps its own pace
+/// instead of sampling one.
+const PACE_PATHS: [&str; 7] =
+    ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
+
+/// Returns whether an expectation names a property that requires time for anti-entropy.
+fn needs_repairs(expectation: &Expectation) -> bool {
+    let Some(property) = expectation.property.as_deref().and_then(Property::from_name) else { return false };
+    property.threats().any(|threat| threat == Threat::FewRepairRounds)
+}
+
+/// Returns whether an axis sets a path that starts with `prefix`.
+fn sweeps_prefix(base: &Spec, prefix: &str) -> bool {
+    base.sweep.axes.iter().any(|axis| {
+        let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
+        point_paths.chain(axis.path.as_deref()).any(|path| path.starts_with(prefix))
+    })
+}
+
+/// Returns whether a file has clients, and no faults other than those of `chaos`.
+fn is_fault_free(base: &Spec) -> bool {
+    let has_faults = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
+    !base.clients.is_empty() && !has_faults
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::values::containers::Mechanism;
+
+    const FILE: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
+      "clients": [ { "name": "users", "arrival": "closed" } ] CHAOS }"#;
+
+    fn read_swarm(source: &Memory) -> Swarm<'_> {
+        Swarm::read(source, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"))
+    }
+
+    #[test]
+    fn fault_free_file_gets_chaos_and_settle_time() {
+        let source = Memory::new("x.json", &FILE.replace("CHAOS", ""));
+        let swarm = read_swarm(&source);
+        assert!(swarm.has_added_chaos());
+        let loaded = swarm.loaded(3).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(loaded.base.chaos.is_some() && loaded.base.settle == Span::from_secs(600));
+        assert_eq!(loaded.base.expect.len(), 1);
+        let as_is = Swarm::read(&source, &[], Additions::Expectation).unwrap_or_else(|errors| panic!("{errors}"));
+        let loaded = as_is.loaded(3).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(loaded.base.chaos.is_none() && loaded.base.settle == Span::ZERO && loaded.base.expect.len() == 1);
+    }
+
+    #[test]
+    fn only_unset_fields_are_sampled() {
+        let chaos = r#", "settle": "9s", "chaos": { "crash": { "every": "5s" }, "cut": "off", "wipe": "on" }"#;
+        let source = Memory::new("x.json", &FILE.replace("CHAOS", chaos));
+        let swarm = read_swarm(&source);
+        assert!(!swarm.has_added_chaos());
+        let (left, right) = (swarm.drawn(1), swarm.drawn(2));
+        assert_eq!(left, swarm.drawn(1), "a seed draws one thing");
+        assert_ne!(left, right);
+        let paths: Vec<&str> = left.iter().map(|(path, _)| path.as_str()).collect();
+        assert!(paths.contains(&"chaos.crash.for") && paths.contains(&"chaos.wipe.every"), "{paths:?}");
+        assert!(!paths.contains(&"chaos.crash.every"), "the file says that");
+        assert!(paths.iter().all(|path| !path.starts_with("chaos.cut") && path.starts_with("chaos.")), "{paths:?}");
+        let loaded = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}"));
+        assert_eq!(loaded.base.settle, Span::from_secs(9));
+        assert!(matches!(loaded.base.chaos.expect("it has chaos").crash, Mechanism::On(_)));
+    }
+
+    #[test]
+    fn resampling_matches_decoding_the_sampled_file() {
+        let cases = [
+            "",
+            r#", "chaos": {}, "store": "cassandra-4.1""#,
+            r#", "chaos": { "wipe": "on", "skew": { "for": "1s" }, "leave": "on", "cut": { "shapes": { "halves": 2 } } }"#,
+            r#", "chaos": { "crash": { "disk": { "lost": 1 } }, "link": { "loss": 0.5 }, "down_at_once": 3 }"#,
+            r#", "sweep": { "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2, 9] } ] }"#,
+        ];
+        for case in cases {
+            let source = Memory::new("x.json", &FILE.replace("CHAOS", case));
+            let swarm = read_swarm(&source);
+            assert!(!swarm.decodes_each_seed());
+            let first = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).settings;
+            for seed in 2..8 {
+                let decoded = swarm.loaded(seed).unwrap().settings;
+                assert_eq!(decoded.len(), first.len());
+                for (first, decoded) in first.iter().zip(&decoded).map(|(left, right)| (&left.spec, &right.spec)) {
+                    assert_eq!(*swarm.resample(first, seed), *decoded, "{case}, {seed}");
+                    assert_ne!(first, decoded);
+                    let (before, now) = (first.guarantees(), decoded.guarantees());
+                    assert!(Property::ALL.iter().all(|property| before(*property) == now(*property)), "{case}, {seed}");
+                }
+            }
+        }
+        let axis =
+            r#", "chaos": {}, "sweep": { "axes": [ { "name": "e", "path": "chaos.crash.every", "values": ["1s"] } ] }"#;
+        assert!(read_swarm(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
+    }
+
+    /// Only samples configurations, because their guarantees are known without simulating them.
+    #[test]
+    #[ignore = "slow"]
+    fn built_in_profile_asserts_each_property_in_5_percent_of_seeds() {
+        const SEEDS: u64 = 600;
+        let source = built_in();
+        let swarm = read_swarm(&source);
+        let mut asserted = vec![0u64; Property::ALL.len()];
+        let mut linearizable_count = 0;
+        for seed in 1..=SEEDS {
+            let base = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}")).base;
+            let threats = base.threats();
+            for (property, asserted) in Property::ALL.iter().zip(&mut asserted) {
+                *asserted += u64::from(threats.is_asserted(*property));
+            }
+            if seed == 200 {
+                linearizable_count = asserted[Property::Linearizable as usize];
+            }
+        }
+        let rarely_asserted: Vec<(&str, u64)> = Property::ALL
+            .iter()
+            .map(|property| property.name())
+            .zip(asserted)
+            .filter(|(_, n)| n * 20 < SEEDS)
+            .collect();
+        assert!(rarely_asserted.is_empty(), "asserted in so many of {SEEDS} seeds: {rarely_asserted:?}");
+        assert!(linearizable_count >= 10, "a job of 200 seeds judges it {linearizable_count} times");
+    }
+
+    #[test]
+    fn built_in_profile_is_valid_and_respects_overrides() {
+        let source = built_in();
+        let swarm = read_swarm(&source);
+        for seed in 1..=50 {
+            let loaded = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}"));
+            let built = crate::scenario::build::run_config(&loaded.settings[0].spec, seed, &loaded.files);
+            built.unwrap_or_else(|error| panic!("seed {seed}: {error:?}"));
+        }
+        let set = [("cluster.replication.quorum", "strict"), ("chaos.crash", "off"), ("cluster.nodes", "9")];
+        let set = set.map(|(path, value)| (path.to_string(), value.to_string()));
+        let as_is = Swarm::read(&source, &[], Additions::Expectation).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(swarm.is_whole_profile() && !as_is.is_whole_profile());
+        let swarm = Swarm::read(&source, &set, Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(!swarm.is_whole_profile(), "marks may be out of reach");
+        let drawn = swarm.drawn(1);
+        let is_overridden =
+            |path: &str| set.iter().any(|(set, _)| path.starts_with(set.as_str()) || set.starts_with(path));
+        assert!(drawn.iter().all(|(path, _)| !is_overridden(path)), "{drawn:?}");
+        let base = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).base;
+        assert_eq!(crate::scenario::name_table::NameTable::of(&base).holders(), 9);
+    }
+}

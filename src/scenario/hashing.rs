@@ -1,0 +1,166 @@
+//! Hashes the inputs of a run: the scenario, its overrides and its data files.
+//!
+//! A scenario is hashed as compact JSON, so whitespace and comments are ignored. So is `show`, which does not affect
+//! runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the same hash.
+
+use jsonc_parser::ast::Value;
+use jsonc_parser::parse_to_ast;
+use serde_json::Value as Json;
+use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+
+use super::syntax::json::{self, Entry, Node};
+use super::text::crlf_to_lf;
+
+/// Hashes the text of a data file.
+pub(crate) fn hash_data_file(text: &str) -> u128 {
+    xxh3_128(crlf_to_lf(text).as_bytes())
+}
+
+/// The overrides of a scenario, serialized for hashing.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Overrides {
+    /// Each path with its value as compact JSON.
+    compact: Vec<u8>,
+    /// Each path with its value as it was typed, which versions before 0.14 hashed.
+    verbatim: Vec<u8>,
+    /// Whether an override replaces all expectations, as `--require` does.
+    pub replaces_expectations: bool,
+    /// The user-supplied paths and values, excluding overrides of `show` and those that `check` generates.
+    pub user_supplied: Vec<(String, String)>,
+}
+
+impl Overrides {
+    /// Adds an override whose `value` was parsed from `text`.
+    pub fn push(&mut self, path: &str, text: &str, value: &Node) {
+        self.replaces_expectations |= path == "expect";
+        if path.split('.').next() == Some("show") {
+            return;
+        }
+        let mut compact = String::new();
+        write_compact(&mut compact, value);
+        push_length_prefixed(&mut self.compact, path);
+        push_length_prefixed(&mut self.compact, &compact);
+        push_length_prefixed(&mut self.verbatim, path);
+        push_length_prefixed(&mut self.verbatim, text);
+    }
+
+    /// Hashes `scenario` together with these overrides.
+    pub fn hash(&self, scenario: &CompactText) -> u128 {
+        hash_with_overrides(&scenario.0, &self.compact)
+    }
+
+    /// Returns the hashes that releases before 0.14 may have stored for this text. They included whitespace and
+    /// comments, and 0.1.0 also included line endings.
+    pub fn legacy_hashes(&self, text: &str) -> [u128; 3] {
+        let unix = crlf_to_lf(text);
+        [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_with_overrides(text, &self.verbatim))
+    }
+}
+
+/// A scenario as JSON without whitespace, comments, trailing commas and `show`.
+#[derive(Clone)]
+pub(super) struct CompactText(String);
+
+impl CompactText {
+    pub fn new(scenario: &Node) -> CompactText {
+        let mut text = String::new();
+        match &scenario.value {
+            json::Value::Map(entries) => write_object(&mut text, entries.iter().filter(|entry| entry.name != "show")),
+            _ => write_compact(&mut text, scenario),
+        }
+        CompactText(text)
+    }
+}
+
+/// Appends a value as compact JSON. Unlike [`Node::to_json`], this keeps every digit of a number.
+fn write_compact(out: &mut String, node: &Node) {
+    match &node.value {
+        json::Value::Null | json::Value::Bool(_) | json::Value::Text(_) => out.push_str(&node.to_json().to_string()),
+        json::Value::Number(digits) => out.push_str(digits),
+        json::Value::List(items) => {
+            out.push('[');
+            for (index, item) in items.iter().enumerate() {
+                if index > 0 {
+                    out.push(',');
+                }
+                write_compact(out, item);
+            }
+            out.push(']');
+        }
+        json::Value::Map(entries) => write_object(out, entries.iter()),
+    }
+}
+
+fn write_object<'a>(out: &mut String, entries: impl Iterator<Item = &'a Entry>) {
+    out.push('{');
+    for (index, entry) in entries.enumerate() {
+        if index > 0 {
+            out.push(',');
+        }
+        out.push_str(&Json::from(entry.name.as_str()).to_string());
+        out.push(':');
+        write_compact(out, &entry.node);
+    }
+    out.push('}');
+}
+
+fn hash_with_overrides(text: &str, overrides: &[u8]) -> u128 {
+    let mut hasher = Xxh3::new();
+    hasher.update(text.as_bytes());
+    hasher.update(overrides);
+    hasher.digest128()
+}
+
+/// Appends a length-prefixed string, so that the boundary between adjacent strings is unambiguous.
+fn push_length_prefixed(bytes: &mut Vec<u8>, text: &str) {
+    bytes.extend((text.len() as u64).to_le_bytes());
+    bytes.extend(text.as_bytes());
+}
+
+/// Removes the `show` field from `text`, along with its comma and the preceding whitespace.
+fn without_show(text: &str) -> String {
+    let body = text.trim_start_matches('\u{feff}');
+    let parsed = body.contains("\"show\"").then(|| parse_to_ast(body, &Default::default(), &Default::default()).ok());
+    let Some(Value::Object(object)) = parsed.flatten().and_then(|parsed| parsed.value) else { return text.into() };
+    let fields = &object.properties;
+    let removed = match fields.iter().position(|field| field.name.as_str() == "show") {
+        Some(index @ 1..) => fields[index - 1].range.end..fields[index].range.end,
+        Some(0) if fields.len() > 1 => fields[0].range.start..fields[1].range.start,
+        _ => 0..0,
+    };
+    [&text[..text.len() - body.len() + removed.start], &body[removed.end..]].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::source::Memory;
+    use crate::scenario::{Loaded, load};
+
+    const SCENARIO: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
+        "network": { "within_region": { "samples": { "file": "delays.csv" } } } }"#;
+
+    fn load_with_delays(text: &str, delays: &str) -> Loaded {
+        let mut source = Memory::new("a.json", text);
+        source.files.insert("delays.csv".into(), delays.into());
+        load(&source, &[]).unwrap_or_else(|errors| panic!("{errors}"))
+    }
+
+    #[test]
+    fn changed_data_file_changes_its_hash() {
+        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| load_with_delays(SCENARIO, delays));
+        assert_eq!(fast.hash, slow.hash);
+        assert_ne!(fast.files.hashes["delays.csv"], slow.files.hashes["delays.csv"]);
+    }
+
+    #[test]
+    fn line_endings_do_not_change_the_hash() {
+        let crlf = SCENARIO.replace('\n', "\r\n");
+        let (unix, windows) = (load_with_delays(SCENARIO, "1ms\n2ms\n"), load_with_delays(&crlf, "1ms\r\n2ms\r\n"));
+        assert_eq!((unix.hash, &unix.files.hashes), (windows.hash, &windows.files.hashes));
+        for stored in [SCENARIO, &crlf].map(|text| xxh3_128(text.as_bytes())) {
+            assert!(unix.has_hash(stored) && windows.has_hash(stored));
+        }
+        assert!(!unix.has_hash(xxh3_128(b"{}")));
+    }
+}

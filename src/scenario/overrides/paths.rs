@@ -1,0 +1,263 @@
+//! Sets values by dotted path, such as `cluster.replication.r`, `script.p1.put.w` or `cluster.ring.*.per_node`.
+//!
+//! Sweeps and `--set` modify the tree before it is decoded, so an error in such a value names the axis or option
+//! instead of a line. A path consists of field names and names of list items. Whether a field exists is checked later,
+//! during decoding.
+
+use serde_json::Value as Json;
+
+use super::path_lookup::{default_at, is_field};
+pub use super::path_lookup::{fields, get};
+#[doc(hidden)]
+pub use crate::released::paths::*;
+use crate::scenario::defaults::format_version;
+use crate::scenario::defaults::stores::Store;
+use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
+use crate::scenario::spec::invalidate_origins;
+use crate::scenario::syntax::json::{Entry, Node, Origin, Value, find_item};
+use crate::scenario::syntax::normalize::normalize_at;
+use crate::scenario::syntax::short_forms::name_sole_client_group;
+use crate::scenario::values::containers::member_name;
+
+pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
+
+/// Sets the value at `path`, where `null` removes it. `schema` describes the omitted fields along the path. The value's
+/// provenance becomes "given", regardless of the old value's entry in `origins`.
+///
+/// # Errors
+/// Returns a message that names the segment at which the path cannot be followed.
+pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
+    Ok(set_explicit(tree, path, value, schema)?)
+}
+
+/// [`set`] with a typed error.
+pub(crate) fn set_explicit(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
+    let path = normalize_at(path, &mut value, schema);
+    invalidate_origins(tree, &path);
+    set_normalized(tree, &path, value, schema)
+}
+
+/// Sets the value at `path`, keeping the replaced value's entry in `origins`.
+pub(crate) fn set_keeping_provenance(
+    tree: &mut Node,
+    path: &str,
+    mut value: Node,
+    schema: &Json,
+) -> Result<(), InputError> {
+    let path = normalize_at(path, &mut value, schema);
+    set_normalized(tree, &path, value, schema)
+}
+
+/// Sets the value at `path`. Both must already be normalized.
+pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
+    let segments: Vec<&str> = path.split('.').collect();
+    if segments.iter().any(|segment| segment.is_empty()) {
+        return Err(InputError::new(format!("not a path: {path:?}"))
+            .allowed("field names with dots, like cluster.replication.r"));
+    }
+    let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
+    // In version 1, `*` matches the schema's default variant even if the store has a different one.
+    let with_defaults = if segments.contains(&"*") && format_version::is_version_2(tree) {
+        Some(format_version::with_defaults(tree))
+    } else {
+        None
+    };
+    // A field that exists only in the schema's default variant still selects that variant.
+    let has_remaining_path = |form: &Node, index: usize| {
+        form.as_text().is_none_or(|form| {
+            is_field(schema, &[&segments[..index], &[form], &segments[index + 1..]].concat().join("."))
+        })
+    };
+    let mut node = &mut *tree;
+    for (index, segment) in segments.iter().enumerate() {
+        let parent = segments[..index].join(".");
+        let origin = value.origin.clone();
+        // A mechanism that the store enables stays enabled, whatever the schema's default is.
+        if node.value == Value::Null
+            && *segment != "*"
+            && segments[..index].iter().fold(store_defaults, |json, segment| &json[segment]).is_object()
+        {
+            *node = Node::empty_map(origin.clone());
+        }
+        if node.value == Value::Null
+            && *segment == "*"
+            && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &parent))
+            && has_remaining_path(default, index)
+        {
+            *node = default.clone();
+        }
+        expand_shorthand(node, segment, &parent, &origin, schema, &segments[..index])?;
+        let is_last = index + 1 == segments.len();
+        node = match &mut node.value {
+            Value::Map(entries) => {
+                if *segment == "*" && entries.len() != 1 {
+                    return Err(InputError::new(format!("`{parent}` has no single form for `*`")));
+                }
+                let position = entries.iter().position(|entry| *segment == "*" || entry.name == *segment);
+                let position = position.unwrap_or_else(|| {
+                    let node = Node::new(Value::Null, origin.clone());
+                    entries.push(Entry { name: segment.to_string(), origin: origin.clone(), node });
+                    entries.len() - 1
+                });
+                if is_last {
+                    entries[position].origin = origin;
+                }
+                &mut entries[position].node
+            }
+            Value::List(list) => {
+                let Some(position) = find_item(list, segment) else {
+                    let names: Vec<String> =
+                        list.iter().enumerate().map(|(index, node)| item_name(index, node)).collect();
+                    let hint = suggestion(segment, names.iter().map(String::as_str));
+                    return Err(InputError::new(format!("`{parent}` has no member {segment:?}{hint}")));
+                };
+                &mut list[position]
+            }
+            _ => unreachable!("a value that was opened up has fields or members"),
+        };
+    }
+    *node = value;
+    if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos")
+        && segments == ["chaos", "faults"]
+    {
+        crate::scenario::syntax::short_forms::expand_faults(chaos);
+    }
+    name_sole_client_group(tree);
+    Ok(())
+}
+
+fn item_name(index: usize, node: &Node) -> String {
+    node.as_text().map_or_else(|| member_name(index, node), str::to_string)
+}
+
+/// Expands a shorthand (a bare name, `"on"`, or an omitted value) into an object whose fields can be set.
+fn expand_shorthand(
+    node: &mut Node,
+    segment: &str,
+    parent: &str,
+    origin: &Origin,
+    schema: &Json,
+    segments: &[&str],
+) -> Result<(), InputError> {
+    if node.value == Value::Null {
+        let default = default_at(schema, segments);
+        match default {
+            // `*` means the variant that is present, including one that is present only by default.
+            Some(default) if segment == "*" => *node = Node::from_json(default, origin),
+            Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
+            _ if segment == "*" => {
+                return Err(InputError::new(format!("`{parent}` is not given, so `*` matches no form")));
+            }
+            _ => *node = Node::empty_map(origin.clone()),
+        }
+    }
+    let Value::Text(text) = &node.value else {
+        return match node.value {
+            Value::Map(_) | Value::List(_) => Ok(()),
+            _ => Err(InputError::new(format!("`{parent}` is {}, which has no fields", node.brief()))),
+        };
+    };
+    let text = text.clone();
+    let origin = node.origin.clone();
+    let fields = Node::empty_map(origin.clone());
+    let is_node = segments.len() == 3 && segments[..2] == ["cluster", "nodes"];
+    let is_form = |name: &&str| is_field(schema, &format!("{parent}.{name}"));
+    node.value = match text.as_str() {
+        "off" => {
+            return Err(InputError::new(format!("`{parent}` is \"off\" – set it to \"on\" or to an object first")));
+        }
+        "on" => Value::Map(Vec::new()),
+        _ if is_node => {
+            let name = Node::new(Value::Text(text), origin.clone());
+            Value::Map(vec![Entry { name: "name".into(), origin, node: name }])
+        }
+        form if segment == "*" || segment == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
+        // A file may spell out a default variant, which can be replaced. A variant set by an axis must stay, or the
+        // point's label would be wrong.
+        form if matches!(origin, Origin::File { .. }) && [form, segment].iter().all(is_form) => Value::Map(Vec::new()),
+        form if is_field(schema, &format!("{parent}.{form}.{segment}")) => {
+            let error = InputError::new(format!("`{parent}` is {form:?}, so the path needs that name"));
+            return Err(error.hint(format!("write `{parent}.{form}.{segment}`")));
+        }
+        form => return Err(InputError::new(format!("`{parent}` is {form:?}, which has no field {segment:?}"))),
+    };
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::errors::Errors;
+    use crate::scenario::syntax::json::{nearest_place, parse};
+
+    fn tree(text: &str) -> Node {
+        parse(text, false, &mut Errors::default()).expect("the text is JSON")
+    }
+
+    fn apply_set(text: &str, path: &str, value: &str) -> Result<String, InputError> {
+        let mut changed = tree(text);
+        set_explicit(&mut changed, path, tree(value), &crate::scenario::schema())?;
+        Ok(changed.to_json().to_string())
+    }
+
+    #[test]
+    fn set_replaces_value_and_creates_parents() {
+        let set = apply_set(r#"{"cluster":{"nodes":5}}"#, "cluster.replication.r", "1");
+        assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"nodes":5,"replication":{"r":1}}}"#));
+        let set = apply_set(r#"{"script":[{"name":"p1","put":{}},{}]}"#, "script.p1.put.w", "3");
+        assert_eq!(set.as_deref(), Ok(r#"{"script":[{"name":"p1","put":{"w":3}},{}]}"#));
+        let set = apply_set(r#"{"script":[{},{"expect":{}}]}"#, "script.1", "null");
+        assert_eq!(set.as_deref(), Ok(r#"{"script":[{},null]}"#));
+    }
+
+    #[test]
+    fn setting_a_field_expands_a_shorthand_into_an_object() {
+        let ring = |ring: &str, path: &str| apply_set(&format!(r#"{{"cluster":{{"ring":{ring}}}}}"#), path, "8");
+        let expected = Ok(r#"{"cluster":{"ring":{"random_tokens":{"per_node":8}}}}"#.to_string());
+        assert_eq!(ring(r#""random_tokens""#, "cluster.ring.*.per_node"), expected);
+        assert_eq!(ring(r#"{"random_tokens":{}}"#, "cluster.ring.*.per_node"), expected);
+        assert_eq!(ring(r#""random_tokens""#, "cluster.ring.random_tokens.per_node"), expected);
+        assert_eq!(ring(r#""modulo""#, "cluster.ring.random_tokens.per_node"), expected);
+        assert!(ring(r#""modulo""#, "cluster.ring.per_node").is_err());
+        let set = apply_set("{}", "cluster.ring.*.per_node", "8");
+        assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"ring":{"equal_partitions":{"per_node":8}}}}"#));
+        let set = apply_set(r#"{"cluster":{"hints":"on"}}"#, "cluster.hints.ttl", "\"1s\"");
+        assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"hints":{"ttl":"1s"}}}"#));
+        let set = apply_set(r#"{"cluster":{"nodes":["A"]}}"#, "cluster.nodes.A.capacity", "2");
+        assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"nodes":[{"name":"A","capacity":2}]}}"#));
+    }
+
+    #[test]
+    fn invalid_path_reports_failing_segment() {
+        let off = apply_set(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
+        assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\" – set it to \"on\" or to an object first");
+        assert!(apply_set("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
+        let with_store = apply_set(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
+        assert_eq!(
+            with_store.as_deref(),
+            Ok(r#"{"store":"riak-3","network":{"connections":{"close_on_crash":false}}}"#)
+        );
+        let missing = apply_set(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
+        assert_eq!(missing.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
+        assert!(apply_set(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
+        assert!(apply_set("{}", "a..b", "1").is_err());
+    }
+
+    #[test]
+    fn fields_are_listed_with_their_paths() {
+        let fields = fields(&crate::scenario::schema());
+        for path in ["duration", "cluster.replication.r", "cluster.ring.equal_partitions.per_node", "chaos.crash.every"]
+        {
+            assert!(fields.iter().any(|field| field == path), "{path} is among {fields:?}");
+        }
+        assert!(fields.len() < 400, "distributions are left out: {}", fields.len());
+    }
+
+    #[test]
+    fn location_falls_back_to_nearest_ancestor() {
+        let tree = tree("{\"script\": [\n{\"name\": \"p1\",\n\"put\": {}}]}");
+        assert_eq!(nearest_place(&tree, "script.p1.put.w").to_string(), ":3:8");
+        assert_eq!(nearest_place(&tree, "script.0").to_string(), ":2:1");
+    }
+}

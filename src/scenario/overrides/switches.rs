@@ -1,0 +1,131 @@
+//! Preserves a mechanism's existing settings when an override, an axis or an extending file switches it `on`.
+//!
+//! Before release 0.14, `on` reset the settings to their defaults. That rule still applies to scenarios stored by those
+//! releases, and to the axes and bases of version 1 files.
+
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+
+use super::paths;
+use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::policies::Policies;
+use crate::scenario::source::Source;
+use crate::scenario::spec::Chaos;
+use crate::scenario::syntax::json::{Entry, Node, Value};
+use crate::scenario::syntax::normalize;
+
+/// Returns the settings to keep if `value` switches on a mechanism that has settings in `existing`.
+pub(crate) fn kept_settings(value: &Node, existing: &Node, shapes: &SchemaCursor<'_>) -> Option<Node> {
+    let is_switch = shapes.is_type("Chaos") || shapes.allowed_keywords().any(|word| word == "on");
+    if !is_switch || !is_on(value) {
+        return None;
+    }
+    let mut kept = existing.clone();
+    shapes.normalize(&mut kept);
+    let Value::Map(entries) = &mut kept.value else { return None };
+
+    // Drop settings that are equivalent to `off`, or the switch would have no effect.
+    if shapes.is_type("AntiEntropy") {
+        entries.retain(|entry| entry.name != "every" || entry.node.as_text() != Some("never"));
+    } else if shapes.is_type("Chaos") && disables_all_faults(entries) {
+        entries.retain(|entry| !Chaos::DEFAULT_CLASSES.contains(&entry.name.as_str()));
+    }
+    if entries.is_empty() { None } else { Some(kept) }
+}
+
+/// Like [`kept_settings`], for the mechanism at `path`.
+pub(crate) fn kept_settings_at(value: &Node, path: &str, tree: &Node, schema: &Json) -> Option<Node> {
+    if !is_on(value) {
+        return None;
+    }
+    let path = normalize::normalize_path(path, schema);
+    let shapes = path.split('.').fold(SchemaCursor::new(schema, [schema]), |shapes, segment| shapes.descend(segment));
+    kept_settings(value, paths::get(tree, &path)?, &shapes)
+}
+
+fn is_on(value: &Node) -> bool {
+    match &value.value {
+        Value::Bool(is_on) => *is_on,
+        Value::Text(text) => {
+            text.eq_ignore_ascii_case("on") || value.origin.may_be_command_line() && text.eq_ignore_ascii_case("true")
+        }
+        Value::Null | Value::Number(_) | Value::List(_) | Value::Map(_) => false,
+    }
+}
+
+fn disables_all_faults(chaos: &[Entry]) -> bool {
+    let class = |name: &str| chaos.iter().find(|entry| entry.name == name && entry.node.value != Value::Null);
+    let is_off = |entry: &Entry| entry.node.as_text() == Some("off");
+    Chaos::DEFAULT_CLASSES.iter().all(|name| class(name).is_some_and(is_off))
+        && Chaos::OPT_IN_CLASSES.iter().filter_map(|name| class(name)).all(is_off)
+}
+
+/// What `on` does to the existing settings of a mechanism.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SwitchRule {
+    Keep,
+    ResetInVersion1,
+    ResetBefore0_14,
+}
+
+impl SwitchRule {
+    pub fn new(source: &dyn Source, is_in_version_1_file: bool) -> SwitchRule {
+        if is_in_version_1_file {
+            SwitchRule::ResetInVersion1
+        } else if source.is_before_0_14() {
+            SwitchRule::ResetBefore0_14
+        } else {
+            SwitchRule::Keep
+        }
+    }
+
+    /// Returns a warning that the settings at `path` are reset, or `None` if they are kept.
+    pub fn reset_notice(self, path: &str) -> Option<String> {
+        let reason = match self {
+            SwitchRule::Keep => return None,
+            SwitchRule::ResetInVersion1 => "in a version 1 file; version 2 keeps them",
+            SwitchRule::ResetBefore0_14 => "because this scenario comes from a release before 0.14",
+        };
+        Some(format!("`on` resets the settings of {path} to their defaults {reason}"))
+    }
+}
+
+/// Wraps a source so that `on` resets settings, as in releases before 0.14. Its bases are not merged in yet.
+pub(crate) struct LegacySwitchSource(pub Arc<dyn Source + Send>);
+
+impl Source for LegacySwitchSource {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+    fn text(&self) -> &str {
+        match self.0.bases() {
+            Some(Ok(bases)) => &bases.files[0].1,
+            Some(Err(_)) | None => self.0.text(),
+        }
+    }
+    fn comments(&self) -> bool {
+        self.0.comments()
+    }
+    fn stem(&self) -> &str {
+        self.0.stem()
+    }
+    fn notice(&self) -> Option<&str> {
+        self.0.notice()
+    }
+    fn policies(&self) -> Policies {
+        self.0.policies()
+    }
+    fn is_before_0_11(&self) -> bool {
+        self.0.is_before_0_11()
+    }
+    fn is_of_0_11(&self) -> bool {
+        self.0.is_of_0_11()
+    }
+    fn is_before_0_14(&self) -> bool {
+        true
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        self.0.file(name)
+    }
+}

@@ -1,0 +1,7 @@
+//! The basic value types of scenario files: containers, names, numbers and quantities with units.
+
+pub mod containers;
+pub mod names;
+pub mod numbers;
+pub(crate) mod quantity;
+pub mod scalars;

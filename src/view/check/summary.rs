@@ -1,0 +1,315 @@
+//! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
+
+use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
+use crate::view::omissions;
+use std::collections::BTreeSet;
+
+use super::{Report, fix_line, has_passed, is_subsumed_by, join_paragraphs, wrap_list, wrap_with_label};
+use crate::campaign::Status;
+use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
+use crate::campaign::harms::uncounted_losses_note;
+use crate::check::expectation::{Expectation, Subject};
+use crate::check::{Property, Verdict};
+use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
+use crate::scenario::generate::swarm::FaultKind;
+use crate::view::check_format::{coverage_line, decision_line, inconclusive_line, totals_line, truncate_example};
+
+/// The terminal height, minus the usual notes and the throughput line that the CLI adds.
+const MAX_LINES: usize = 17;
+
+/// The maximum number of violations in the summary.
+const MAX_SHOWN_VIOLATIONS: usize = 3;
+
+impl Report<'_> {
+    /// Formats a summary of the check that fits on one screen.
+    pub fn text(&self) -> String {
+        let shown = self.seeds.violations().into_iter().take(MAX_SHOWN_VIOLATIONS);
+        // If several harms contribute to one violation, each gets its own line, so that the run counts add up.
+        let harm = |(name, runs): (&str, Vec<_>)| {
+            self.harm_for_violation(name).filter(|harm| harm.runs_with >= runs.len() as u64)
+        };
+        let asserted: Vec<_> = shown.filter_map(harm).collect();
+        let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
+        let mut others: Vec<_> = others
+            .map(|harm| {
+                let fault_free_note =
+                    if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+                let first = format!("  {}{fault_free_note}", describe_frequency(harm));
+                [first].into_iter().chain(cause_lines(harm)).collect::<Vec<_>>()
+            })
+            .collect();
+        let verdicts = self.short_verdict_lines();
+        let limits = self.coverage_limits();
+        let render = |others: &[Vec<String>]| {
+            let heading = "Seen, but no expectation forbids it (--details has the lines to add to \"expect\"):";
+            let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
+            let seen = others.first().map(|_| heading.to_string()).into_iter().chain(others.concat());
+            let sections = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
+            join_paragraphs(sections)
+        };
+        // To fit the screen, the causes of the mildest harms, which come last, are dropped first.
+        for index in (0..others.len()).rev() {
+            if render(&others).lines().count() > MAX_LINES {
+                others[index].truncate(1);
+            }
+        }
+        render(&others)
+    }
+
+    /// Formats the verdict as one sentence.
+    pub(in crate::view) fn verdict_sentence(&self) -> String {
+        let omitted = self.outcome.omissions();
+        let verdict = self.base_verdict();
+        let is_conclusive = |ruling: &ExpectationDecision| ruling.decision != Decision::Inconclusive;
+        let all_conclusive = self.seeds.inconclusive.is_empty() && self.outcome.decisions.iter().all(is_conclusive);
+        match (self.outcome.verdict, omissions::inconclusive_reason(omitted)) {
+            (Status::Inconclusive, Some(reason)) if all_conclusive => format!("Inconclusive: {reason}."),
+            (Status::Passed, _) => format!("{}{}.", verdict.trim_end_matches('.'), omissions::pass_qualifier(omitted)),
+            _ => verdict,
+        }
+    }
+
+    fn base_verdict(&self) -> String {
+        let runs = pluralize(self.seeds.runs, "run");
+        let untested =
+            self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).map(|ruling| ruling.text.as_str());
+        let untested = BTreeSet::from_iter(untested);
+        match self.outcome.verdict {
+            Status::Passed if !untested.is_empty() => {
+                format!("No violation in {runs}, but not tested: {}.", truncated_list(untested, MAX_SHOWN_VIOLATIONS))
+            }
+            Status::Passed => match self.user_expectation_count {
+                _ if self.is_built_in => format!("Passed: the simulator's own checks found nothing in {runs}."),
+                0 => format!("Passed: the guarantees of this configuration were kept in {runs}."),
+                1 => format!("Passed: the expectation was met in {runs}."),
+                2 => format!("Passed: both expectations were met in {runs}."),
+                count => format!("Passed: all {count} expectations were met in {runs}."),
+            },
+            Status::Inconclusive => {
+                let unjudged = self.seeds.inconclusive.values().map(|(runs, _)| *runs).max();
+                let prefix = unjudged
+                    .filter(|count| *count < self.seeds.runs)
+                    .map(|count| format!("{} of ", with_commas(count)));
+                format!("Inconclusive: an expectation could not be judged in {}{runs}.", prefix.unwrap_or_default())
+            }
+            Status::Failed => "Failed: the program failed in a run.".into(),
+            Status::Violated => match self.seeds.violations().first() {
+                Some((name, failures)) => match self.harm_for_violation(name) {
+                    Some(harm) if harm.runs_with == failures.len() as u64 => {
+                        format!("Failed: {}.", describe_frequency(harm))
+                    }
+                    _ => format!("Failed: {name} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
+                },
+                None if self.outcome.coverage_broken().is_empty() => {
+                    format!("Failed: an expectation about all {runs} together was violated.")
+                }
+                None => format!("Failed: a coverage point was not reached in {runs}."),
+            },
+        }
+    }
+
+    /// Returns whether the exit status is 0 although a named property was not tested.
+    pub(in crate::view) fn is_untested(&self) -> bool {
+        self.outcome.verdict == Status::Passed && !self.outcome.decisions.iter().all(has_passed)
+    }
+
+    pub(super) fn verdict_with_symbol(&self) -> String {
+        format!(
+            "{} {}",
+            super::status_symbol(if self.is_untested() { Status::Inconclusive } else { self.outcome.verdict }),
+            self.verdict_sentence()
+        )
+    }
+
+    /// Returns sentences about what the verdict does not cover.
+    pub(in crate::view) fn caveats(&self) -> Vec<String> {
+        omissions::describe_omissions(self.outcome.omissions()).into_iter().chain(self.loss_caveat()).collect()
+    }
+
+    /// Returns a caveat on a passing expectation about lost writes.
+    fn loss_caveat(&self) -> Option<String> {
+        let total =
+            |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
+        let uncounted = self.expectations.iter().find_map(|expectation| match &expectation.subject {
+            Subject::Metric { query, .. } => uncounted_losses_note(&query.metric, &total),
+            Subject::Property { .. } => None,
+        });
+        if uncounted.is_some() && self.outcome.verdict == Status::Passed {
+            uncounted
+        } else {
+            self.untested_durability_caveat()
+        }
+    }
+
+    /// Warns that durability is untested if no disk was lost: in that case even a single replica loses no writes.
+    fn untested_durability_caveat(&self) -> Option<String> {
+        let untried = self.untried_faults.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
+        let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
+        if !has_passed || !self.expectations.iter().take(self.user_expectation_count).any(is_about_lost_writes) {
+            return None;
+        }
+        Some(format!("No disk was lost, so durability is not tested ({}).", super::describe_remedy(&untried.remedy)))
+    }
+
+    /// Returns each kind of harm in the setting where it is worst.
+    fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
+        let by_kind = self.harms.chunk_by(|harm, other| harm.kind == other.kind);
+        by_kind.filter_map(|harms| harms.iter().rev().max_by_key(|harm| harm.severity()))
+    }
+
+    /// Returns the harm that corresponds to the violated property or expectation called `name`.
+    fn harm_for_violation(&self, name: &str) -> Option<&CheckHarm> {
+        let mut matching = self
+            .expectations
+            .iter()
+            .filter(|expectation| (0..expectation.settings.len()).any(|index| expectation.text(index) == name));
+        let metric_kind = matching.find_map(|expectation| match &expectation.subject {
+            Subject::Metric { query, .. } => CheckHarmKind::from_metric(&query.metric),
+            Subject::Property { .. } => None,
+        });
+        let kind = metric_kind.or_else(|| CheckHarmKind::from_property(Property::from_name(name)?))?;
+        self.worst_harms()
+            .filter(|harm| is_subsumed_by(harm.kind, kind))
+            .max_by_key(|harm| (harm.runs_with, harm.total))
+    }
+
+    fn short_verdict_lines(&self) -> Vec<String> {
+        let mut lines = wrap_with_label("", &self.verdict_with_symbol());
+        let violations = self.seeds.violations();
+        lines.extend(self.caveats().iter().flat_map(|text| wrap_with_label("  ! ", text)));
+        for (index, (name, runs)) in violations.iter().take(MAX_SHOWN_VIOLATIONS).enumerate() {
+            let failure = runs[0].0;
+            let harm = self.harm_for_violation(name);
+            if index > 0 {
+                let runs = with_commas(runs.len() as u64);
+                let total_runs = pluralize(self.seeds.runs, "run");
+                let seed = failure.seed;
+                lines.push(format!("✗ {name}: violated in {runs} of {total_runs}, first with seed {seed}"));
+            }
+            // The failing seeds of the built-in profile were already printed during the check.
+            match index {
+                _ if self.is_built_in => {}
+                0 => lines.extend(self.first_violation_lines(runs[0])),
+                _ => {
+                    lines.extend(harm.into_iter().flat_map(cause_lines));
+                    lines.push(self.replay_line(failure.seed));
+                    lines.extend(self.shrink_line(runs[0]));
+                }
+            }
+        }
+        let unpassed: Vec<_> = self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).collect();
+        for ruling in unpassed.iter().take(MAX_SHOWN_VIOLATIONS) {
+            lines.extend(wrap_with_label(
+                if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " },
+                &decision_line(ruling),
+            ));
+        }
+        if violations.len().max(unpassed.len()) > MAX_SHOWN_VIOLATIONS {
+            lines.push("  and more, with --details".into());
+        }
+        lines.extend(inconclusive_line(self.seeds).iter().flat_map(|text| wrap_with_label("? ", text)));
+        let is_unresolved = |name: &str| {
+            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.inconclusive.contains_key(name)
+        };
+        let passed = self.passed_expectations(&is_unresolved);
+        if self.outcome.verdict != Status::Passed && !passed.is_empty() {
+            lines.extend(wrap_with_label(
+                "✓ passed: ",
+                &truncated_list(passed.iter().map(String::as_str), MAX_SHOWN_VIOLATIONS),
+            ));
+        }
+        lines.extend(self.self_check_lines(&is_unresolved).0);
+        lines
+    }
+
+    fn first_violation_lines(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
+        let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
+        let example =
+            format!("{}{setting}: {}: {}", failure.seed, violation.what, truncate_example(&violation.example));
+        let harm = self.harm_for_violation(&violation.what);
+        let mut lines = match self.explanation {
+            Some(_) => {
+                let seed = format!("    seed    {}{setting}: {}", failure.seed, violation.what);
+                [vec![seed], self.explanation_lines(), harm.into_iter().flat_map(fix_lines).collect()].concat()
+            }
+            None => {
+                [wrap_with_label("    seed    ", &example), harm.into_iter().flat_map(cause_lines).collect()].concat()
+            }
+        };
+        lines.push(self.replay_line(failure.seed));
+        lines.extend(self.shrink_line((failure, violation)));
+        lines
+    }
+
+    fn shrink_line(&self, (failure, violation): (&Failure, &Violation)) -> Option<String> {
+        Some(format!("    reduce  {}", (self.shrink)(failure, violation)?))
+    }
+
+    fn replay_line(&self, seed: u64) -> String {
+        format!("    repeat  {}", (self.replay)(seed))
+    }
+
+    /// Lists what the check did not try, and the verdict therefore does not cover.
+    fn coverage_limits(&self) -> Vec<String> {
+        let mut lines = self.absent_harm_lines();
+        if let Some(survey) = &self.seeds.survey {
+            if survey.faults.runs.is_empty() {
+                let had_no_effect = survey.faults.all_had_no_effect();
+                lines.push(if had_no_effect { "No fault had any effect." } else { "No run had a fault." }.into());
+            }
+            lines.extend(wrap_list(
+                "Not tried:",
+                self.untried_faults.iter().map(|fault| fault.description.clone()).collect(),
+            ));
+        }
+        if self.is_built_in {
+            lines.extend(coverage_line(self.seeds, self.outcome));
+        }
+        let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
+        if has_passed {
+            lines.push("Random faults seldom meet at one key; --exhaustive tries up to three there.".into());
+        }
+        lines.push(totals_line(self.seeds));
+        lines
+    }
+}
+
+fn is_about_lost_writes(expectation: &Expectation) -> bool {
+    match &expectation.subject {
+        Subject::Metric { query, .. } => CheckHarmKind::from_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
+        Subject::Property { properties, must_break, .. } => {
+            !must_break && properties.iter().flatten().any(|property| *property == Property::NoLostAcknowledgedWrites)
+        }
+    }
+}
+
+/// Describes how often a harm occurred, as in `stale reads in 17 of 20 runs (4.2% of reads)`.
+fn describe_frequency(harm: &CheckHarm) -> String {
+    let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
+    let size = match harm.operations {
+        // Missed own writes are shown as a count. Their rate covers only reads after an own write, so it would seem
+        // to contradict the stale read rate.
+        Some(operations) if harm.kind != CheckHarmKind::OwnWritesMissed => {
+            format!(
+                "{} of {}s",
+                precise_percent(harm.total as f64 / operations as f64),
+                super::denominator_noun(harm.kind)
+            )
+        }
+        _ => format!("{} in all", with_commas(harm.total)),
+    };
+    format!(
+        "{}{setting} in {} of {} ({size})",
+        harm.kind.words(),
+        with_commas(harm.runs_with),
+        pluralize(harm.runs, "run")
+    )
+}
+
+fn cause_lines(harm: &CheckHarm) -> Vec<String> {
+    [wrap_with_label("    cause   ", &harm.cause), fix_lines(harm)].concat()
+}
+
+fn fix_lines(harm: &CheckHarm) -> Vec<String> {
+    harm.fix.iter().flat_map(|fix| wrap_with_label("            ", &fix_line(fix))).collect()
+}

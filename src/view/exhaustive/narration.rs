@@ -1,0 +1,214 @@
+//! Narrates a counterexample as a list of sentences.
+
+use super::background::{BackgroundObserver, TimedOperation};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::protocol::config::JoinMode;
+use std::sync::Arc;
+
+use crate::campaign::exhaustive::{Choice, Execution, Goal, KEY, NextStart, Onset, OutageKind, Phase, Scope};
+use crate::campaign::runs::result::Checks;
+use crate::campaign::runs::simulate::simulate_observed;
+use crate::measure::humanize::span;
+use crate::network::Leg;
+use crate::protocol::disk::DiskFate;
+use crate::scenario::input_error::InputError;
+use crate::scenario::spec::Spec;
+use crate::trace::explain::{WriteTracker, join_with_and};
+use crate::trace::op_kind_name;
+
+/// Replays a counterexample. Returns its events as sentences, and the cause of the violation if it is known.
+pub(super) fn narrate(
+    scope: &Scope,
+    execution: &Execution,
+    spec: &Spec,
+    goal: &Goal,
+) -> Result<(Vec<String>, Option<String>), InputError> {
+    let property = goal.property;
+    let config = scope.build_config(spec)?;
+    let key = config.keys.id(KEY);
+    let mut tracker = WriteTracker::new(&config, key);
+    let mut observer = BackgroundObserver::new(&config, key);
+    let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
+    let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker, &mut observer]);
+    let site = run.end.violations.get(property.name());
+    let cause = site.and_then(|site| tracker.explain(property, site));
+    let mut steps = describe_steps(scope, execution, spec, &observer, tracker.describe_operations());
+    // Events after a stale read do not explain it.
+    let last_read = if goal.concerns_reads() { observer.operations.last().map(|read| read.started_at) } else { None };
+    let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
+    steps.extend(observer.events.iter().filter(|event| event.at <= until).map(|event| (event.at, event.sentence())));
+    sort::by_key(&mut steps, |(at, _)| *at);
+    Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause)))
+}
+
+/// Describes the choices and operations of an execution, with their times. `operations` describes the result of each
+/// operation.
+fn describe_steps(
+    scope: &Scope,
+    execution: &Execution,
+    spec: &Spec,
+    observer: &BackgroundObserver<'_>,
+    operations: Vec<String>,
+) -> Vec<(SimTime, String)> {
+    let mut faults = spec
+        .script
+        .iter()
+        .zip(&observer.step_start_times)
+        .filter(|(step, _)| !step.action.is_operation())
+        .map(|(_, at)| *at);
+    let mut operations = operations.into_iter().zip(&observer.operations);
+    let mut steps = Vec::new();
+    let mut now = SimTime::ZERO;
+    let mut meanwhile = "";
+    let participants = &scope.cases[execution.case].participants;
+    let replicas: usize = participants.iter().map(|participant| participant.replica_count).sum();
+    for (position, participant) in
+        participants.iter().enumerate().filter(|(_, participant)| participant.replica_count > 1)
+    {
+        steps.push((
+            now,
+            format!(
+                "{} has {} of the {replicas} replicas of {KEY}.",
+                scope.node_name(execution.case, position),
+                participant.replica_count
+            ),
+        ));
+    }
+    for (index, phase) in execution.phases.iter().enumerate() {
+        for choice in phase.ordered_choices() {
+            let began = faults.by_ref().take(usize::from(choice.has_script_step())).fold(now, SimTime::max);
+            let Some(sentence) = describe_choice(scope, execution, index, choice) else { continue };
+            now = began;
+            steps.push((now, sentence));
+        }
+        let Some((operation, via)) = phase.operation else { continue };
+        let Some((description, &TimedOperation { op, started_at: began, ended_at: ended })) = operations.next() else {
+            break;
+        };
+        now = now.max(began);
+        let lost: Vec<_> =
+            observer.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, text)| text.clone()).collect();
+        if !lost.is_empty() {
+            steps.push((
+                now,
+                format!("During the following {}, {}.", op_kind_name(operation.kind), join_with_and(lost)),
+            ));
+        }
+        // Events during an operation are listed before its result.
+        now = if operation.next == NextStart::AfterCompletion { ended.unwrap_or(now) } else { now };
+        let remarks = operation_remarks(scope, execution, phase);
+        steps.push((
+            now,
+            match operation.next {
+                NextStart::WhileInFlight => format!(
+                    "{} begins a {} through {}{remarks}. Only after the following reads, {description}.",
+                    operation.client.name(),
+                    op_kind_name(operation.kind),
+                    scope.node_name(execution.case, via)
+                ),
+                _ => format!("{meanwhile}{description}{remarks}."),
+            },
+        ));
+        meanwhile = if operation.next == NextStart::DuringUpdate { "Meanwhile " } else { "" };
+    }
+    steps
+}
+
+fn matching_node_names(
+    scope: &Scope,
+    execution: &Execution,
+    phase: &Phase,
+    test: impl Fn(Choice) -> bool,
+) -> Vec<String> {
+    let mut nodes: Vec<_> =
+        phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()).collect();
+    sort::ascending(&mut nodes);
+    nodes.into_iter().map(|node| scope.node_name(execution.case, node).into()).collect()
+}
+
+/// Describes the non-fault choices of an operation, as clauses to append to its sentence.
+fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> String {
+    let legs =
+        [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];
+    let mut remarks = String::new();
+    for (leg, label) in legs {
+        let nodes = matching_node_names(
+            scope,
+            execution,
+            phase,
+            |choice| matches!(choice, Choice::Late(late_leg, _) if late_leg == leg),
+        );
+        if !nodes.is_empty() {
+            remarks += &format!("; the {label} {} is late", join_with_and(nodes));
+        }
+    }
+    if phase.choices.contains(&Choice::NoRepair) {
+        remarks += "; by chance, it repairs no replica";
+    }
+    remarks
+}
+
+fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: Choice) -> Option<String> {
+    let name = choice.node().map_or("", |node| scope.node_name(execution.case, node));
+    let scripted = execution.phases[phase].operation.map(|(operation, _)| operation);
+    let operation = scripted.map_or("", |operation| op_kind_name(operation.kind));
+    Some(match choice {
+        Choice::ReadFrom(_) | Choice::ForwardTo(_) | Choice::NoRepair => return None,
+        Choice::Late(..) | Choice::Lost(..) | Choice::ConfirmationLost(_) | Choice::StaysUnreachable(_) => return None,
+        Choice::Unreachable { node, kind: how, onset } => {
+            let end = execution.outage_end(phase, node).map(|gap| gap.at);
+            let phase_label = |later: &Arc<Phase>| match later.operation {
+                Some((operation, _)) => Some(op_kind_name(operation.kind).to_string()),
+                None => later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
+            };
+            let during = execution.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
+            let during = join_with_and(during.filter_map(phase_label).collect());
+            let (state, after) = match how {
+                OutageKind::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
+                OutageKind::Down(DiskFate::TailLost) => {
+                    (format!("{name} loses power and what it had not flushed, and is down"), "")
+                }
+                OutageKind::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
+                OutageKind::Paused => (format!("{name} is paused"), ", and then handles what it was sent"),
+                OutageKind::Partitioned => {
+                    let [far, near] = scope.partition_sides(execution, phase);
+                    let (smaller, larger) = if near.len() < far.len() { (near, far) } else { (far, near) };
+                    let rest = if smaller.len() == 1 || larger.len() > 4 {
+                        "the other nodes".into()
+                    } else {
+                        join_with_and(larger)
+                    };
+                    (format!("A partition cuts {} off from {rest}", join_with_and(smaller)), "")
+                }
+            };
+            let detection = match onset {
+                Onset::Sudden => "",
+                Onset::Detected => "; the failure detector notices that beforehand",
+                Onset::PastHintWindow => "; by then that has lasted longer than the hint window",
+            };
+            format!("{state} during the following {during}{after}{detection}.")
+        }
+        Choice::Skew { node, is_ahead } => {
+            let owner = node.map_or(scripted?.client.name(), |_| name);
+            format!(
+                "The clock of {owner} is {} {} during the following {operation}, and is then set right.",
+                span(scope.timing.skew),
+                if is_ahead { "ahead" } else { "behind" }
+            )
+        }
+        Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
+        Choice::Crash(_, DiskFate::TailLost) => {
+            format!("{name} loses power, and restarts without what it had not flushed.")
+        }
+        Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
+        Choice::Wipe(_) => format!("{name} loses its disk."),
+        Choice::Join(_) if scope.spec.cluster.transfer.joins == JoinMode::Empty => {
+            format!("{name} joins the ring without data.")
+        }
+        Choice::Join(_) => format!("{name} begins to join the ring."),
+        Choice::Wait(_) => {
+            format!("A wait of {} begins.", span(scope.wait_duration(execution, phase).unwrap_or_default()))
+        }
+    })
+}

@@ -1,0 +1,239 @@
+//! The text output of an exhaustive check: the verdict, the first counterexamples, the minimum fault counts, and what
+//! was tried.
+
+use super::{Report, StoryFinding};
+use crate::campaign::Status;
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
+use crate::scenario::generate::swarm::FaultKind;
+use crate::scenario::text::escape_control_chars;
+use crate::trace::explain::join_with_and;
+use crate::view::check::{WIDTH, join_paragraphs, numbered_list, status_symbol, wrap_list, wrap_with_label};
+use crate::view::omissions;
+
+/// The maximum number of counterexamples narrated without `--details`.
+const MAX_NARRATED: usize = 2;
+
+fn format_execution_count(count: u64) -> String {
+    format!("{} {}", with_commas(count), if count == 1 { "story" } else { "stories" })
+}
+
+pub(super) fn format_subject(property: &str, setting: &str) -> String {
+    if setting.is_empty() { property.into() } else { format!("{property} with {setting}") }
+}
+
+impl StoryFinding {
+    pub(in crate::view) fn subject(&self) -> String {
+        format_subject(&self.property, &self.setting)
+    }
+
+    /// Formats the finding as one sentence, without a full stop.
+    pub(in crate::view) fn sentence(&self) -> String {
+        let subject = self.subject();
+        match (self.faults, self.survives, &self.not_tested) {
+            (.., Some(reason)) => format!("{subject} was not tested: {reason}"),
+            (Some(0), ..) => format!("{subject} is violated without any fault"),
+            (Some(1), ..) => format!("1 fault violates {subject}, and no story without one does"),
+            (Some(faults), ..) => format!("{faults} faults violate {subject}, and no story with {} does", faults - 1),
+            (None, Some(0), _) => format!("no story without a fault violates {subject}"),
+            (None, Some(faults), _) => format!("no story with up to {} violates {subject}", pluralize(faults, "fault")),
+            (None, None, _) => format!("no story that was tried violates {subject}"),
+        }
+    }
+
+    pub(in crate::view) fn counterexample_lines(&self) -> Vec<String> {
+        let cause = self.cause.iter().flat_map(|cause| wrap_with_label("    cause   ", cause));
+        let repeat = self.command.iter().map(|command| format!("    repeat  {command}"));
+        numbered_list(&self.steps).into_iter().chain(cause).chain(repeat).collect()
+    }
+
+    /// Formats the minimum number of faults as a table cell.
+    pub(in crate::view) fn min_faults_cell(&self) -> String {
+        let sign =
+            if self.status == Status::Passed { String::new() } else { format!("{} ", status_symbol(self.status)) };
+        sign + &match (self.faults, self.survives) {
+            (Some(faults), _) => faults.to_string(),
+            (None, Some(faults)) => format!("> {faults}"),
+            (None, None) if self.not_tested.is_some() => "not tested".into(),
+            (None, None) => "not finished".into(),
+        }
+    }
+}
+
+impl Report {
+    /// Formats the verdict as one sentence.
+    pub(in crate::view) fn verdict_sentence(&self) -> String {
+        let status = self.status();
+        let omitted = self.omissions();
+        match omissions::inconclusive_reason(omitted) {
+            Some(reason)
+                if status == Status::Inconclusive && self.findings.iter().all(|finding| finding.status != status) =>
+            {
+                format!("Inconclusive: {reason}.")
+            }
+            _ if status == Status::Passed => {
+                format!("{}{}.", self.base_verdict().trim_end_matches('.'), omissions::pass_qualifier(omitted))
+            }
+            _ if !self.unfinished.is_empty() => {
+                let properties = truncated_list(self.unfinished.iter().map(String::as_str), 8);
+                let settings = if self.has_one_setting { "" } else { " in some settings" };
+                format!("{} Left unfinished by --fail-fast{settings}: {properties}.", self.base_verdict())
+            }
+            _ => self.base_verdict(),
+        }
+    }
+
+    fn base_verdict(&self) -> String {
+        let status = self.status();
+        let worst = self
+            .findings
+            .iter()
+            .filter(|finding| finding.status == status)
+            .min_by_key(|finding| finding.faults.unwrap_or(u32::MAX));
+        let named: Vec<_> = self.findings.iter().filter(|finding| finding.is_named).collect();
+        let had_faults = self.limits.faults > 0 && self.tried_faults().next().is_some();
+        let up_to = if had_faults {
+            format!("with up to {}", pluralize(self.limits.faults, "fault"))
+        } else {
+            "without a fault".into()
+        };
+        match (status, worst, &named[..]) {
+            (_, None, _) => "Inconclusive: the scenario expects nothing that a story could violate.".into(),
+            (Status::Passed, _, [only]) if !had_faults && only.faults.is_none() => {
+                format!("Passed: no story {up_to} violates {}.", only.subject())
+            }
+            (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
+            (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
+            (Status::Passed, ..) if omissions::pass_qualifier(self.omissions()).is_empty() => {
+                format!("Passed: the stories {up_to} meet all expectations.")
+            }
+            (Status::Passed, ..) => format!("Passed: the stories {up_to} meet the expectations that they can judge."),
+            (Status::Inconclusive, Some(first), _) if first.not_tested.is_some() => {
+                format!("Inconclusive: {}.", first.sentence())
+            }
+            (Status::Inconclusive, Some(first), _) if self.is_interrupted => {
+                format!("Inconclusive: {}, but the search was interrupted.", first.sentence())
+            }
+            (Status::Inconclusive, Some(first), _) => {
+                let budget = format_execution_count(self.limits.executions);
+                let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
+                format!(
+                    "Inconclusive: {}, but the budget of {budget} is used up; raise --budget{fewer}.",
+                    first.sentence()
+                )
+            }
+            (_, Some(first), _) if first.faults.is_none() => {
+                format!("Failed: {}, though one was expected to.", first.sentence())
+            }
+            (_, Some(first), _) if self.is_interrupted => {
+                format!("Failed: {}; the search was interrupted.", first.sentence())
+            }
+            (_, Some(first), _) => format!("Failed: {}.", first.sentence()),
+        }
+    }
+
+    /// Returns the findings with a counterexample. Those that fail the check come first, then those of named
+    /// properties, then those with fewest faults.
+    pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
+        let mut violations: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
+        crate::kernel::sort::by_key(&mut violations, |finding| {
+            (finding.status != Status::Violated, !finding.is_named, finding.faults)
+        });
+        violations
+    }
+
+    pub fn text(&self, has_details: bool) -> String {
+        let verdict = self.verdict_sentence();
+        let violations = self.violations();
+        let mut lines = wrap_with_label("", &format!("{} {verdict}", status_symbol(self.status())));
+        lines.extend(
+            omissions::describe_omissions(self.omissions()).iter().flat_map(|text| wrap_with_label("  ! ", text)),
+        );
+        let should_narrate = |finding: &&&StoryFinding| {
+            has_details || finding.status == Status::Violated || finding.is_named && violations.len() == 1
+        };
+        let narrated: Vec<_> = violations
+            .iter()
+            .take_while(should_narrate)
+            .take(if has_details { usize::MAX } else { MAX_NARRATED })
+            .collect();
+        for finding in &narrated {
+            if !verdict.contains(&finding.sentence()) {
+                let sign = if finding.status == Status::Violated { "✗" } else { "Seen:" };
+                lines.extend(wrap_with_label("", &format!("{sign} {}.", finding.sentence())));
+            }
+            lines.extend(finding.counterexample_lines());
+        }
+        let mut table = self.min_faults_table();
+        if narrated.len() < violations.len() {
+            table.push("--details tells each story.".into());
+        }
+        let text = join_paragraphs([lines, table, self.scope_lines()]);
+        text.lines().map(|line| format!("{}\n", escape_control_chars(line))).collect()
+    }
+
+    /// Formats the minimum fault counts, with a row per setting and a column per property if that fits.
+    fn min_faults_table(&self) -> Vec<String> {
+        let shown: Vec<_> = self.findings.iter().filter(|finding| finding.is_listed).collect();
+        if shown.len() < 2 {
+            return Vec::new();
+        }
+        let mut properties: Vec<&str> = Vec::new();
+        for finding in &shown {
+            if !properties.contains(&finding.property.as_str()) {
+                properties.push(&finding.property);
+            }
+        }
+
+        let header: Vec<_> = [""].iter().chain(&properties).map(ToString::to_string).collect();
+        let mut rows = vec![header];
+        for findings in shown.chunk_by(|finding, next| finding.setting == next.setting) {
+            let mut row = vec![findings[0].setting.clone()];
+            for property in &properties {
+                let finding = findings.iter().find(|finding| finding.property == *property);
+                row.push(finding.map_or(String::new(), |finding| finding.min_faults_cell()));
+            }
+            rows.push(row);
+        }
+
+        let grid = align_rows(rows);
+        let fits = !self.has_one_setting && grid.iter().all(|line| line.chars().count() <= WIDTH);
+        let lines = if fits {
+            grid
+        } else {
+            align_rows(shown.iter().map(|finding| vec![finding.subject(), finding.min_faults_cell()]).collect())
+        };
+        [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
+    }
+
+    /// Describes what was and was not tried.
+    pub(in crate::view) fn scope_lines(&self) -> Vec<String> {
+        let keys = match self.key_owners.first() {
+            Some(owners) if self.key_owners.len() == 1 => {
+                format!("one key (owned by {})", join_with_and(owners.clone()))
+            }
+            Some(_) => format!("{} keys with different owners, one at a time", self.key_owners.len()),
+            None => "one key at a time".into(),
+        };
+        let late = self.tried_kinds.contains(FaultKind::Slow).then_some("late messages");
+        let mut tried: Vec<_> =
+            late.into_iter().chain(self.tried_faults().map(FaultKind::exhaustive_label)).map(String::from).collect();
+        if tried.is_empty() {
+            tried.push("no fault".into());
+        }
+        let mut lines = wrap_list(&format!("Tried on {keys}:"), tried);
+        lines.extend(wrap_list("Not tried:", self.untried_faults().into_iter().map(String::from).collect()));
+        lines.push(format!("{}; digest {}", format_execution_count(self.executions), self.digest()));
+        lines
+    }
+}
+
+/// Formats rows with the first column left-aligned and the others right-aligned.
+fn align_rows(rows: Vec<Vec<String>>) -> Vec<String> {
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let widths: Vec<_> = (0..rows[0].len()).map(width).collect();
+    let line = |row: &Vec<String>| {
+        let rest = row.iter().zip(&widths).skip(1).map(|(cell, width)| format!("  {cell:>width$}"));
+        format!("  {:1$}", row[0], widths[0]) + &String::from_iter(rest)
+    };
+    rows.iter().map(line).collect()
+}

@@ -1,0 +1,140 @@
+//! Plots a distribution pooled over all runs, as a CDF or as its tail on a logarithmic axis.
+
+use super::{Content, Subject, Trace};
+use crate::measure::humanize::precise_percent;
+use crate::measure::metrics::{Distribution, Unit};
+use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
+use crate::results::lookup::MIN_SLOWER_OPERATIONS;
+use crate::results::lookup::{LookupError, MetricReader, Samples};
+use crate::scenario::show::custom_figure::{CustomFigure, DataSource};
+use crate::view::figures::common::format_list;
+use crate::view::figures::metric_labels::shared_label;
+
+/// A line has evenly spaced quantiles, plus extra points in each decade of the tail.
+const QUANTILE_STEPS: u32 = 200;
+const POINTS_PER_DECADE: i32 = 25;
+/// Times are drawn on a logarithmic axis if they span this factor.
+const LOG_SPAN_MIN: f64 = 30.0;
+
+pub(super) fn content<'a>(
+    numbers: &MetricReader,
+    figure: &CustomFigure,
+    subjects: &'a [Subject<'a>],
+    is_tail: bool,
+) -> Result<Content<'a>, LookupError> {
+    let samples_by_query = numbers.samples(&figure.queries())?;
+    let mut traces = Vec::new();
+    let mut line_notes = LineNotes::default();
+    for (y, metric) in figure.y.iter().enumerate() {
+        let DataSource::Samples(distribution) = metric.source else {
+            unreachable!("a distribution shares its figure with no number")
+        };
+        for subject in subjects {
+            let samples =
+                &samples_by_query[&metric.query_for(subject.split).expect("it is no column")][subject.setting];
+            let name = [metric.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
+            let points = cdf_points(samples, distribution, is_tail).into_iter().map(|(x, q)| Point {
+                x,
+                y: if is_tail { 1.0 - q } else { q },
+                setting: Some(subject.setting as u64),
+                ..Point::default()
+            });
+            let points = Vec::from_iter(points);
+
+            if let Samples::Histogram(ok, failed @ 1..) = samples {
+                let failed = precise_percent(*failed as f64 / (ok.count + failed) as f64);
+                if distribution.op_class().is_none() {
+                    line_notes.lower_bounds.push(format!("{name} ({failed})"));
+                } else if distribution.includes_failures() {
+                    line_notes.failures_last.push(format!("{name} ({failed} fail)"));
+                } else {
+                    line_notes.failures_left_out.push(format!("{name} ({failed} fail)"));
+                }
+            }
+            let have_all_failed = matches!(samples, Samples::Histogram(ok, 1..) if ok.count == 0);
+            if points.is_empty() && !have_all_failed {
+                line_notes.too_few.push(name);
+            }
+            traces.push(Trace { y, subject, points, shades: Vec::new() });
+        }
+    }
+
+    let mut statistic = Vec::new();
+    if numbers.files.has_seeds() {
+        statistic.push("Pooled over the seeds.");
+    }
+    if is_tail {
+        statistic.push("A line ends where ten samples are left.");
+    }
+    Ok(Content {
+        baseline: None,
+        x: value_axis(figure, &traces, is_tail),
+        y: figure.y.clone(),
+        style: SeriesStyle::Line,
+        traces,
+        description: statistic.join(" "),
+        notes: line_notes.into_notes(),
+        unfinished_notes: Vec::new(),
+        warnings: Vec::new(),
+    })
+}
+
+/// The names of the lines that need a note, grouped by reason.
+#[derive(Default)]
+struct LineNotes {
+    failures_left_out: Vec<String>,
+    failures_last: Vec<String>,
+    lower_bounds: Vec<String>,
+    too_few: Vec<String>,
+}
+
+impl LineNotes {
+    fn into_notes(self) -> Vec<String> {
+        let notes = [
+            ("Failures are left out", self.failures_left_out),
+            ("Failures rank last, so a line ends where they begin", self.failures_last),
+            ("Values with only a lower bound rank last, so a line ends where they begin", self.lower_bounds),
+            ("Too few samples to draw", self.too_few),
+        ];
+        let needed = notes.into_iter().filter(|(_, names)| !names.is_empty());
+        needed.map(|(note, names)| format!("{note}: {}.", format_list(&names))).collect()
+    }
+}
+
+fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
+    let points = traces.iter().flat_map(|trace| &trace.points);
+    let min = points.clone().map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let max = points.clone().map(|point| point.x).fold(0.0, f64::max);
+    // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
+    let min_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let is_log = figure.y[0].unit() != Unit::Count && min > 0.0 && (is_tail || max >= LOG_SPAN_MIN * min_median);
+    // Values far from 0 would otherwise make one vertical stroke.
+    let begins_at_zero = !is_log && 2.0 * min <= max;
+    Axis {
+        label: shared_label(&Vec::from_iter(&figure.y)),
+        scale: if is_log { Scale::Log } else { Scale::Linear },
+        least: begins_at_zero.then_some(0.0),
+        ..figure.y[0].axis()
+    }
+}
+
+/// Returns values paired with the fraction of samples at or below them.
+fn cdf_points(samples: &Samples, distribution: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
+    let count = samples.count(distribution) as f64;
+    let succeeded = samples.latencies(distribution).map_or(1.0, |times| times.ok.count as f64 / count);
+    let last = succeeded.min(if is_tail { 1.0 - MIN_SLOWER_OPERATIONS / count } else { 1.0 });
+    if count == 0.0 || last <= 0.0 {
+        return Vec::new();
+    }
+    let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
+    let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
+        .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
+    let body = (1..QUANTILE_STEPS).map(|step| f64::from(step) / f64::from(QUANTILE_STEPS));
+    let mut quantiles: Vec<_> =
+        body.chain(tail.map(|remaining| 1.0 - remaining)).filter(|q| *q < last).chain([last]).collect();
+    quantiles.sort_by(f64::total_cmp);
+    let mut points: Vec<_> =
+        quantiles.into_iter().map(|q| (samples.quantile(distribution, q), q)).filter(|(x, _)| x.is_finite()).collect();
+    points.splice(..0, points.first().map(|(x, _)| (*x, 0.0)));
+    points
+}

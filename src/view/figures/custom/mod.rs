@@ -1,0 +1,397 @@
+//! Builds custom figures of any stored metric: by window, client group or region, and over time.
+
+mod baseline;
+mod cells;
+mod distributions;
+pub(super) mod notes;
+mod outages;
+mod over_time;
+mod panels;
+mod points;
+mod topics;
+mod values;
+mod zeros;
+
+use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
+use crate::check::expectation::Narrow;
+use panels::Layout;
+use values::Values;
+
+use super::metric_labels::RELATIVE_TO;
+use super::request::Request;
+use super::settings::{Settings, qualified_axis_name};
+use super::styles::Styles;
+use crate::plot::Drawing;
+use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
+use crate::plot::grids::Grids;
+use crate::plot::table::Table;
+use crate::results::lookup::{Cell, LookupError, MetricReader, ResultFiles};
+use crate::results::reader::Results;
+use crate::scenario::input_error::InputError;
+use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
+use crate::scenario::show::options::{FigureKind, FigureOptions};
+
+/// One setting, narrowed to a window, group or region if the figure splits by these.
+struct Subject<'a> {
+    setting: usize,
+    split: &'a Split,
+    /// The subject's value on each axis that varies or that the figure names, followed by its values in `split`.
+    values: Split,
+}
+
+/// The points of one metric for one subject.
+struct Trace<'a> {
+    /// The index of the metric in [`Content::y`].
+    y: usize,
+    subject: &'a Subject<'a>,
+    points: Vec<Point>,
+    shades: Vec<Shade>,
+}
+
+/// The data of a figure before it is arranged in panels.
+struct Content<'a> {
+    x: Axis,
+    /// The requested metrics, followed by explanatory ones that are drawn if there is room.
+    y: Vec<PlottedQuantity>,
+    /// The label of the baseline, if the points are ratios.
+    baseline: Option<String>,
+    style: SeriesStyle,
+    traces: Vec<Trace<'a>>,
+    /// A description of the points and their intervals.
+    description: String,
+    notes: Vec<String>,
+    /// The notes that are also printed when the figure is written.
+    warnings: Vec<String>,
+    /// The notes on unfinished values.
+    unfinished_notes: Vec<String>,
+}
+
+impl Subject<'_> {
+    fn value(&self, dimension: &Dimension) -> &str {
+        self.values.iter().find(|(other, _)| other == dimension).map_or("", |(_, value)| value)
+    }
+
+    /// Formats the subject's values on the selected dimensions, as in `r=quorum, us`.
+    fn label(&self, is_selected: impl Fn(&Dimension) -> bool) -> String {
+        let parts =
+            self.values.iter().filter(|(dimension, _)| is_selected(dimension)).map(
+                |(dimension, value)| match dimension {
+                    Dimension::Axis(_) => format!("{}={value}", dimension.name()),
+                    _ => value.clone(),
+                },
+            );
+        Vec::from_iter(parts).join(", ")
+    }
+}
+
+/// Builds a custom figure, and returns it with its warnings.
+pub(crate) fn custom_figure(
+    results: &Results,
+    request: &Request,
+    options: &FigureOptions,
+) -> Result<(Drawing, Vec<String>), LookupError> {
+    let Results::Sweep(sweep) = results else {
+        return build_drawing(&MetricReader::new(results.into()), None, options, true);
+    };
+    let settings = Settings::new(sweep, request);
+    build_drawing(&settings.numbers, Some(&settings), options, true)
+}
+
+/// Plots one metric of a sweep as a plain chart.
+pub(super) fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, LookupError> {
+    let options =
+        FigureOptions { y: vec![y.into()], x: Some(x.into()), by: by.map(String::from), ..FigureOptions::default() };
+    let (Drawing::Chart(chart), _) = build_drawing(&settings.numbers, Some(settings), &options, false)? else {
+        unreachable!("facets were not allowed")
+    };
+    Ok(chart)
+}
+
+fn build_drawing(
+    numbers: &MetricReader,
+    settings: Option<&Settings>,
+    options: &FigureOptions,
+    allows_facets: bool,
+) -> Result<(Drawing, Vec<String>), LookupError> {
+    let selected = settings.map_or(vec![0], |settings| settings.list.iter().map(|setting| setting.number).collect());
+    let values = numbers.settings();
+    let selected: Vec<_> = selected.into_iter().filter_map(|number| Some((number, *values.get(number)?))).collect();
+    // Each axis with its number of values among the selected settings.
+    let mut axes = Vec::new();
+    for (index, (name, _)) in values.first().copied().unwrap_or_default().iter().enumerate() {
+        let labels = selected.iter().filter_map(|(_, labels)| Some(labels.get(index)?.1.as_str()));
+        axes.push((name.as_str(), distinct(labels).len()));
+    }
+
+    let (mut options, omitted_note) = with_default_columns(options, numbers, &axes)?;
+    let sole_topic = topics::single_topic(&options);
+    if sole_topic.is_some() && axes.is_empty() {
+        // Like a table, a topic's scorecard needs no axis.
+        options.kind = Some("table".into());
+    }
+    let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
+        .map_err(|(option, error)| error.field(format!("--{option}")))?;
+    let topic_columns = topics::remove_idle_metrics(&mut figure, numbers)?;
+    let mut subjects = Vec::new();
+    for (setting, setting_values) in selected {
+        let labels = label_values(&figure, setting_values, &axes);
+        subjects.extend(figure.splits.iter().map(|split| Subject {
+            setting,
+            split,
+            values: [&labels[..], split].concat(),
+        }));
+    }
+    if let Some(topic) = sole_topic {
+        return Ok((
+            Drawing::Scorecard(topics::scorecard(topic, numbers, settings, &figure, &subjects, &topic_columns)?),
+            Vec::new(),
+        ));
+    }
+
+    let (mut drawing, mut warnings) = match figure.kind {
+        FigureKind::Heatmap | FigureKind::Table => table_or_heatmap(numbers, settings, &figure, &subjects)?,
+        FigureKind::Markers | FigureKind::Bars => {
+            let is_plain = options.window.is_none() && options.name.is_empty() && figure.kind == FigureKind::Markers;
+            let stored_file_name = match settings {
+                Some(settings) if is_plain => name_from_columns(&figure, settings),
+                _ => None,
+            };
+            chart_or_facets(numbers, settings, &figure, &subjects, stored_file_name, allows_facets)?
+        }
+    };
+
+    if let Some(settings) = settings {
+        zeros::assign_zero_bands(&mut drawing, &figure, settings);
+    }
+    if let Some(note) = omitted_note {
+        *drawing.name_mut() = "table".into();
+        if !note.is_empty() {
+            warnings.push(note);
+        }
+    }
+    if !figure.baseline.is_empty() {
+        let values = figure.baseline.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(" ");
+        *drawing.name_mut() += &format!("-{}", sanitize_file_name(&format!("relative to {values}")));
+    }
+    Ok((drawing, warnings))
+}
+
+/// Returns the axis values that label a setting's points. `axes` has each axis's number of plotted values.
+fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&str, usize)]) -> Split {
+    let mut labels = Vec::new();
+    for ((axis, value), (_, count)) in values.iter().zip(axes) {
+        let axis = Dimension::Axis(axis.clone());
+        // A line that is the only one left by `where` keeps its name, and thus its style.
+        let is_requested = figure.by.as_ref() == Some(&axis) || figure.x == XAxis::Dimension(axis.clone());
+        if *count > 1 || is_requested {
+            labels.push((axis, value.clone()));
+        }
+    }
+    labels
+}
+
+/// If `options` name no metrics, fills in the terminal output's columns. In that case, also returns a possibly empty
+/// note on the columns that the table cannot include.
+fn with_default_columns(
+    options: &FigureOptions,
+    numbers: &MetricReader,
+    axes: &[(&str, usize)],
+) -> Result<(FigureOptions, Option<String>), InputError> {
+    if !options.y.is_empty() {
+        return Ok((options.clone(), None));
+    }
+    let (columns, has_show) = match numbers.files {
+        ResultFiles::Run(run) => (&run.values.columns, run.values.has_show),
+        ResultFiles::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
+    };
+    let has_own_table = has_show && columns.iter().any(|column| column.asked);
+    let visible = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
+    let names = visible.map(|column| {
+        column
+            .query()
+            .map_or_else(|| format!("harms.{}.fraction {}", column.of, column.narrowed), |query| query.to_string())
+    });
+    let (y, rejected): (Vec<_>, Vec<_>) = names.partition(|name| {
+        CustomFigure::from_options(&FigureOptions { y: vec![name.clone()], ..options.clone() }, axes, &numbers.parts)
+            .is_ok()
+    });
+    match (&y[..], &rejected[..]) {
+        ([], []) => Err(InputError::new("these results have no table of their own").hint("name its numbers with --y")),
+        // Keep the rejected metrics, so that the error in the other options is reported.
+        ([], _) => Ok((FigureOptions { y: rejected, ..options.clone() }, None)),
+        (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
+        _ => Ok((
+            FigureOptions { y, ..options.clone() },
+            Some(format!("The table cannot have {}.", format_list(&rejected))),
+        )),
+    }
+}
+
+fn build_subtitle(numbers: &MetricReader, settings: Option<&Settings>, statistic: &str) -> String {
+    match (numbers.files, settings) {
+        (ResultFiles::Run(run), _) => run_subtitle(run, statistic),
+        (_, settings) => settings.map(|settings| settings.subtitle(statistic)).unwrap_or_default(),
+    }
+}
+
+fn table_or_heatmap(
+    numbers: &MetricReader,
+    settings: Option<&Settings>,
+    figure: &CustomFigure,
+    subjects: &[Subject],
+) -> Result<(Drawing, Vec<String>), LookupError> {
+    let values = Values::new(numbers, figure, subjects, settings)?;
+    let (name, title) = name_and_title(numbers, figure, values.relative.as_ref().map(|(label, _)| label));
+    let about = build_subtitle(numbers, settings, &values.description);
+    let mut notes = [&values.warnings[..], &values.notes].concat();
+    let is_unbounded = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
+    let has_unbounded = (figure.kind == FigureKind::Table || values.relative.is_none())
+        && values.absolute.iter().flatten().any(is_unbounded);
+    if has_unbounded {
+        notes.push("∞: the runs are too few for an upper limit.".into());
+    }
+    let drawing = if figure.kind == FigureKind::Table {
+        Drawing::Table(Table {
+            name,
+            title,
+            subtitle: about,
+            notes,
+            ..cells::table(figure, subjects, &values, settings.is_some())
+        })
+    } else {
+        let grids = cells::heatmap(figure, subjects, &values)?;
+        Drawing::Grids(Grids { name, title, subtitle: about, notes: [notes, grids.notes.clone()].concat(), ..grids })
+    };
+    Ok((drawing, values.warnings))
+}
+
+/// Builds a chart or facets. `stored_file_name` is set if the figure plots columns of a stored table.
+fn chart_or_facets(
+    numbers: &MetricReader,
+    settings: Option<&Settings>,
+    figure: &CustomFigure,
+    subjects: &[Subject],
+    stored_file_name: Option<String>,
+    allows_facets: bool,
+) -> Result<(Drawing, Vec<String>), LookupError> {
+    let mut content = match figure.x {
+        XAxis::Time => over_time::content(numbers, figure, subjects)?,
+        XAxis::Values { is_tail } => distributions::content(numbers, figure, subjects, is_tail)?,
+        _ => points::content(Values::new(numbers, figure, subjects, settings)?, figure, subjects, settings.is_some()),
+    };
+    let has_one_unit = figure.y.iter().all(|y| y.unit() == figure.y[0].unit()) || content.baseline.is_some();
+    if figure.x == XAxis::Quantities && !has_one_unit {
+        let error = InputError::new("bars that stand side by side need one unit").field("--y");
+        return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
+    }
+
+    // Scripts rely on the file for a stored column or a measured metric, so it is written even if it has only notes.
+    let is_stored_column = allows_facets && stored_file_name.is_some();
+    let is_measured_but_withheld = figure.x != XAxis::Time && !content.warnings.is_empty();
+    let is_required = is_stored_column || is_measured_but_withheld;
+    let may_be_empty = is_required && !subjects.is_empty() && content.baseline.is_none();
+    let has_value = content.traces.iter().flat_map(|trace| &trace.points).any(|point| point.y.is_finite());
+    if !has_value && !may_be_empty {
+        return Err(empty_figure_error(figure, &content).into());
+    }
+
+    let about = build_subtitle(numbers, settings, &content.description);
+    let (name, title) = name_and_title(numbers, figure, content.baseline.as_ref());
+
+    // The figure shows the warnings as its first notes.
+    let mut warnings = std::mem::take(&mut content.warnings);
+    let unfinished: Vec<_> =
+        content.notes.iter().filter(|note| content.unfinished_notes.contains(note)).cloned().collect();
+    content.notes.splice(..0, warnings.clone());
+    // Notes on unfinished durations become warnings too, since the exported data lacks notes.
+    warnings.extend(unfinished);
+
+    let is_joined = is_stored_column && content.style == SeriesStyle::Line;
+    let layout = if is_joined {
+        Layout::Connected
+    } else if allows_facets {
+        Layout::Auto
+    } else {
+        Layout::Chart
+    };
+    let run_styles = settings.is_none().then(|| Styles::new(numbers, Vec::new()));
+    let styles = settings.map(|settings| &settings.styles).or(run_styles.as_ref()).expect("one of the two is there");
+    Ok((panels::arrange(figure, content, styles, [stored_file_name.unwrap_or(name), title, about], layout), warnings))
+}
+
+fn empty_figure_error(figure: &CustomFigure, content: &Content) -> InputError {
+    let notes = if figure.x == XAxis::Time { &[][..] } else { &content.notes };
+    let sentences = content.warnings.iter().chain(notes);
+    let reasons: Vec<_> = sentences.map(|sentence| lowercase_first(sentence.trim_end_matches('.'))).collect();
+    let hint = if reasons.is_empty() { "no run has enough data for it".into() } else { reasons.join("; ") };
+    InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
+}
+
+/// Returns the file name for a plot of one `summary.csv` or `windows.csv` column against an axis or another column. It
+/// uses the column names, including their units.
+fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
+    let ([y], None | Some(Dimension::Axis(_))) = (&figure.y[..], &figure.by) else { return None };
+    let x = match &figure.x {
+        XAxis::Dimension(Dimension::Axis(axis)) => axis.clone(),
+        XAxis::Quantity(x) => stored_name(x, settings)?,
+        _ => return None,
+    };
+    Some(sanitize_file_name(&format!("{}-against-{x}", stored_name(y, settings)?)))
+}
+
+/// Returns a metric's column name, if the sweep's tables have it.
+fn stored_name(metric: &PlottedQuantity, settings: &Settings) -> Option<String> {
+    let Narrow { window, client: None, nodes: None, step: None } = &metric.narrow else { return None };
+    let cells = settings.numbers.column(&metric.column, window.as_deref().unwrap_or("all"));
+    let is_stored = match window {
+        Some(_) => cells.iter().any(|cell| cell.magnitude().is_some()),
+        None => settings.numbers.column_names().contains(&metric.column),
+    };
+    is_stored.then(|| format!("{}{}", metric.column, metric.narrow))
+}
+
+fn name_and_title(numbers: &MetricReader, figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
+    let (x, x_label) = match &figure.x {
+        XAxis::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
+        XAxis::Values { .. } => ("cdf".into(), "as a CDF".into()),
+        XAxis::Quantities => Default::default(),
+        XAxis::Time => ("over-time".into(), "over time".into()),
+        XAxis::Dimension(x @ Dimension::Axis(axis)) => {
+            (format!("against-{}", x.name()), format!("against {}", qualified_axis_name(numbers, axis)))
+        }
+        XAxis::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
+        XAxis::Quantity(x) => (format!("against-{x}"), format!("against {}", lowercase_first(&x.label()))),
+    };
+    let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
+    let y = figure.y.iter().map(PlottedQuantity::to_string);
+    let labels = figure.y.iter().enumerate().map(|(index, y)| (index, label_for_x_axis(&figure.x, y.label())));
+    let labels: Vec<_> = labels.map(|(index, label)| if index > 0 { lowercase_first(&label) } else { label }).collect();
+    let subject = match &labels[..] {
+        [first, other] => format!("{first} and {other}"),
+        many => format_list(many),
+    };
+    // File systems limit the length of a name.
+    let y: String = Vec::from_iter(y).join(" ").chars().take(120).collect();
+    let kind = match figure.kind {
+        FigureKind::Markers => "",
+        FigureKind::Bars => "bars",
+        FigureKind::Heatmap => "heatmap",
+        FigureKind::Table => "table",
+    };
+    // A table's headings name its metrics, and include their units unless an axis runs across.
+    let subject = match (figure.kind, &figure.y[..]) {
+        (FigureKind::Table, [only]) => only.axis().label,
+        (FigureKind::Table, [_, _, _, ..]) => "Results by setting".into(),
+        _ => subject,
+    };
+    let relative = baseline.map_or(String::new(), |baseline| format!("{RELATIVE_TO}{baseline}"));
+    (
+        sanitize_file_name(&format!("{y} {x}{by} {kind}")),
+        format!("{}{by}{relative}", format!("{subject} {x_label}").trim_end()),
+    )
+}
+
+/// Drops "at the end" on a time axis, where the metric is the level at each time.
+fn label_for_x_axis(x: &XAxis, label: String) -> String {
+    if *x == XAxis::Time { label.replacen(" at the end", "", 1) } else { label }
+}

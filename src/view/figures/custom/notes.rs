@@ -1,0 +1,70 @@
+//! Builds a figure's notes on values that cannot be plotted or could mislead.
+
+use crate::measure::humanize::{pluralize, with_unit};
+use crate::measure::metrics::Distribution;
+use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
+use crate::scenario::show::custom_figure::PlottedQuantity;
+use crate::view::cell::{cell_text, outlier_seed_range};
+use crate::view::figures::common::{distinct, format_list, unfinished_note_prefix};
+
+/// Returns the notes on a metric, given its cell for each labelled point.
+pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {
+    let name = quantity.metric().map_or(quantity.column.clone(), ToString::to_string);
+    let has_failures =
+        quantity.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::includes_failures);
+    let is_quantile = quantity.metric().is_some_and(|metric| metric.quantile().is_some());
+    let has_pooled = points.iter().any(|(_, cell)| cell.statistic == Statistic::Pooled && cell.interval.is_some());
+    let mut entries: Vec<(String, String)> = Vec::new();
+    for (label, cell) in points {
+        let mut add = |note: &str, detail: &str| {
+            entries.push((note.into(), if detail.is_empty() { label.clone() } else { format!("{label} ({detail})") }));
+        };
+        let format_value = &|value| with_unit(value, quantity.unit());
+        let failure_text = cell_text(&Cell::from_failure_rate(cell.failure_rate), format_value);
+        match cell.value {
+            Err(MissingReason::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
+            Err(MissingReason::NoEvent) => add(&format!("No {name}, because nothing happened that it measures"), ""),
+            Err(MissingReason::TooFewSamples) if cell.statistic == Statistic::Median && points.len() > 1 => {
+                add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
+            }
+            Err(MissingReason::NoData | MissingReason::TooFewSamples) => {
+                add(&format!("Too little data for {name}"), "")
+            }
+            Err(MissingReason::NeverEnded) => {
+                let has_bound = cell.lower_bound.is_some() || cell.unfinished.is_some();
+                add(
+                    &unfinished_note_prefix(quantity.metric()),
+                    &if has_bound { cell_text(cell, format_value) } else { String::new() },
+                )
+            }
+            Err(MissingReason::TooManyFailures) => add(&format!("No {name}, because failures reach it"), &failure_text),
+            Ok(_) if cell.failure_rate < MIN_REPORTED_FAILURE_RATE => {}
+            Ok(_) if !has_failures => add("Failures are left out", &failure_text),
+            Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => add("Failures rank last", &failure_text),
+            Ok(_) if is_quantile => add("Failures may make it higher", &failure_text),
+            Ok(_) => add("A failure counts with the time that it took", &failure_text),
+        }
+        if let Some(range) = outlier_seed_range(cell, format_value) {
+            add(&format!("Seeds differ widely in {name}"), &range);
+        }
+        if cell.value.is_ok() && cell.omitted_runs > 0 {
+            add(&format!("Some runs have no {name}"), &pluralize(cell.omitted_runs, "run"));
+        }
+        if cell.value.is_ok() && cell.unfinished_runs > 0 {
+            let note = match quantity.metric().and_then(|metric| metric.cause_of_lower_bound()) {
+                Some(_) => format!("Some runs have only a lower bound of {name}, and rank last"),
+                None => format!("Some runs ended before {name} did, and rank last"),
+            };
+            add(&note, &pluralize(cell.unfinished_runs, "run"));
+        }
+        if cell.value.is_ok() && has_pooled && cell.statistic == Statistic::Median {
+            add("Medians of the runs, which stored too little to pool", "");
+        }
+    }
+    let sentence = |note: String| {
+        let points: Vec<_> =
+            entries.iter().filter(|entry| entry.0 == note).map(|entry| entry.1.trim().to_string()).collect();
+        format!("{note}: {}", format_list(&points)).trim_end_matches([':', ' ']).to_string() + "."
+    };
+    distinct(entries.iter().map(|(note, _)| note.as_str())).into_iter().map(sentence).collect()
+}

@@ -1,0 +1,179 @@
+//! Builds topic figures: selects a topic's metrics and shows them in a scorecard.
+
+use super::Subject;
+use super::values::Values;
+use crate::check::expectation::Narrow;
+use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, pluralize};
+use crate::measure::metrics::{Kind as MetricKind, Topic};
+use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
+use crate::results::lookup::{Cell, LookupError, MetricReader, Statistic};
+use crate::results::settings_table::{Column as StoredColumn, hide_idle};
+use crate::scenario::show::custom_figure::{CustomFigure, XAxis, parse_topic};
+use crate::scenario::show::entry::collect_successes;
+use crate::scenario::show::options::{FigureKind, FigureOptions};
+use crate::view::figures::common::{format_list, sanitize_file_name};
+use crate::view::figures::criteria::metric_bar;
+use crate::view::figures::scorecard::ROWS_MAX;
+use crate::view::figures::settings::Settings;
+use crate::view::scope_labels::{describe_filters, hidden_zero_labels};
+
+/// Keeps only each topic's available and informative metrics. Returns the columns of all available ones.
+pub(super) fn remove_idle_metrics(
+    figure: &mut CustomFigure,
+    numbers: &MetricReader,
+) -> Result<Vec<StoredColumn>, LookupError> {
+    let mut columns = Vec::new();
+    let mut idle = Vec::new();
+    for range in figure.topics.clone() {
+        let mut attempts = Vec::new();
+        for index in range.clone() {
+            let queries: Vec<_> = figure.splits.iter().filter_map(|split| figure.y[index].query_for(split)).collect();
+            if figure.x == XAxis::Time
+                && let Err(error) = numbers.series(&queries)
+            {
+                attempts.push(Err(error));
+                continue;
+            }
+            attempts.push(numbers.slices(&queries).map(|slices| (index, StoredColumn::from_slices(&slices))));
+        }
+        let (indices, mut stored): (Vec<usize>, Vec<StoredColumn>) = collect_successes(attempts)?.into_iter().unzip();
+        hide_idle(&mut stored);
+
+        let visible = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
+        let visible: Vec<_> = visible.map(|(index, _)| index).collect();
+        idle.extend(range.filter(|index| !visible.contains(index)));
+        columns.extend(stored);
+    }
+    for index in idle.into_iter().rev() {
+        figure.y.remove(index);
+    }
+    Ok(columns)
+}
+
+/// Returns the topic if the options name exactly one and do not specify the figure's layout.
+pub(super) fn single_topic(options: &FigureOptions) -> Option<Topic> {
+    let [y] = &options.y[..] else { return None };
+    let has_kind = !matches!(options.kind(), Ok(FigureKind::Markers));
+    let has_layout = options.x.is_some() || options.by.is_some() || has_kind || !options.baseline.is_empty();
+    if has_layout { None } else { parse_topic(y).map(|(topic, _)| topic) }
+}
+
+/// Builds a scorecard with one row per setting and one column per metric, since the metrics share no unit or scale.
+pub(super) fn scorecard(
+    topic: Topic,
+    numbers: &MetricReader,
+    settings: Option<&Settings>,
+    figure: &CustomFigure,
+    subjects: &[Subject],
+    stored: &[StoredColumn],
+) -> Result<Scorecard, LookupError> {
+    let values = Values::new(numbers, figure, subjects, settings)?;
+    let has_seeds = settings.is_some_and(|settings| settings.seed_count_range.1 > 1);
+    let mut rows = settings.map_or_else(|| vec![ScorecardRow::default()], empty_rows);
+
+    let mut columns = Vec::new();
+    for (quantity, cells) in figure.y.iter().zip(&values.absolute) {
+        let metric = quantity.metric().expect("a topic has only metrics");
+        let bars: Vec<Bar> = cells.iter().take(ROWS_MAX).map(|cell| metric_bar(cell, metric.unit())).collect();
+        columns.push(Column {
+            title: topic.heading(metric).map_or_else(|| metric.label(), String::from),
+            details: details(metric, cells, has_seeds),
+            bounds: Vec::new(),
+            // A single run has nothing to compare a bar with.
+            bar_max: settings.and(bar_scale_max(&bars)),
+        });
+        for (row, bar) in rows.iter_mut().zip(bars) {
+            row.cells.push(bar);
+        }
+    }
+
+    let narrow = &figure.y[0].narrow;
+    Ok(Scorecard {
+        name: sanitize_file_name(&format!("{}{narrow}", topic.name())),
+        title: title(topic, narrow, settings),
+        subtitle: settings.map(|settings| settings.files.values.shown_about().into()).unwrap_or_default(),
+        label_headings: settings.map(Settings::label_headings).unwrap_or_default(),
+        columns,
+        rows,
+        notes: notes(numbers, settings, stored, has_seeds),
+    })
+}
+
+fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
+    let rows = settings.list.iter().take(ROWS_MAX).map(|setting| ScorecardRow {
+        labels: settings.label_parts(setting),
+        setting: Some(setting.number as u64),
+        ..ScorecardRow::default()
+    });
+    rows.collect()
+}
+
+/// Returns the value of a full-length bar. It covers the intervals, unless that would leave the bars less than half.
+fn bar_scale_max(bars: &[Bar]) -> Option<f64> {
+    let greatest = bars.iter().filter_map(|bar| bar.value).filter(|value| value.is_finite()).reduce(f64::max)?;
+    let furthest = bars.iter().filter_map(|bar| bar.interval).map(|(_, high)| high).fold(greatest, f64::max);
+    Some(1.05 * furthest.min(2.0 * greatest))
+}
+
+fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
+    let mut parts = vec![topic.title().to_string()];
+    parts.extend(describe_filters(narrow));
+    if let Some(settings) = settings
+        && settings.list.len() > 1
+    {
+        parts.push(format!("by {}", settings.varied_axes_label()));
+    }
+    parts.join(" ")
+}
+
+fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
+    let mut lines = Vec::new();
+    if matches!(metric.per_window(), Metric::MaxOverMean(_)) {
+        lines.push("highest node / mean".into());
+    }
+    if has_seeds {
+        let statistic = match cells.iter().map(|cell| cell.statistic).max() {
+            Some(Statistic::Mean) if metric.kind() == MetricKind::Count => "per run",
+            Some(Statistic::Mean) => "mean of the runs",
+            Some(Statistic::Pooled) => "in all runs",
+            Some(Statistic::Median) | None => "median of the runs",
+        };
+        lines.push(statistic.into());
+    }
+    lines
+}
+
+fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
+    let lines = if numbers.has_mean_intervals {
+        "Thin lines are confidence intervals."
+    } else if has_seeds {
+        "Thin lines: the range of the seeds for \"per run\" and \"mean of the runs\", else confidence intervals."
+    } else {
+        ""
+    };
+    let mut notes = vec![super::build_subtitle(numbers, settings, lines)];
+    notes.extend(settings.into_iter().flat_map(Settings::warnings));
+    let zeros = hidden_zero_labels(stored);
+    if !zeros.is_empty() {
+        notes.push(format!("Zero, so not drawn: {}.", format_list(&zeros)));
+    }
+    for column in stored {
+        if let (Some(query), Some(settle_value)) = (column.query(), column.in_settle) {
+            notes.push(format!(
+                "After the load, and not counted: up to {} more {}.",
+                compact_number(settle_value),
+                query.metric.label()
+            ));
+        }
+    }
+    if let Some(settings) = settings
+        && settings.list.len() > ROWS_MAX
+    {
+        notes.push(format!(
+            "Not drawn: {}; --where chooses them.",
+            pluralize(settings.list.len() - ROWS_MAX, "more setting")
+        ));
+    }
+    notes
+}

@@ -1,0 +1,146 @@
+//! Computes a custom figure's values for each subject, and the notes that qualify them.
+
+use std::collections::BTreeMap;
+
+use super::baseline::Baseline;
+use super::{Subject, zeros};
+use crate::check::expectation::Query;
+use crate::results::lookup::{Cell, LookupError, MetricReader, MetricSlice, MissingReason, Statistic};
+use crate::results::settings_table::Column;
+use crate::scenario::input_error::InputError;
+use crate::scenario::show::custom_figure::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
+use crate::scenario::show::options::FigureKind;
+use crate::view::figures::common::{distinct, format_list, lowercase_first};
+use crate::view::figures::settings::Settings;
+use crate::view::scope_labels::settle_note;
+
+pub(super) struct Values {
+    /// The values, indexed by metric and then by subject.
+    pub absolute: Vec<Vec<Cell>>,
+    /// The baseline's label and the ratios of the metrics in `y`, if there is a baseline.
+    pub relative: Option<(String, Vec<Vec<Cell>>)>,
+    /// A description of the values and their intervals.
+    pub description: String,
+    pub notes: Vec<String>,
+    /// The notes that are also printed when the figure is written.
+    pub warnings: Vec<String>,
+    /// The notes on unfinished values.
+    pub unfinished_notes: Vec<String>,
+}
+
+/// Returns whether a metric is named as a column that is pooled over all runs.
+pub(super) fn is_pooled_column(metric: &PlottedQuantity) -> bool {
+    metric.column.starts_with("harms.") || metric.column.starts_with(POOLED_PREFIX)
+}
+
+fn subject_cells(
+    metric: &PlottedQuantity,
+    subjects: &[Subject],
+    cells: &BTreeMap<&Query, Vec<Cell>>,
+    numbers: &MetricReader,
+) -> Vec<Cell> {
+    let value = |subject: &Subject| match (metric.query_for(subject.split), &metric.source) {
+        (Some(query), DataSource::Failures(_)) => cells[&query][subject.setting].complement(),
+        (Some(query), _) => cells[&query][subject.setting],
+        (None, _) => {
+            numbers.column_cell(&metric.column, metric.narrow.window.as_deref().unwrap_or("all"), subject.setting)
+        }
+    };
+    subjects.iter().map(value).collect()
+}
+
+fn notes(metric: &PlottedQuantity, subjects: &[Subject], values: &[Cell], slices: &[MetricSlice]) -> Vec<String> {
+    let points: Vec<_> =
+        subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)).collect();
+    let first = subjects.first().and_then(|subject| metric.query_for(subject.split));
+    let slice =
+        slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.omitted_settle_count().is_some());
+    let settle_remark = slice.and_then(|slice| Some(settle_note(&Column::from_slice(slice))? + "."));
+    super::notes::point_notes(metric, &points).into_iter().chain(settle_remark).collect()
+}
+
+fn unfinished_note(metric: &PlottedQuantity, subjects: &[Subject], values: &[Cell]) -> Option<String> {
+    let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(MissingReason::NeverEnded));
+    let points: Vec<_> = unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)).collect();
+    // The first note on a point without a value gives the reason.
+    super::notes::point_notes(metric, &points).into_iter().next()
+}
+
+impl Values {
+    pub fn new(
+        numbers: &MetricReader,
+        figure: &CustomFigure,
+        subjects: &[Subject],
+        settings: Option<&Settings>,
+    ) -> Result<Values, LookupError> {
+        let slices = numbers.slices(&figure.queries())?;
+        let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
+        let cells_by_metric: Vec<_> =
+            figure.quantities().map(|metric| (metric, subject_cells(metric, subjects, &cells, numbers))).collect();
+        let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
+        if let Some((metric, _)) =
+            cells_by_metric.iter().find(|(metric, values)| metric.is_pooled() && values.iter().any(is_median))
+        {
+            let error = InputError::new(format!("`{metric}` is asked for, but its numbers are medians of the runs"));
+            return Err(error.hint("leave out `pooled.`").into());
+        }
+
+        let mut statistic = settings
+            .filter(|settings| settings.seed_count_range.1 > 1)
+            .map_or(String::new(), |settings| describe_statistics(&cells_by_metric, settings));
+        let mut notes: Vec<_> =
+            cells_by_metric.iter().flat_map(|(metric, values)| notes(metric, subjects, values, &slices)).collect();
+        let mut relative = None;
+        if !figure.baseline.is_empty() {
+            let baseline = Baseline::new(&figure.baseline, settings)?;
+            let ratios = figure.y.iter().map(|metric| baseline.ratios(metric, subjects, &slices, &cells, &mut notes));
+            let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
+            // Absolute values appear beside ratios only in a table, or for a metric that is not in `y`.
+            let has_both = figure.kind == FigureKind::Table || cells_by_metric.len() > ratios.len();
+            statistic =
+                format!("{} {}", if has_both { &statistic } else { "" }, baseline.description(&ratios)).trim().into();
+            relative = Some((baseline.label, ratios));
+        }
+        let notes = distinct(notes.iter().map(String::as_str));
+        // Users who export only the data must be warned of a value that is withheld although runs have one.
+        let is_withheld = |slice: &MetricSlice| slice.withholds_value(&cells[&slice.query]);
+        let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
+        let notes =
+            [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &cells_by_metric, settings))]
+                .concat();
+        Ok(Values {
+            unfinished_notes: cells_by_metric
+                .iter()
+                .filter_map(|(metric, values)| unfinished_note(metric, subjects, values))
+                .collect(),
+            absolute: cells_by_metric.into_iter().map(|(_, values)| values).collect(),
+            relative,
+            description: statistic,
+            notes,
+            warnings,
+        })
+    }
+
+    /// Returns the plotted values of the metric at index `y`: its ratios if there is a baseline.
+    pub fn plotted(&self, y: usize) -> &[Cell] {
+        self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
+    }
+}
+
+/// Describes the statistic behind the points and intervals, per metric if they differ.
+fn describe_statistics(cells_by_metric: &[(&PlottedQuantity, Vec<Cell>)], settings: &Settings) -> String {
+    let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (metric, cells) in cells_by_metric {
+        kinds.entry(settings.describe_statistic(cells)).or_default().push(metric.to_string());
+    }
+    let mut kinds = Vec::from_iter(kinds);
+    // A table may have a dozen metrics, most of them of one kind.
+    let usual = (0..kinds.len()).max_by_key(|index| kinds[*index].1.len()).filter(|index| kinds[*index].1.len() > 2);
+    let usual = usual.map(|index| (kinds.remove(index).0, vec!["All others".into()]));
+    kinds.extend(usual);
+    let sentence = |(text, names): &(String, Vec<String>)| match kinds.len() {
+        1 => text.clone(),
+        _ => format!("{}: {}", format_list(names), lowercase_first(text)),
+    };
+    kinds.iter().map(sentence).collect::<Vec<_>>().join(" ")
+}

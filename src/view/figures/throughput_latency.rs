@@ -1,0 +1,222 @@
+//! Plots latency and throughput against load, with the sweep's bounds.
+
+use super::common::{
+    LINES_MAX, ValueWithInterval, axis, describe_window, distinct, failing_settings_note, format_list, metric_axis,
+    metric_label, not_drawn_note, series, tail_latency_column,
+};
+use super::metric::{choose_scale, choose_sweep_axis_scale};
+use super::numeric_axis::NumericAxis;
+use super::settings::{Setting, Settings};
+use crate::campaign::advice::answer::Bound;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
+use crate::kernel::sort;
+use crate::measure::humanize::{exact_with_unit, precise_percent};
+use crate::measure::metrics::{Metric, MetricOp, Unit};
+use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use crate::results::lookup::Statistic;
+use crate::results::tables::POOLED_PREFIX;
+use crate::scenario::values::quantity::AxisUnit;
+
+const LATENCY_PANELS_MAX: usize = 3;
+/// The palette index for bounds: black.
+const BOUND_COLOR: usize = 6;
+
+/// The settings along the load axis, with one line per combination of the other axes.
+struct LoadCurves<'a> {
+    load: NumericAxis,
+    /// Each line's name, style and settings.
+    lines: Vec<(String, usize, Vec<&'a Setting<'a>>)>,
+    /// Whether confidence bands are drawn. With few seeds they are meaningless or wider than the figure.
+    has_bands: bool,
+}
+
+impl LoadCurves<'_> {
+    fn series(&self, estimate: impl Fn(&Setting) -> Option<ValueWithInterval>) -> Vec<Series> {
+        let mut all_series = Vec::new();
+        for (name, style, settings) in &self.lines {
+            let mut points = Vec::new();
+            for setting in settings {
+                let Some((y, interval)) = estimate(setting) else { continue };
+                let Some(x) = self.load.position(setting) else { continue };
+                let y_interval = if self.has_bands { interval } else { None };
+                points.push(Point { x, y, y_interval, ..setting.point() });
+            }
+            sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            if !points.is_empty() {
+                all_series.push(series(name.clone(), *style, SeriesStyle::Line, points));
+            }
+        }
+        all_series
+    }
+}
+
+/// Returns the numeric load axis with the most values. Results before format 4 do not mark load axes, so any rate axis
+/// counts.
+fn load_axis(settings: &Settings) -> Option<NumericAxis> {
+    let numeric = settings.files.values.axes.iter().filter_map(|sweep_axis| {
+        let axis = NumericAxis::from_settings(settings, &sweep_axis.name)?;
+        let is_load = sweep_axis.load || axis.unit == AxisUnit::PerSecond && sweep_axis.unit.is_none();
+        if is_load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
+    });
+    numeric.max_by_key(|axis| settings.values(&axis.name).len())
+}
+
+pub fn figure(settings: &Settings) -> Option<Figure> {
+    let load = load_axis(settings)?;
+    let other_axes: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
+    let mut names = vec![String::new(); settings.list.len()];
+    if !other_axes.is_empty() {
+        names = settings.list.iter().map(|setting| settings.label_for_axes(setting, &other_axes)).collect();
+    }
+    let line_names = distinct(names.iter().map(String::as_str));
+    let mut lines = LoadCurves { load, lines: Vec::new(), has_bands: settings.seed_count_range.0 >= MIN_SEEDS as u64 };
+    for line_name in line_names.iter().take(LINES_MAX) {
+        let members = settings.list.iter().zip(&names).filter(|(_, name)| *name == line_name);
+        let members: Vec<_> = members.map(|(setting, _)| setting).collect();
+        lines.lines.push((line_name.clone(), settings.style_for_axes(members[0], &other_axes), members));
+    }
+
+    let LatencyPanels { mut panels, failures, are_pooled } = latency_panels(settings, &lines);
+
+    if panels.is_empty() {
+        return None;
+    }
+    let (throughput, caveat) = throughput_panel(settings, &lines);
+    panels.push(throughput);
+
+    let mut limits: Vec<_> = settings.answer.iter().flat_map(|answer| &answer.load_limits).collect();
+    limits.retain(|limit| limit.within.iter().chain(&limit.beyond).all(|number| settings.find(*number).is_some()));
+    let mut notes: Vec<String> = limits.iter().take(2 * LINES_MAX).map(|limit| format!("{}.", limit.text)).collect();
+    let mut title = String::from("Latency and throughput against load");
+    let mut shades = Vec::new();
+    // With a single line, its load limit is the main result, so it becomes the title.
+    if line_names.len() == 1
+        && let Some(limit) = limits.first()
+    {
+        notes.remove(0);
+        title.clone_from(&limit.text);
+        let ends = [limit.within, limit.beyond].map(|number| lines.load.position(settings.find(number?)?));
+        if let [Some(from), Some(to)] = ends {
+            shades.push(Shade { from, to, label: "breaks here".into() });
+        }
+    }
+    notes.extend(
+        failures.into_iter().chain(caveat).chain(not_drawn_note(&line_names, LINES_MAX)).chain(settings.warnings()),
+    );
+
+    let label = match lines.load.unit {
+        AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
+        _ => format!("Load: {}", lines.load.label()),
+    };
+    let scale = choose_sweep_axis_scale(settings.list.iter().filter_map(|setting| lines.load.position(setting)));
+    Some(Figure {
+        name: "throughput-latency".into(),
+        title,
+        about: settings.subtitle(&statistics_note(settings, are_pooled, lines.has_bands)),
+        x: axis(label, scale, Form::Plain),
+        panels,
+        shades,
+        notes,
+    })
+}
+
+/// Describes how the seeds are aggregated.
+fn statistics_note(settings: &Settings, are_pooled: bool, has_bands: bool) -> String {
+    let mut throughputs = settings.list.iter().map(|setting| setting.cell(Metric::Throughput(MetricOp::Ops), "all"));
+    let values = if !are_pooled {
+        "Medians over the seeds"
+    } else if throughputs.any(|cell| cell.statistic == Statistic::Median) {
+        "Percentiles are pooled, throughput is the median"
+    } else {
+        "Pooled over the seeds"
+    };
+    match (settings.seed_count_range.1, has_bands) {
+        (0 | 1, _) => settings.describe_medians(),
+        (_, true) => format!("{values}; bands are confidence intervals, left out where they are unbounded."),
+        (_, false) => format!("{values}; bands need {MIN_SEEDS} seeds."),
+    }
+}
+
+fn panel(label: String, series: Vec<Series>) -> Panel {
+    let scale = choose_scale(series.iter().flat_map(|series| &series.points).map(|point| point.y));
+    let least = if scale == Scale::Linear { Some(0.0) } else { None };
+    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
+}
+
+/// Builds the throughput panel, with a note if it could be misread.
+fn throughput_panel(settings: &Settings, lines: &LoadCurves<'_>) -> (Panel, Option<String>) {
+    const METRIC: &str = "ops.throughput_per_s";
+    let is_stored = settings.list.iter().any(|setting| setting.column_cell(METRIC, "all").value.is_ok());
+    let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
+    let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
+    let series = lines.series(|setting| setting.cell(Metric::from_column(metric)?, "all").estimate());
+    let caveat = "These results count operations where they began, so goodput is too high beyond saturation.";
+    let multi_get_note = settings.has_column("multi_get.count").then_some("Throughput counts each get of a multi-get.");
+    (Panel { title: String::new(), y, series }, (!is_stored).then_some(caveat).or(multi_get_note).map(String::from))
+}
+
+struct LatencyPanels {
+    panels: Vec<Panel>,
+    /// Notes on percentiles that fall among failed operations.
+    failures: Vec<String>,
+    are_pooled: bool,
+}
+
+/// Builds panels for the bounded latencies, or else for the tail latencies of reads and writes.
+fn latency_panels(settings: &Settings, lines: &LoadCurves<'_>) -> LatencyPanels {
+    let bounds = || settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
+    let mut panels: Vec<Panel> = bounds()
+        .filter_map(|(bound_index, bound)| bound_panel(lines, bound_index, bound))
+        .take(LATENCY_PANELS_MAX)
+        .collect();
+    let mut failures: Vec<String> =
+        bounds().filter_map(|(bound_index, bound)| failing_bound_note(settings, bound_index, bound)).collect();
+    let mut are_pooled = !panels.is_empty();
+    if panels.is_empty() {
+        for metric in ["multi_get", "get", "put"].iter().filter_map(|op| tail_latency_column(settings, op, "all")) {
+            are_pooled = metric.starts_with(POOLED_PREFIX);
+            failures.extend(failing_settings_note(settings, "all", &metric));
+            panels.push(panel(
+                metric_label(&metric),
+                lines.series(|setting| setting.column_cell(&metric, "all").estimate()),
+            ));
+        }
+    }
+    LatencyPanels { panels, failures, are_pooled }
+}
+
+/// Lists the settings that cannot be plotted because their bounded percentile falls among failed operations.
+fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) -> Option<String> {
+    let failing = |setting: &Setting| {
+        Some(format!(
+            "{} ({})",
+            settings.label(setting),
+            precise_percent(setting.fit.as_ref()?.bounds.get(bound_index)?.failed?)
+        ))
+    };
+    let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
+    if failing.is_empty() {
+        return None;
+    }
+    Some(format!("Not drawn, because failures violate {}: {}.", bound.text, format_list(&failing)))
+}
+
+/// Builds the panel for a bounded latency, from the same values that the verdicts use.
+fn bound_panel(lines: &LoadCurves, bound_index: usize, bound: &Bound) -> Option<Panel> {
+    let (metric, limit) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
+    let mut all_series = lines.series(|setting| {
+        let fit = setting.fit.as_ref()?.bounds.get(bound_index)?;
+        Some((fit.value?, fit.low.zip(fit.high)))
+    });
+    let x_values = || all_series.iter().flat_map(|series| &series.points).map(|point| point.x);
+    let ends = [x_values().reduce(f64::min)?, x_values().reduce(f64::max)?];
+    let line = ends.map(|x| Point { x, y: limit, ..Point::default() }).to_vec();
+    all_series.push(series(
+        format!("bound: {}", exact_with_unit(limit, Unit::Ms)),
+        BOUND_COLOR,
+        SeriesStyle::Dashed,
+        line,
+    ));
+    let window = bound.window.as_deref().map_or(String::new(), |window| format!(", {}", describe_window(window)));
+    Some(panel(metric_label(&format!("{POOLED_PREFIX}{metric}")) + &window, all_series))
+}

@@ -1,0 +1,155 @@
+//! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
+
+use super::measure::{Measure, class_label};
+use super::{DetailLevel, SheetColumn, peer_timeouts};
+use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::measure::humanize::{pluralize, with_commas};
+use crate::measure::metrics::{OpClass, Stat};
+use crate::results::lookup::MissingReason;
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, sample_size};
+use crate::results::setup::Setup;
+use crate::results::summary::{SingleRunSummary, SweepSummary};
+use crate::view::cell::NO_DATA;
+use crate::view::figures::quorums_overlap;
+use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
+
+/// Replaces all columns of the `after` phase.
+pub(in crate::view) const AFTER_UNCHANGED_NOTE: &str = "after: no harm seen, P50 and P99 within 10% of before";
+
+/// Returns the note that replaces the latencies of `classes` in the `after` phase.
+pub(super) fn unchanged_latency_note(classes: &[OpClass]) -> String {
+    let operations: Vec<_> = classes.iter().map(|class| class_label(*class) + "s").collect();
+    format!("after: P50 and P99 of {} within 10% of before", operations.join(" and "))
+}
+
+/// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
+pub(super) fn cell_notes(
+    table: &[Outcome],
+    columns: &[SheetColumn],
+    measures: &[Measure],
+    shown: &[&Outcome],
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    if measures.iter().any(|measure| matches!(measure, Measure::Latency(..))) {
+        let has_failures = shown.iter().any(|outcome| outcome.failed > 0);
+        notes.push(if has_failures { "latencies in ms, of successes" } else { "latencies in ms" }.into());
+        if columns.iter().flat_map(|column| &column.cells).any(|cell| cell == NO_DATA) {
+            let mostly_fail =
+                shown.iter().flat_map(|outcome| &outcome.operations).any(OperationOutcome::is_mostly_failing);
+            notes.push(if mostly_fail { "– too few samples or successes" } else { "– too few samples" }.into());
+        }
+        notes.extend(missing_maximum_note(table, shown));
+        notes
+            .extend(peer_timeouts::note(table, shown, |class, stat| measures.contains(&Measure::Latency(class, stat))));
+    }
+    notes.extend(failing_updates_note(shown));
+    notes
+}
+
+/// Returns a note if a needed maximum is missing. It may be the only number that shows a short fault, and results
+/// before format 14 may lack it.
+pub(in crate::view) fn missing_maximum_note(table: &[Outcome], shown: &[&Outcome]) -> Option<String> {
+    for outcome in shown {
+        for class in CLASSES {
+            if sample_size::needs_maximum(table, outcome, class)
+                && outcome.latency(class, Stat::Max).value == Err(MissingReason::NoData)
+            {
+                return Some("a phase has too few samples for P99, and these results lack its maximum".into());
+            }
+        }
+    }
+    None
+}
+
+/// Returns a note if the latencies of some phases are missing, because early formats have no per-phase histograms.
+pub(super) fn missing_latencies_note(sweep: &SweepSummary) -> Option<String> {
+    let has_steps = sweep.setup.as_ref().is_some_and(|setup| !setup.steps.is_empty());
+    let mut outcomes = sweep.outcomes.iter().filter(|outcome| outcome.covers_all_clients());
+    let lacks_any = outcomes.any(|outcome| !outcome.operations.iter().any(OperationOutcome::has_latencies));
+    if has_steps && lacks_any && !sweep.is_sampled {
+        Some("these results lack the latencies of some phases".into())
+    } else {
+        None
+    }
+}
+
+/// Returns a note that explains failed puts when operations fail only through their gets.
+pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<String> {
+    for outcome in outcomes.iter().filter(|outcome| outcome.has_updates) {
+        if let (Some(gets), Some(puts)) = (outcome.operation(GETS), outcome.operation(PUTS))
+            && puts.failure_rate() >= 0.01
+            && outcome.failed <= gets.failed
+        {
+            return Some(WRITE_FAILS_WITH_READ.into());
+        }
+    }
+    None
+}
+
+/// Explains the `during` phase if its name is not enough, or explains why it is missing.
+pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
+    if windows.contains(&Window::During) {
+        setup?.has_several_faults.then(|| "during: first fault to end of last".into())
+    } else {
+        windows.contains(&Window::After).then(|| "no operation began during the fault".into())
+    }
+}
+
+/// Explains stale reads despite overlapping read and write quorums, which surprise users who vary R or W.
+pub(in crate::view) fn quorum_overlap_note(sweep: &SweepSummary) -> Option<String> {
+    if sweep.settings.windows(2).all(|pair| (pair[0].r, pair[0].w) == (pair[1].r, pair[1].w)) {
+        return None;
+    }
+    let property = CheckHarmKind::StaleReads.declaration().ruled_out_by?.name();
+    let stale = sweep.harms.iter().filter(|harm| harm.kind == HarmKind::StaleReads && harm.total > 0);
+    let overlapping =
+        stale.filter_map(|harm| sweep.settings.get(harm.setting)).filter(|setting| quorums_overlap(setting));
+    let mut guarantees = overlapping.flat_map(|setting| &setting.guarantees);
+    let lacking = guarantees.find(|guarantee| guarantee.property == property && !guarantee.guaranteed)?;
+
+    // The runs do not show which of the reasons caused the stale reads.
+    let mut reasons: Vec<_> = lacking.reasons.iter().map(|reason| reason.text.as_str()).collect();
+    if reasons.is_empty() {
+        reasons.push(&lacking.because);
+    }
+    Some(format!("R+W>N is no guarantee here: {}", reasons.join(", and ")))
+}
+
+pub(super) fn sample_note(run: &SingleRunSummary) -> Option<String> {
+    let sample = run.overview.as_ref()?.sample;
+    if sample <= 1 {
+        return None;
+    }
+    Some(format!(
+        "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
+        with_commas(sample)
+    ))
+}
+
+pub(super) fn seeds_note(sweep: &SweepSummary, runs: usize) -> Option<String> {
+    let sampled = if sweep.is_sampled { "; a sample has no latencies" } else { "" };
+    if runs <= 1 {
+        return None;
+    }
+    Some(format!("{} combined{sampled}", pluralize(runs, "seed")))
+}
+
+/// Explains why a run has no P99.9 column. It gives no advice, because how to get more gets depends on the clients and
+/// the script.
+pub(super) fn run_p999_note(table: &[Outcome]) -> Option<String> {
+    let outcomes = table.iter().filter(|outcome| outcome.covers_all_clients());
+    let values: Vec<_> = outcomes.map(|outcome| outcome.latency(GETS, Stat::P999).value).collect();
+    let is_missing = values.contains(&Err(MissingReason::TooFewSamples)) && values.iter().all(Result::is_err);
+    is_missing.then(|| "P99.9 needs 10,000 gets".into())
+}
+
+/// Returns the P99.9 hint for gets only. Puts are usually so rare that the seeds needed for their P99.9 would
+/// discourage users who only want that of gets.
+pub(super) fn sweep_p999_note(sweep: &SweepSummary, table: &[Outcome], level: DetailLevel) -> Option<String> {
+    let has_p999 = table.iter().any(|outcome| outcome.latency(GETS, Stat::P999).value.is_ok());
+    if has_p999 && level != DetailLevel::Full {
+        return None;
+    }
+    p999_hint(sweep, table, &[GETS], PercentileBasis::Successes)
+}

@@ -1,0 +1,216 @@
+//! The measures that a table of outcomes can show, with their headings and cell formats.
+
+use super::SheetColumn;
+use crate::campaign::harms::HarmKind;
+use crate::check::expectation::Query;
+use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
+use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::results::lookup::{Cell, Statistic};
+use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window, sample_size};
+use crate::results::summary::SettingSummary;
+use crate::view::cell::{NO_DATA, cell_text, remarks_suffix};
+use crate::view::harm_text::{AffectedRuns, format_per_run};
+use crate::view::percentile::stat_label;
+
+/// If all failure rates of a single run are below this, failures are shown as counts.
+const MIN_DISPLAYED_RATE: f64 = 0.001;
+
+/// The data behind one table row in one window.
+#[derive(Clone, Copy)]
+pub(super) enum RowSource<'a> {
+    /// The row's clients are not listed in this window.
+    Blank,
+    NoOperations,
+    Run(&'a Outcome),
+    Setting(&'a Outcome, &'a SettingSummary),
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(in crate::view) enum Measure {
+    Count,
+    FailedOperations,
+    Failed(OpClass),
+    Stale,
+    Latency(OpClass, Stat),
+}
+
+impl<'a> RowSource<'a> {
+    pub fn outcome(&self) -> Option<&'a Outcome> {
+        match *self {
+            RowSource::Run(outcome) | RowSource::Setting(outcome, _) => Some(outcome),
+            RowSource::Blank | RowSource::NoOperations => None,
+        }
+    }
+
+    fn runs(&self) -> usize {
+        if let RowSource::Setting(_, setting) = self { setting.runs } else { 1 }
+    }
+}
+
+/// Returns the measures for the harms in `outcomes`. If one operation class fails, all classes are included, because
+/// their zeros are informative too.
+pub(super) fn harm_measures(outcomes: &[&Outcome]) -> Vec<Measure> {
+    let mut harms = Vec::new();
+    if outcomes.iter().any(|outcome| outcome.failed > 0 && outcome.operations.is_empty()) {
+        // Early formats do not break down a group's operations by class.
+        harms.push(Measure::FailedOperations);
+    } else if outcomes.iter().any(|outcome| outcome.failed > 0) {
+        harms.extend(operation_classes(outcomes).into_iter().map(Measure::Failed));
+    }
+    if outcomes.iter().any(|outcome| outcome.stale > 0) {
+        harms.push(Measure::Stale);
+    }
+    harms
+}
+
+/// Returns the operation classes that occur in `outcomes`.
+pub(super) fn operation_classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
+    CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.operation(*class).is_some())).collect()
+}
+
+/// Returns the percentiles of `class` for which any `shown` outcome has enough samples, plus the maximum if one of the
+/// `compared` outcomes needs it.
+pub(super) fn latency_measures(
+    table: &[Outcome],
+    shown: &[&Outcome],
+    compared: &[&Outcome],
+    class: OpClass,
+) -> Vec<Measure> {
+    let mut stats = PERCENTILES.to_vec();
+    if compared.iter().any(|outcome| sample_size::needs_maximum(table, outcome, class)) {
+        stats.push(Stat::Max);
+    }
+    stats.retain(|stat| shown.iter().any(|outcome| outcome.latency(class, *stat).value.is_ok()));
+    stats.into_iter().map(|stat| Measure::Latency(class, stat)).collect()
+}
+
+pub(super) fn class_label(class: OpClass) -> String {
+    class.as_str().replace('_', "-")
+}
+
+pub(super) fn format_ms(ms: f64) -> String {
+    compact_number(if ms < 1.0 { round_significant(ms, 3) } else { ms })
+}
+
+/// Returns whether failures are shown as counts, which is the case for a single run with very few failures.
+fn shows_failure_counts(rows: &[RowSource<'_>]) -> bool {
+    rows.iter().all(|row| match row {
+        RowSource::Run(outcome) => {
+            (outcome.failed as f64) < MIN_DISPLAYED_RATE * outcome.count as f64
+                && outcome.operations.iter().all(|operations| operations.failure_rate() < MIN_DISPLAYED_RATE)
+        }
+        RowSource::Setting(..) => false,
+        RowSource::Blank | RowSource::NoOperations => true,
+    })
+}
+
+impl Measure {
+    pub fn cell(self, outcome: &Outcome) -> Cell {
+        match self {
+            Measure::Count => Cell::new((outcome.count as f64, None), Statistic::Pooled),
+            Measure::FailedOperations => outcome.harm(HarmKind::FailedOperations),
+            Measure::Failed(class) => outcome.failure_rate(class),
+            Measure::Stale => outcome.harm(HarmKind::StaleReads),
+            Measure::Latency(class, stat) => outcome.latency(class, stat),
+        }
+    }
+
+    /// Returns the cell for a sweep setting, which knows whether its configuration rules out stale reads.
+    pub fn setting_cell(self, outcome: &Outcome, setting: &SettingSummary) -> Cell {
+        let cell = self.cell(outcome);
+        if self == Measure::Stale { setting.annotate_harm_zero(HarmKind::StaleReads, cell) } else { cell }
+    }
+
+    pub fn affected_runs(self, outcome: &Outcome, runs: usize) -> Option<AffectedRuns> {
+        let harmed = match self {
+            Measure::FailedOperations => outcome.runs_with_failures,
+            Measure::Failed(class) => outcome.operation(class)?.runs_with_failures,
+            Measure::Stale => outcome.runs_with_stale_reads,
+            Measure::Count | Measure::Latency(..) => return None,
+        };
+        AffectedRuns::new(harmed as usize, runs)
+    }
+
+    pub(super) fn column(self, phase: &str, rows: &[RowSource<'_>]) -> SheetColumn {
+        let (subject, name) = match self {
+            Measure::Count if rows.iter().any(|row| row.runs() > 1) => (String::new(), "ops per run".into()),
+            Measure::Count => (String::new(), "ops".into()),
+            Measure::FailedOperations => ("failed".into(), "ops".into()),
+            Measure::Failed(class) => ("failed".into(), class_label(class) + "s"),
+            Measure::Stale => (String::new(), "stale reads".into()),
+            Measure::Latency(class, stat) => (class_label(class), stat_label(stat)),
+        };
+        SheetColumn {
+            phase: phase.into(),
+            subject,
+            name: vec![name],
+            queries: self.queries(rows),
+            ..self.headless_column(rows)
+        }
+    }
+
+    /// Builds a column without a heading.
+    pub(super) fn headless_column(self, rows: &[RowSource<'_>]) -> SheetColumn {
+        let mut column = SheetColumn::default();
+        let as_counts = shows_failure_counts(rows);
+        for row in rows {
+            self.push_cell(&mut column, row, as_counts);
+        }
+        column
+    }
+
+    fn push_cell(self, column: &mut SheetColumn, row: &RowSource<'_>, as_counts: bool) {
+        let (outcome, cell) = match *row {
+            RowSource::Blank => return column.cells.push(String::new()),
+            RowSource::NoOperations => return column.cells.push(NO_DATA.into()),
+            RowSource::Run(outcome) => (outcome, self.cell(outcome)),
+            RowSource::Setting(outcome, setting) => (outcome, self.setting_cell(outcome, setting)),
+        };
+        match (self, cell.value) {
+            // The legend gives the reason.
+            (_, Err(_)) => column.cells.push(NO_DATA.into()),
+            (Measure::Count, Ok(operations)) => column.cells.push(format_per_run(operations, row.runs())),
+            (Measure::Latency(..), Ok(ms)) => column.cells.push(format_ms(ms) + &remarks_suffix(&cell, &format_ms)),
+            (_, Ok(0.0)) => column.cells.push(cell_text(&cell, &compact_number)),
+            (Measure::Failed(class), Ok(_)) if as_counts => {
+                column.push_harm(with_commas(outcome.operation(class).map_or(0, |operations| operations.failed)), None);
+            }
+            (Measure::FailedOperations | Measure::Failed(_) | Measure::Stale, Ok(fraction)) => {
+                column.push_harm(precise_percent(fraction), self.affected_runs(outcome, row.runs()));
+            }
+        }
+    }
+
+    fn queries(self, rows: &[RowSource<'_>]) -> Vec<Query> {
+        let outcomes: Vec<_> = rows.iter().filter_map(RowSource::outcome).collect();
+        let mut queries = Vec::new();
+        for outcome in &outcomes {
+            for metric in self.metrics(outcome.window, &outcomes) {
+                let query = Query { metric, narrow: outcome.window.to_filter(&outcome.clients) };
+                if !queries.contains(&query) {
+                    queries.push(query);
+                }
+            }
+        }
+        queries
+    }
+
+    /// Returns the metrics that the cells of `window` are values of.
+    fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
+        match self {
+            Measure::Count => vec![Metric::Count(MetricOp::Ops)],
+            Measure::FailedOperations => vec![Metric::Success(MetricOp::Ops)],
+            Measure::Failed(class) => vec![class.success_metric()],
+            Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
+            Measure::Latency(class, stat) => {
+                let mut metrics: Vec<_> = class.single_op().map(|op| Metric::LatencyOk(op, stat)).into_iter().collect();
+                let in_window = outcomes.iter().filter(|outcome| outcome.window == window);
+                if in_window.filter_map(|outcome| outcome.operation(class)).all(|operations| operations.failed == 0) {
+                    metrics.push(class.latency_metric(stat));
+                }
+                metrics
+            }
+        }
+    }
+}

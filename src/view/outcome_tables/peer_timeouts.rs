@@ -1,0 +1,62 @@
+//! Detects percentiles that reflect the peer timeout rather than the speed of the replicas.
+
+use crate::measure::humanize::precise_percent;
+use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
+use crate::view::scope_labels::describe_window;
+
+/// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a percentile for
+/// which `is_shown` holds in one of the `shown` outcomes.
+pub(in crate::view) fn note(
+    table: &[Outcome],
+    shown: &[&Outcome],
+    is_shown: impl Fn(OpClass, Stat) -> bool,
+) -> Option<String> {
+    let mut windows = Vec::new();
+    let mut phrases = Vec::new();
+    for (class, noun) in [(GETS, "reads"), (PUTS, "writes")] {
+        let mut affected = Vec::new();
+        for outcome in table {
+            let Some(fraction) = waiting_fraction(outcome, class) else { continue };
+            // The table may have rows for client groups instead of this outcome.
+            let is_listed = shown.iter().any(|row| (row.setting, row.window) == (outcome.setting, outcome.window));
+            let reaches = |stat: Stat| is_shown(class, stat) && reaches_percentile(outcome, class, stat, fraction);
+            if is_listed && PERCENTILES.into_iter().any(reaches) {
+                affected.push((outcome.window, fraction));
+            }
+        }
+        // A phase is more informative than the whole run that contains it.
+        if affected.iter().any(|(window, _)| *window != Window::Whole) {
+            affected.retain(|(window, _)| *window != Window::Whole);
+        }
+
+        let Some(highest) = affected.iter().map(|(_, fraction)| *fraction).reduce(f64::max) else { continue };
+        let is_maximum = affected.len() > 1 || shown.iter().any(|row| row.setting != shown[0].setting);
+        phrases.push(format!("{}{} of {noun}", if is_maximum { "up to " } else { "" }, precise_percent(highest)));
+        windows.extend(affected.iter().map(|(window, _)| *window));
+    }
+
+    windows.dedup();
+    let when = match windows[..] {
+        [] => return None,
+        [window] if window != Window::Whole => format!(" {}", describe_window(window.key())),
+        _ => String::new(),
+    };
+    Some(format!("{}{when} waited for a peer timeout", phrases.join(" and ")))
+}
+
+/// Returns the fraction of operations that waited for a peer timeout, or `None` if none did.
+fn waiting_fraction(outcome: &Outcome, class: OpClass) -> Option<f64> {
+    let operations = outcome.operation(class).filter(|operations| operations.peer_timeouts > 0)?;
+    let mut count = operations.count;
+    if class == PUTS {
+        count += outcome.operation(MetricOp::Delete.into()).map_or(0, |deletes| deletes.count);
+    }
+    // Each retry of an operation can wait again.
+    Some(operations.peer_timeouts.min(count) as f64 / count as f64)
+}
+
+fn reaches_percentile(outcome: &Outcome, class: OpClass, stat: Stat, fraction: f64) -> bool {
+    let quantile = class.latency_metric(stat).quantile().expect("it is a percentile");
+    outcome.latency(class, stat).value.is_ok() && fraction > 1.0 - quantile
+}

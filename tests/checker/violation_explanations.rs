@@ -16,7 +16,7 @@ fn lost_write_explanation_covers_each_replica() {
         &["put of k5", "through n4", "acknowledged", "n1 and n4"][..],
         &["n1", "power", "flushed"],
         &["n4", "power", "flushed"],
-        &["n3", "network", "write"],
+        &["n3", "network cut", "write"],
     ] {
         assert_one_with_terms(text.split(". "), event);
     }
@@ -58,7 +58,7 @@ fn check_explains_stale_reads_too_rare_for_experiment() {
     let result: serde_json::Value = serde_json::from_str(&text).unwrap();
     let stale = result["harms"].as_array().unwrap().iter().find(|harm| harm["kind"] == "stale_reads").unwrap();
     // The quorums are strict and overlap, and no disk is lost.
-    assert_terms(stale["cause"].as_str().unwrap(), &["down", "flushed"]);
+    assert_terms(stale["cause"].as_str().unwrap(), &["both quorums", "down", "flushed"]);
 }
 
 #[test]

@@ -53,6 +53,6 @@ fn rerun_of_released_scenario_stores_current_digest() {
 fn released_run_supports_verify_and_playback() {
     let (folder, old) = released_fixture();
     folder.assert_exit("replay run --verify", 0, &[&old]);
-    folder.assert_exit(&format!("replay writers.json --verify --expect-digest {old}"), 0, &["same run"]);
+    folder.assert_exit(&format!("replay writers.json --verify --expect-digest {old}"), 0, &["digests of the same run"]);
     folder.run_ok("report run --playback");
 }

@@ -20,12 +20,15 @@ fn longer_settle_decides_property_blocked_by_backlog() {
     for (cause, reason) in [
         ("cluster.storage.write=400ms", "storage"),
         ("cluster.cpu=1s", "CPU"),
-        (&format!(r#"{crash} {no_repair} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#), "anti-entropy"),
+        (
+            &format!(r#"{crash} {no_repair} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#),
+            "anti-entropy still waited",
+        ),
         (&format!("{crash} {long_timeouts}"), "clients"),
         (&format!(r#"{join} expect=["hints_find_owners"]"#), "join"),
         (r#"network.bandwidth=1kB/s cluster.spares=1 script=[{"at":"1s","join":"n6"}]"#, "gossip"),
         ("network.bandwidth=1kB/s", "in flight"),
-        (&format!(r#"{late_crash} {long_timeouts} expect=["hints_find_owners"]"#), "hint"),
+        (&format!(r#"{late_crash} {long_timeouts} expect=["hints_find_owners"]"#), "late write"),
     ] {
         let settled = |time| run(&format!(r#"clients.app.rate=50/s expect=["convergence"] {cause} settle={time}"#));
         let short = settled("5s");

@@ -40,7 +40,7 @@ fn percentile_bound_pools_runs_and_reports_detection_limit() {
     // 2 ms · ln 1000
     assert!(bound.low < Some(13.816) && Some(13.816) < bound.high && bound.high <= Some(17.0), "{bound:?}");
     // 1 − 0.025^(1/80)
-    assert_has_all(&bound.note, &["80", "22"]);
+    assert_has_all(&bound.note, &["80 runs", "of 22"]);
 }
 
 #[test]

@@ -122,7 +122,12 @@ fn recovery_time_and_sync_time_are_reported_separately() {
     assert!(output.contains(&format!("Recovered after {took}")), "{output}");
     // If nothing waits for recovery, the sync time is not labeled as recovery.
     folder.write("x.json", SMALL);
-    assert!(!folder.assert_exit(COMMANDS[0].1, 0, &["were in sync"]).to_lowercase().contains("recovered"));
+    assert!(
+        !folder
+            .assert_exit(COMMANDS[0].1, 0, &["Acknowledged writes were in sync"])
+            .to_lowercase()
+            .contains("recovered")
+    );
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn ineffective_script_step_produces_notice() {
             "",
             r#""run": { "task": "anti_entropy", "node": "A", "with": "B" }"#.into(),
             Some(one_copy),
-            &["step 0:", "A", "range"],
+            &["step 0:", "A", "no range"],
         ),
         ("", r#""crash": { "nodes": "A", "disk": "tail_lost" }"#.into(), None, &["crash.disk:", "kept"]),
         ("", r#""slow": { "nodes": "A", "storage": 2, "network": 2 }"#.into(), None, &["slow.storage:", "no effect"]),

@@ -152,7 +152,7 @@ fn file_is_accepted_after_suggested_edit() {
             "take the comma out",
             r#"{"version":2,"cluster":{"nodes":3}}"#,
         ),
-        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "```", SCENARIO),
+        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "lines with ```", SCENARIO),
         (sizes, "size_kb\n8\n16\n", 0, "kbit", "size_kbit\n8\n16\n"),
         (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove it", "size_kB\n8\n16\n"),
         (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "`s`", "s,us,eu\nus,,0.08\neu,0.08,\n"),

@@ -50,8 +50,8 @@ fn quorum_larger_than_n_is_rejected() {
     assert_errors(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
         &[
-            ("x.json:3:56: cluster.replication.r", &["5", "cluster.replication.n", "3"]),
-            ("x.json:3:48: cluster.replication.w", &["4", "cluster.replication.n", "3"]),
+            ("x.json:3:56: cluster.replication.r", &["5", "cluster.replication.n 3"]),
+            ("x.json:3:48: cluster.replication.w", &["4", "cluster.replication.n 3"]),
         ],
     );
 }
@@ -61,13 +61,17 @@ fn zero_quorum_is_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
         "x.json:3:48: cluster.replication.w",
-        &["1", "0"],
+        &["≥ 1", "0"],
     );
 }
 
 #[test]
 fn more_replicas_than_members_are_rejected() {
-    assert_only_error(&errors(&scenario(r#""nodes": 2"#, "")), "x.json:3:12: cluster.replication.n", &["3", "2"]);
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 2"#, "")),
+        "x.json:3:12: cluster.replication.n",
+        &["3", "2 members"],
+    );
     assert_only_error(
         &errors(&scenario(
             r#""nodes": 4"#,
@@ -88,18 +92,18 @@ fn partial_quorum_gets_notice() {
 
 #[test]
 fn zero_counts_are_rejected() {
-    assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "1"]);
-    assert_only_error(&client_errors(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["1", "0"]);
+    assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "≥ 1"]);
+    assert_only_error(&client_errors(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["≥ 1", "0"]);
     assert_only_error(
         &client_errors(r#", "keys": { "uniform": { "count": 0 } }"#),
         "x.json:6:71: clients.users.keys",
-        &["0", "1"],
+        &["0", "≥ 1"],
     );
     assert_only_error(&errors(&scenario(r#""nodes": 5"#, r#""duration": "0s""#)), "x.json:4:13: duration", &["0s"]);
     assert_first_error(
         &errors(&scenario(r#""nodes": 5, "replication": { "n": 0 }"#, "")),
         "x.json:3:48: cluster.replication.n",
-        &["1", "0"],
+        &["≥ 1", "0"],
     );
 }
 
@@ -179,7 +183,7 @@ fn impossible_distributions_are_rejected() {
     assert_only_error(
         &delay(r#"{ "uniform": { "min": "5ms", "max": "1ms" } }"#),
         "x.json:4:44: network.within_region.uniform",
-        &["`min`", "`max`"],
+        &["`min` is greater", "`max`"],
     );
     assert_only_error(
         &delay(r#"{ "uniform": { "min": "0s", "max": "0s" } }"#),
@@ -313,7 +317,7 @@ fn step_after_end_is_rejected() {
     assert_only_error(
         &late(r#"{ "at": "16s", "inspect": { "key": "K" } }"#),
         "x.json:5:9: script.0.at",
-        &["16s", "15s"],
+        &["16s is after", "15s"],
     );
 }
 
@@ -400,7 +404,7 @@ fn seeds_must_be_64_bit_integers() {
     assert_eq!(seeds("\"1..20\""), "");
     assert_only_error(&seeds("\"10..5\""), "x.json:4:21: sweep.seeds", &[r#""10..5""#, r#""5..10""#]);
     assert_only_error(&seeds("\"1..1000000000000\""), "x.json:4:21: sweep.seeds", &["1000000000000", "2^32"]);
-    assert_only_error(&seeds("0"), "x.json:4:21: sweep.seeds", &["0"]);
+    assert_only_error(&seeds("0"), "x.json:4:21: sweep.seeds", &["at least one", "0"]);
 }
 
 #[test]
@@ -413,7 +417,7 @@ fn missing_or_unknown_version_is_rejected() {
     assert_only_error(
         &errors(r#"{ "version": 3, "cluster": { "nodes": 5 } }"#),
         "x.json:1:14: version",
-        &["3", "1", "2"],
+        &["version 3", "1 and 2"],
     );
 }
 
@@ -556,8 +560,8 @@ fn sweep_error_names_axis_and_point() {
     assert_errors(
         &sweep("[4, 5]"),
         &[
-            (r#"x.json: axis "w", point 4: cluster.replication.w"#, &["4", "cluster.replication.n", "3"]),
-            (r#"x.json: axis "w", point 5: cluster.replication.w"#, &["5", "cluster.replication.n", "3"]),
+            (r#"x.json: axis "w", point 4: cluster.replication.w"#, &["4", "cluster.replication.n 3"]),
+            (r#"x.json: axis "w", point 5: cluster.replication.w"#, &["5", "cluster.replication.n 3"]),
         ],
     );
 }

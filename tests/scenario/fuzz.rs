@@ -593,7 +593,7 @@ fn huge_numbers_are_rejected_or_run_without_panic() {
         ("values with a heavy tail", vec![("clients.users.value_size", heavy.to_string())], ""),
         ("r of 32 bits", vec![("cluster.replication.r", "4294967295".into())], "exceeds"),
         ("r of a client", vec![("clients.users.r", "4294967295".into())], "exceeds"),
-        ("weights", vec![("clients.users.mix", "{\"get\":1e308,\"put\":1e308}".into())], "weights"),
+        ("weights", vec![("clients.users.mix", "{\"get\":1e308,\"put\":1e308}".into())], "1.8e308"),
         ("slow", vec![("script", slow.to_string())], ""),
         ("sessions", vec![("clients.users.count", "10000000".into())], "4194304"),
         ("keys", vec![("clients.users.keys.uniform.count", "4294967295".into())], "67108864"),

@@ -49,7 +49,7 @@ fn warmup_failures_are_mentioned() {
         copy_fixtures(&["headlines"]).run_expecting("run size.json --set sweep=null --set duration=600ms --details", 0);
     assert_line(&screen, &["Only", "warm-up", "failed"]);
     assert_line(&screen, &["No stale reads", "lost writes"]);
-    assert_line(&screen, &["failed", "before the fault"]);
+    assert_line(&screen, &["failed (begun before"]);
 }
 
 #[test]
@@ -82,12 +82,8 @@ fn step_that_never_started_is_reported() {
         let screen = place.run_ok(&format!("{command} after.json --set duration=10s"));
         assert!(screen.split("<details>").next().unwrap().contains("step read did not begin"), "{screen}");
     }
-    for (option, is_shown) in [("", false), ("--details", true)] {
-        assert_eq!(
-            place.run_ok(&format!("run after.json --set duration=10s {option}")).contains("not modelled"),
-            is_shown
-        );
-    }
+    assert!(!place.run_ok("run after.json --set duration=10s").contains("not modelled"));
+    assert!(place.run_ok("run after.json --set duration=10s --details").contains("disk latency is not modelled"));
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn drill_names_decisive_assumptions() {
     let by_effects = one_line(&place.run_ok(&format!("{riak} --set clients.0.failures_known=by_effects")));
     assert!(by_effects.contains("operations fail") && !by_effects.contains("know at once"), "{by_effects}");
 
-    let killed = place.assert_exit("drill killed.json node-killed=5s -o out", 0, &["unflushed writes"]);
+    let killed = place.assert_exit("drill killed.json node-killed=5s -o out", 0, &["loses unflushed writes"]);
     let settled = place.run_ok("sweep out/scenario.json --set settle=20min");
     let [keys, later] = [killed, settled].map(|screen| number_after(&screen, "differ until a repair: "));
     assert_eq!(keys, later);

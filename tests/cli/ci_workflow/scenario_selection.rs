@@ -18,7 +18,9 @@ fn every_format_reports_added_faults() {
 
 #[test]
 fn chaos_off_disables_fault_injection() {
-    let check = gate_scenarios().json_output("check project/s/steady.json --seeds 1 --set chaos=off", 0);
+    let (dir, command) = (gate_scenarios(), "check project/s/steady.json --seeds 1 --set chaos=off");
+    dir.assert_exit(command, 0, &["No run had a fault"]);
+    let check = dir.json_output(command, 0);
     assert_eq!(check["faults_added"], false);
     assert_eq!(check["faults"]["tried"], serde_json::json!({}));
     assert_eq!(check["faults"]["share_of_time"], 0.0);

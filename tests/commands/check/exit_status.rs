@@ -106,6 +106,6 @@ fn delayed_message_does_not_stall_healed_connection() {
 fn context_from_other_key_gets_notice_and_voids_guarantee() {
     let (code, text) = status_and_output(&check_fixture("foreign-context.json"), "run foreign-context.json");
     assert_eq!(code, 0, "{text}");
-    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#""B""#, r#""A""#]);
+    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write of "B""#, r#""A""#]);
     assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
 }

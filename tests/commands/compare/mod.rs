@@ -205,7 +205,7 @@ fn settings_are_matched_by_their_values() {
     assert_line(&added, &["Identical"]);
     assert_line(&added, &["k=4", "not judged", "only in new"]);
     assert_line(&folder.run_expecting("compare all/b all/a", 3), &["k=4: runs – – undecided", "missing in new"]);
-    folder.assert_refused_with("compare all/a all/c", 2, &["all/a", "k=2, k=3", "all/c", "k=5, k=6"]);
+    folder.assert_refused_with("compare all/a all/c", 2, &["all/a has k=2, k=3", "all/c has k=5, k=6"]);
     assert_line(&folder.run_expecting("compare all all/c", 3), &["several results", "all/a, all/b"]);
     folder.assert_refused_with("compare s.json all/c", 2, &["s.json:", "directory of results"]);
     folder.write("all/a/journal.jsonl", "{}\n");

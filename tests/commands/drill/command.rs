@@ -21,7 +21,7 @@ fn inapplicable_drills_are_listed_with_reason() {
         "rack-down (there is one rack)",
         "region-down, region-cut (there is one region)",
         "add-node, replace-node, long-outage (without `cluster.data`)",
-        "closed clients",
+        "hides stalls",
     ];
     folder.assert_exit("drill x.json -o out", 0, &expected);
     assert_eq!(

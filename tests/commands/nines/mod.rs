@@ -269,7 +269,7 @@ fn unreliable_estimate_is_inconclusive_and_omitted() {
     let dir = folder(&[("ring.json", RING)]);
     for (options, message) in [
         ("--set cluster.anti_entropy=off", "single failure"),
-        ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "fail faster"),
+        ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "can replace"),
     ] {
         let output =
             dir.assert_exit(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", message]);

@@ -13,7 +13,7 @@ fn following_error_hint_makes_plot_succeed() {
         ("--y get.latency --x client", &["`by`"][..], "--y get.latency --by client"),
         ("--y get.latency.p50 --x r", &["--x", "time", "region", "client"], "--y get.latency.p50 --x client"),
         ("", &["--figure"], "--figure latency"),
-        ("--figure latency --format png", &["--format"], "--figure latency"),
+        ("--figure latency --format png", &["--format", "leave"], "--figure latency"),
     ] {
         folder.assert_exit(&format!("{PLOT} {wrong}"), 2, hint);
         folder.run_ok(&format!("{PLOT} {right}"));

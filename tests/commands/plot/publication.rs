@@ -116,7 +116,7 @@ fn inapplicable_option_is_rejected_before_writing() {
         ("s --where r=3 --figure trade-off", "`scorecard`"),
         ("r --where r=1", "single run"),
         ("s --percentile 95", "50, 99 and 99.9"),
-        ("s --rename nevr=0", "\"never\""),
+        ("s --rename nevr=0", r#"did you mean "never""#),
         ("s --figure trade-off --rename ops.success=Up", "\"Stale reads\""),
         ("s -o figures/all.pdf", "choose one with --figure"),
         ("s --figure quorums --format svg -o figures/grid.pdf", "contradicts --format"),

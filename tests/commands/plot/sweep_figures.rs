@@ -91,7 +91,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
     assert_eq!(swept.scorecard("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
-    assert!(count_with_terms(&card.notes, &["6 runs", "guarantee"]) > 0, "{:?}", card.notes);
+    assert!(count_with_terms(&card.notes, &["6 runs", "no guarantee"]) > 0, "{:?}", card.notes);
 }
 
 /// Returns a shortened sweep over load, whose bound is violated before the cluster collapses.

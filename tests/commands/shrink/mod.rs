@@ -421,6 +421,9 @@ fn shrink_race(cluster: &Json, network: &Json) -> Folder {
 /// A part of the caveat that a shrunk file may not reproduce its failure in this build.
 const OTHER_BUILD: &str = "another build";
 
+/// A part of the same caveat for a file that records no digest.
+const NO_DIGEST: &str = "no digest";
+
 /// Runs `file`, and returns the exit status and stdout joined into one line.
 fn run_scenario(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
     let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
@@ -495,6 +498,7 @@ fn failing_step_mentions_other_build_if_digest_differs() {
     let blames_the_build = |tree: &Json, more: &[&str]| {
         let (status, printed) = run_scenario("x.json", more, folder("x.json", tree).path());
         assert_eq!(status, 1, "{printed}");
+        assert!(!printed.contains(NO_DIGEST), "{printed}");
         printed.contains(OTHER_BUILD)
     };
     assert!(blames_the_build(&tree, &[]));
@@ -512,6 +516,7 @@ fn file_shrunk_by_old_release_is_not_reported_fixed() {
     let has_caveat = |tree: &Json| {
         let (status, printed) = run_scenario("x.json", &[], folder("x.json", tree).path());
         assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
+        assert_eq!(printed.contains(OTHER_BUILD), printed.contains(NO_DIGEST), "{printed}");
         printed.contains(OTHER_BUILD)
     };
     assert!(has_caveat(&tree));

@@ -93,7 +93,8 @@ fn higher_w_stays_on_frontier_without_observed_loss() {
         assert_eq!(found.best, [0, 1]);
         let trade_off = &found.trade_offs[0];
         assert_eq!((trade_off.setting, trade_off.by), (1, 0));
-        assert_has_all(&trade_off.text, &[faster, safer, "fewer copies"]);
+        assert!(trade_off.text.starts_with(faster), "{}", trade_off.text);
+        assert_has_all(&trade_off.text, &[safer, "faster", "fewer copies"]);
         assert_shows(&sweep, &[trade_off.text.as_str(), "0 in 8", "36.9%"]);
     }
 }
@@ -105,7 +106,7 @@ fn latency_is_compared_in_a_window_that_has_operations() {
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
     let dominated = &found.dominated[0];
     assert_eq!((dominated.setting, &dominated.by[..]), (1, &[0][..]));
-    assert_has_all(&dominated.text, &["N=4 R=3 W=3", "N=4 R=2 W=3", "get P99", "failures"]);
+    assert_has_all(&dominated.text, &["N=4 R=3 W=3", "dominated by N=4 R=2 W=3", "get P99", "with failures"]);
     assert_has_all(&found.notes[0], &["whole run"]);
     assert_shows(&sweep, &[dominated.text.as_str(), found.notes[0].as_str()]);
 }
@@ -155,7 +156,7 @@ fn settings_at_different_loads_do_not_dominate_each_other() {
     assert_eq!((sweep.frontier(), answer.best.len()), (None, 0));
     let fit_of = |setting| answer.settings.iter().find(|judged| judged.setting == setting).map(|judged| judged.fit);
     assert_eq!([fit_of(0), fit_of(1)], [Some(Fit::Meets), Some(Fit::Undecided)]);
-    assert_has_all(&answer.statement, &["get.latency.p50 < 4 ms", "1000/s", "undecided", "4500/s"]);
+    assert_has_all(&answer.statement, &["get.latency.p50 < 4 ms", "up to 1000/s", "undecided at 4500/s"]);
     let both = run_sweep(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);
     assert!(found.statements[0].starts_with("On the frontier (rate=1000/s)"), "{found:?}");

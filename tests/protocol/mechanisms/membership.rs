@@ -324,7 +324,7 @@ fn blocked_membership_change_reports_its_blocker() {
         .assert_status(1)
         .assert_prints("2 changes not complete")
         .assert_prints("movement.time > 593 s expected ≤ 60 s");
-    stuck.assert_warns(&["leave of n2", "step first", "n3", "down"]);
+    stuck.assert_warns(&["leave of n2", "step first", "waiting for n3 (down)"]);
     stuck.assert_warns(&["join of n7", "step second", "leave of n2"]);
 }
 
@@ -344,7 +344,7 @@ fn minimal_movement_is_asserted_only_where_guaranteed() {
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
     let field = "script.1.replace.with:";
-    elsewhere.assert_status(0).assert_warns(&[field, "n7", "rack r1", "n2", "r2"]);
+    elsewhere.assert_status(0).assert_warns(&[field, "n7 is in rack r1", "n2 in r2"]);
     let named = run_file("membership/replacement-in-another-rack", &[r#"expect=[{"property": "minimal_movement"}]"#]);
     named.assert_status(1).assert_prints("after the replacement of n2 by n7 segment");
     assert!(!is_asserted(&elsewhere) && !named.contains_text("NodeId"));

@@ -9,6 +9,7 @@ mod lost_writes;
 mod observer_independence;
 mod overwrites;
 mod read_back;
+mod recovery_times;
 mod sessions;
 mod shadowed_writes;
 mod simulated_histories;

@@ -4,38 +4,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::common::{Process, assert_command_refused, folder, program, run, status, text};
-
-const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
-  "script": [ { "at": "0ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
-
-#[test]
-fn help_and_version_work_even_with_an_invalid_file() {
-    let directory = folder(&[("bad.json", "{")]);
-    for arguments in
-        [&["--help"][..], &["--version"], &["run", "--help"], &["run", "bad.json", "--help"], &["help", "run"]]
-    {
-        let output = run(arguments, directory.path());
-        assert_eq!(status(&output), 0, "{arguments:?}: {}", text(&output.stderr));
-        assert!(!output.stdout.is_empty());
-    }
-}
-
-#[test]
-fn help_has_groups_and_examples() {
-    let directory = folder(&[]);
-    let help = |arguments: &[&str]| text(&run(arguments, directory.path()).stdout);
-    let top_level = help(&["--help"]);
-    assert!(top_level.contains("\nRuns:\n  run ") && top_level.contains("\nOptions:\n"), "{top_level}");
-    for command in ["run", "sweep", "check", "plot"] {
-        let command_help = help(&[command, "--help"]);
-        let examples = command_help.split("Examples:\n").nth(1).unwrap_or_else(|| panic!("{command_help}"));
-        assert!(examples.lines().count() >= 2, "{command_help}");
-        for example in examples.lines() {
-            assert!(example.starts_with(&format!("  dynamo-sim {command}")), "{example}");
-        }
-    }
-}
+use crate::common::{PAIR, Process, assert_command_refused, folder, program, run, status, text};
 
 #[test]
 fn usage_errors_come_with_a_hint() {
@@ -126,64 +95,6 @@ fn labels_cannot_inject_terminal_escapes_or_spreadsheet_formulas() {
     let drawn = run(&["plot", "out", "--format", "svg", "--y", "put.latency.max", "--x", "a"], path);
     let figure = std::fs::read_to_string(path.join(text(&drawn.stdout).trim())).expect("its path was printed");
     assert!(figure.contains("\"=1+1\"") && !figure.contains(|c: char| c.is_control() && c != '\n'), "{figure}");
-}
-
-#[test]
-fn list_shows_examples_without_scenarios_directory() {
-    let directory = folder(&[]);
-    let path = directory.path();
-    let listed = run(&["list"], path);
-    assert_eq!(status(&listed), 0, "{}", text(&listed.stderr));
-    assert!(text(&listed.stdout).contains("\nquickstart "), "{}", text(&listed.stdout));
-    assert_command_refused(&run(&["list", "scenarios"], path), 2, "scenarios: ");
-
-    std::fs::create_dir(path.join("scenarios")).expect("the folder is writable");
-    std::fs::write(path.join("scenarios/mine.json"), PAIR).expect("the folder is writable");
-    assert_eq!(text(&run(&["list"], path).stdout), "mine\n");
-}
-
-#[test]
-fn built_in_examples_need_no_files() {
-    let directory = folder(&[]);
-    let path = directory.path();
-    let first = text(&run(&["example"], path).stdout);
-    assert!(first.starts_with("To begin with:\ntour ") && first.lines().count() < 12, "{first}");
-    assert!(first.contains("example --all") && !first.contains("trace-replay"), "{first}");
-    let listed = text(&run(&["example", "--all"], path).stdout);
-    assert!(listed.contains("\nCounterexamples:\nnew-old-inversion "), "{listed}");
-    assert!(listed.contains("\ntrace-replay ") && listed.contains("ten operations from a CSV file"), "{listed}");
-    let output = run(&["run", "trace-replay"], path);
-    assert_eq!(status(&output), 0, "{}", text(&output.stderr));
-    assert!(path.join("results/trace-replay/run-1/manifest.json").exists());
-    // Near misses of the name of an example or of an existing file get a suggestion.
-    assert_command_refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    assert_command_refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
-    assert_command_refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
-    std::fs::create_dir(path.join("mine")).expect("it can be made");
-    std::fs::write(path.join("mine/trace-relay.json"), PAIR).expect("it can be written");
-    assert_command_refused(
-        &run(&["validate", "mine/trace-rely.json"], path),
-        2,
-        "did you mean `mine/trace-relay.json`?",
-    );
-}
-
-#[test]
-fn example_writes_data_files_and_does_not_overwrite() {
-    let directory = folder(&[("trace-replay.csv", "mine")]);
-    let path = directory.path();
-    let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
-    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
-    assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
-    assert_command_refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
-    let written = run(&["example", "trace-replay", "--force"], path);
-    assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
-    assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
-    assert_eq!(status(&run(&["run", "trace-replay.json"], path)), 0);
-    // The bare name refers to the built-in example, not to the file with that stem.
-    let both = run(&["validate", "trace-replay"], path);
-    assert!(text(&both.stderr).contains("your file is trace-replay.json"), "{}", text(&both.stderr));
 }
 
 #[test]
@@ -353,21 +264,4 @@ fn corrupted_scenarios_never_crash_the_program() {
         }
     }
     assert!(valid >= 5, "some mutants are still scenarios ({valid})");
-}
-
-#[test]
-fn history_command_checks_history_written_by_run() {
-    let directory =
-        folder(&[("pair.json", PAIR), ("empty.log", ""), ("bad.log", "INFO  jepsen.util - 0\t:ok\t:read\t1\n")]);
-    let path = directory.path();
-    assert_eq!(status(&run(&["run", "pair.json", "--history", "--out", "out", "--quiet"], path)), 0);
-    let checked = run(&["history", "out/history.jsonl"], path);
-    let expected = "out/history.jsonl: siblings, 1 operation on 1 key\n  K: linearizable\n";
-    assert_eq!((status(&checked), text(&checked.stdout)), (0, expected.to_string()));
-    let edn = run(&["history", "out/history.jsonl", "--to", "edn"], path);
-    assert!(text(&edn.stdout).starts_with("{:process 0, :type :invoke, :f :write, :value [\"K\" {:id 1"), "{edn:?}");
-    assert_eq!(text(&run(&["history", "empty.log"], path).stdout), "empty.log: valid, 0 operations\n");
-    directory.assert_refused_with("history bad.log", 2, &["bad.log:1: process:", "process 0"]);
-    assert_command_refused(&run(&["history", "missing"], path), 2, "missing: ");
-    directory.assert_refused_with("history a b --to edn", 2, &["--to", "one file"]);
 }

@@ -6,6 +6,7 @@ pub mod ci_workflow;
 mod common_mistakes;
 mod escaping;
 mod exit_status_and_streams;
+mod help;
 mod signals;
 mod suite_failures;
 mod suites;

@@ -1,4 +1,5 @@
-//! Tests that every built-in example runs in every setting, and that scripted examples meet their expectations.
+//! Tests that `example` lists and writes the built-in examples, that each runs in every setting, and that scripted
+//! examples meet their expectations.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +9,7 @@ use dynamo_sim::report::run_dir::sorted_entries;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::{self, Setting, load};
 
-use crate::common::{json_files, load_file, root};
+use crate::common::{PAIR, assert_command_refused, folder, json_files, load_file, root, run, status, text};
 
 #[test]
 #[ignore = "slow"]
@@ -109,4 +110,48 @@ fn every_example_setting_runs_briefly() {
             assert!(end.events > 0 || !began || rate_is_low, "{title} has clients and events");
         }
     }
+}
+
+#[test]
+fn built_in_examples_need_no_files() {
+    let directory = folder(&[]);
+    let path = directory.path();
+    let first = text(&run(&["example"], path).stdout);
+    assert!(first.starts_with("To begin with:\ntour ") && first.lines().count() < 12, "{first}");
+    assert!(first.contains("example --all") && !first.contains("trace-replay"), "{first}");
+    let listed = text(&run(&["example", "--all"], path).stdout);
+    assert!(listed.contains("\nCounterexamples:\nnew-old-inversion "), "{listed}");
+    assert!(listed.contains("\ntrace-replay ") && listed.contains("ten operations from a CSV file"), "{listed}");
+    let output = run(&["run", "trace-replay"], path);
+    assert_eq!(status(&output), 0, "{}", text(&output.stderr));
+    assert!(path.join("results/trace-replay/run-1/manifest.json").exists());
+    // Near misses of the name of an example or of an existing file get a suggestion.
+    assert_command_refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
+    assert_command_refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
+    assert_command_refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
+    std::fs::create_dir(path.join("mine")).expect("it can be made");
+    std::fs::write(path.join("mine/trace-relay.json"), PAIR).expect("it can be written");
+    assert_command_refused(
+        &run(&["validate", "mine/trace-rely.json"], path),
+        2,
+        "did you mean `mine/trace-relay.json`?",
+    );
+}
+
+#[test]
+fn example_writes_data_files_and_does_not_overwrite() {
+    let directory = folder(&[("trace-replay.csv", "mine")]);
+    let path = directory.path();
+    let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
+    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
+    assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
+    assert_command_refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
+    directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
+    let written = run(&["example", "trace-replay", "--force"], path);
+    assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
+    assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
+    assert_eq!(status(&run(&["run", "trace-replay.json"], path)), 0);
+    // The bare name refers to the built-in example, not to the file with that stem.
+    let both = run(&["validate", "trace-replay"], path);
+    assert!(text(&both.stderr).contains("your file is trace-replay.json"), "{}", text(&both.stderr));
 }

@@ -9,6 +9,7 @@ mod example;
 mod fit;
 mod history;
 mod import;
+mod list;
 mod nines;
 mod plot;
 mod predict;

@@ -1,11 +1,18 @@
-//! Tests that `replay` reproduces runs from a results directory alone, and reports any differences.
+//! Tests that `replay` reproduces runs from a results directory alone and reports any differences, and how `--verify`
+//! compares two processes.
 
 use std::fs;
+use std::io::Write;
+use std::process::Stdio;
 
 use dynamo_sim::{Policies, Scenario};
 
+use super::compare::directories::suites;
+use super::trace::{CE1, CE3, QUICKSTART};
+use crate::common::exit_status::assert_exit;
 use crate::common::{
-    Folder, assert_has_all, assert_line, copy, edit_sealed_manifest, folder, one_line, replace_result_file,
+    Folder, Process, assert_has_all, assert_line, copy, edit_sealed_manifest, folder, has_all, one_line, program,
+    replace_result_file, root, run_in_root, text, trace_stdout,
 };
 
 const SCENARIO: &str = r#"// The comment must survive the name scenario.json.
@@ -242,4 +249,66 @@ fn mismatched_replay_names_original_program_version() {
     let stdout = dir.run_expecting("replay old", 1);
     assert_has_all(&one_line(&stdout), &["Not reproduced", "largest change"]);
     assert_line(&stdout, &["stored runs", manifest["program"].as_str().unwrap()]);
+}
+
+#[test]
+fn replay_compares_digest() {
+    let (status, out, stderr) = run_in_root(&["replay", CE3]);
+    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{stderr}");
+    let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
+    assert!(matches!(status, 0 | 3), "as a run of it: {stderr}");
+    let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);
+    assert_eq!(status, 0);
+    let (status, _, stderr) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
+    assert_eq!(status, 1);
+    assert!(stderr.contains(&digest), "{stderr}");
+    assert!(!root().join("results/ce-3").join("replay").exists());
+    assert!(trace_stdout(&[CE3]).contains(&digest), "a trace ends with the name of the run");
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_processes_simulate_the_same_run() {
+    let chaos = ["replay", "scenarios/chaos.json", "--seed", "3", "--verify"];
+    for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
+        let (status, out, stderr) = run_in_root(arguments);
+        assert_eq!(status, 0, "{out}{stderr}");
+        assert!(out.contains("the same run: digest ") && stderr.is_empty(), "{out}{stderr}");
+    }
+    let (status, _, stderr) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
+    assert_eq!(status, 1, "{stderr}");
+}
+
+#[test]
+fn verify_reports_first_differing_event() {
+    let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
+    let (status, out, stderr) = run_in_root(&arguments);
+    assert_eq!((status, stderr.as_str()), (1, ""), "{out}");
+    let lines: Vec<&str> = out.lines().collect();
+    assert_eq!(lines.len(), 5, "{out}");
+    assert!(has_all(lines[0], &["differ", "event"]), "{out}");
+    assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
+    assert_ne!(lines[2], lines[4], "both say what they saw");
+}
+
+#[test]
+fn verify_passes_stdin_scenario_to_both_processes() {
+    let scenario = std::fs::read(root().join(CE3)).expect("it is there");
+    let mut process = Process::start(program(&["replay", "-", "--verify"], root()).stdin(Stdio::piped()));
+    process.child.stdin.take().expect("it was asked for").write_all(&scenario).expect("it reads");
+    let output = process.output();
+    assert_eq!(output.status.code(), Some(0));
+    assert!(text(&output.stdout).contains("the same run"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn unmerged_shards_make_replay_inconclusive() {
+    let folder = suites();
+    for number in [1, 2] {
+        assert_exit(&folder, &format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
+    }
+    assert_exit(&folder, "replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
+    assert_exit(&folder, "merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
+    assert_exit(&folder, "replay new", 0, &["3 reproduced"]);
 }

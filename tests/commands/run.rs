@@ -4,7 +4,8 @@ use dynamo_sim::measure::Metric;
 use dynamo_sim::{History, Scenario, Status};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, status, text};
+use super::check::NO_FAULTS;
+use crate::common::{Folder, folder, run, status, text};
 
 /// A scenario with one put and one get, in which each message takes one millisecond.
 const PAIR: &str = r#"{
@@ -285,3 +286,16 @@ const GOLDEN: &str = "\
   ✗ get.count    1  expected > 1
   ✓ lost.writes  0  expected 0
   note disk latency is not modelled";
+
+#[test]
+fn coverage_points_can_be_used_in_expectations() {
+    let marks = r#"{ "metric": "marks.hint_stored", "above": 0 }, { "metric": "marks.hint_delivered", "above": 0 },
+      { "metric": "marks.true_suspicion", "above": 0 }, { "metric": "marks.hint_expired", "equals": 0 }"#;
+    let crash = r#""script": [ { "at": "5s", "for": "5s", "crash": { "nodes": "n1" } } ], "expect""#;
+    let scenario =
+        NO_FAULTS.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
+    let scenario = scenario.replace(r#""get""#, r#""put""#).replace(r#""settle": "5s""#, r#""settle": "15s""#);
+    let directory = folder(&[("own.json", &scenario)]);
+    let output = run(&["run", "own.json", "--set", "clients.users.mix.update=1"], directory.path());
+    assert_eq!(status(&output), 0, "{}{}", text(&output.stdout), text(&output.stderr));
+}

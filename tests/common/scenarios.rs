@@ -49,3 +49,16 @@ pub fn scenario_digest(file: &serde_json::Value, set: OverrideList<'_>) -> u128 
     let loaded = load_text(&file.to_string(), set);
     dynamo_sim::cluster::run(&build_run_config(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
 }
+
+/// A sweep over disk latency. A get takes four legs of 1 ms and one disk access: 5, 10 or 50 ms in total.
+pub const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "duration": "3s",
+  "show": { "metrics": ["get.latency.mean"] },
+  "cluster": { "nodes": 3, "storage": { "read": "1ms", "write": "1ms", "workers": 4 } }, "network": { "within_region": "1ms" },
+  "clients": [ { "name": "app", "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s", "spacing": "even" } } } ],
+  "expect": [ { "metric": "get.success", "equals": 1 },
+    { "metric": "get.latency.mean", "where": { "disk": "46ms" }, "versus": { "where": { "disk": "1ms" } }, "close_to": 9, "within": 2 } ],
+  "sweep": { "seeds": 2, "axes": [ { "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "6ms", "46ms"] } ] } }"#;
+
+/// One scripted put on three nodes.
+pub const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
+  "script": [ { "at": "0ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;

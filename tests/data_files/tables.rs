@@ -123,3 +123,11 @@ fn file_hash_is_that_of_text_as_saved() {
     let scenario = dynamo_sim::scenario::source::Disk::of("x.json", marked.clone().into(), ".".as_ref());
     assert_eq!(scenario.expect("a text").text(), marked);
 }
+
+#[test]
+fn round_trip_table_uses_mean_column() {
+    let folder = crate::common::copy_fixtures(&["fit"]);
+    folder.run_ok("run mean-and-spread.json -o a");
+    folder.write("mean-and-spread.csv", "src,dst,min,avg,max,mdev\neast,west,40,48,70,2\n");
+    folder.run_ok("run mean-and-spread.json -o b");
+}

@@ -3,10 +3,10 @@
 use serde_json::{Value as Json, json};
 
 use super::browser::{embedded_data, eval_in_pages};
-use crate::common::{Folder, copy, folder, one_line, read, root, status, text};
+use crate::common::{Folder, copy, folder, one_line, status, text};
 
 /// R = 1 gives stale reads, and W = 3 failures while the node is down.
-const SMALL: &str = r#"{ "version": 1, "about": "A node is away.", "duration": "3s", "settle": "2s",
+pub const SMALL: &str = r#"{ "version": 1, "about": "A node is away.", "duration": "3s", "settle": "2s",
   "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict", "r": 1, "w": 1 } },
   "network": { "within_region": { "exponential": { "mean": "2ms" } } },
   "origins": { "network.within_region": "assumed", "cluster.storage": "given" },
@@ -15,7 +15,7 @@ const SMALL: &str = r#"{ "version": 1, "about": "A node is away.", "duration": "
   "script": [ { "name": "away", "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ],
   "sweep": { "seeds": 2, "axes": [ { "name": "w", "path": "cluster.replication.w", "values": [1, 3] } ] } }"#;
 
-const COMMANDS: [(&str, &str); 4] = [
+pub const COMMANDS: [(&str, &str); 4] = [
     ("run", "run x.json --set sweep=null --seed 1"),
     ("sweep", "sweep x.json --show hints.created"),
     ("choice", "choose x.json --require ops.success>=50% --budget 5"),
@@ -40,10 +40,6 @@ fn run_all_commands() -> (Folder, [String; 4]) {
         text(&output.stdout)
     });
     (folder, outputs)
-}
-
-fn fixture(name: &str) -> Folder {
-    folder(&[("x.json", &read(root().join(format!("tests/data/pages/{name}.json"))))])
 }
 
 #[test]
@@ -107,63 +103,6 @@ fn page_key_numbers_match_terminal_output() {
     );
     let note = assumed_delays_note(&folder.read("run.html"));
     assert!(pages.iter().all(|page| page["text"].as_str().is_some_and(|text| text.contains(&note))));
-}
-
-/// The nodes lose their unflushed writes, which nothing repairs. Their hints are still delivered.
-#[test]
-fn recovery_time_and_sync_time_are_reported_separately() {
-    let folder = fixture("outage");
-    let output =
-        folder.assert_exit("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
-    let summary = folder.json("out/summary.json");
-    let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
-    assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
-    let took = dynamo_sim::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
-    assert!(output.contains(&format!("Recovered after {took}")), "{output}");
-    // If nothing waits for recovery, the sync time is not labeled as recovery.
-    folder.write("x.json", SMALL);
-    assert!(
-        !folder
-            .assert_exit(COMMANDS[0].1, 0, &["Acknowledged writes were in sync"])
-            .to_lowercase()
-            .contains("recovered")
-    );
-}
-
-#[test]
-fn sweep_notice_names_affected_settings() {
-    const REPAIR: &str = "here it costs only what differs";
-    const TIMEOUT: &str = "here they do not";
-    let folder = fixture("outage");
-    // At ALL, a paused replica lets reads time out at their coordinator after 5 s, which these clients wait for.
-    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB \
-        --set clients.app.timeout=6s";
-    let expected = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
-    let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
-    let output = folder.assert_exit(&command, 0, &expected.each_ref().map(String::as_str));
-    assert_eq!([REPAIR, TIMEOUT].map(|notice| output.matches(notice).count()), [1, 1]);
-    let results = dynamo_sim::Results::open(folder.join("out")).expect("they open");
-    let has = |drill: &str, notice: &str| {
-        let setting = results.settings().iter().find(|setting| setting.value("drill") == Some(drill));
-        setting.expect("it has run").notices().iter().any(|text| text.ends_with(notice))
-    };
-    assert!(has("long-outage", REPAIR) && has("node-pause", TIMEOUT));
-    assert!(!has("node-pause", REPAIR) && !has("none", REPAIR) && !has("none", TIMEOUT));
-}
-
-#[test]
-fn sweep_table_shows_differing_and_requested_metrics() {
-    let folder = fixture("merkle");
-    let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
-    folder.assert_exit(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
-    let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
-    for metric in ["anti_entropy.total.bytes", "get.count"] {
-        let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
-        let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
-        assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");
-    }
-    folder.assert_refused(&format!("{sweep} --show get.cuont"), 2, "`get.count`");
-    folder.assert_refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
 }
 
 /// The expected lines are those that this release printed.

@@ -4,6 +4,6 @@
 
 pub mod browser;
 mod labels;
-mod matches_terminal;
+pub mod matches_terminal;
 mod playback;
 mod report;

@@ -4,5 +4,5 @@ mod directories;
 pub mod harms;
 mod latency_breakdown;
 pub mod mechanism_metrics;
-mod metrics;
+pub mod metrics;
 mod untrusted_input;

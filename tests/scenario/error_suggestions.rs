@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{combined_output, copy_fixtures};
+use crate::common::{combined_output, copy_fixtures, folder};
 
 #[test]
 fn guessed_scenarios_get_one_error_per_mistake() {
@@ -96,4 +96,9 @@ fn misnamed_section_is_validated_in_same_pass() {
 
 fn errors(file: &Json) -> String {
     crate::common::data_files::load_with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
+}
+
+#[test]
+fn unknown_field_rf_suggests_n() {
+    folder(&[]).assert_refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
 }

@@ -75,26 +75,6 @@ fn conflict_with_base_names_file_and_fix() {
 }
 
 #[test]
-fn shrink_suggests_chaos_for_passing_seed() {
-    let folder = copy_fixtures(&["verdicts"]);
-    assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
-    let output = assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
-    assert!(!output.contains("add --chaos"), "{output}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn divergence_with_pending_hints_is_inconclusive() {
-    let (folder, check) = (copy_fixtures(&["verdicts"]), "check no-settle.json --seeds 12..12");
-    assert_exit(&folder, check, 3, &["convergence", "raise `settle`"]);
-    assert_exit(&folder, &format!("{check} --set settle=10min"), 0, &[]);
-    // Without hints and repair, the replicas never converge.
-    let lasting =
-        "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
-    assert_exit(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
-}
-
-#[test]
 fn version_1_axis_replaces_whole_object() {
     let folder = copy_fixtures(&["verdicts"]);
     let notice = "in version 1";

@@ -210,28 +210,6 @@ fn axes_accept_loose_values_and_paths_with_same_suffix() {
     );
 }
 
-#[test]
-fn network_slowdown_applies_once_between_slow_nodes() {
-    let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
-        "network": { "client": "0s", "within_region": "1ms" }, "clients": [{ "rate": "100/s", "mix": { "get": 1 } }],
-        "script": [{ "at": "0s", "slow": { "nodes": "all", "network": 3 } }],
-        "expect": ["get.latency.p50 < 6.1ms", "get.latency.p50 > 5.9ms"] }"#;
-    folder(&[("a.json", file)]).run_ok("run a.json");
-}
-
-/// Each of the three nodes of the clients' rack is a replica of a third of the keys. Those of n1 go to other racks.
-#[test]
-fn ring_aware_client_prefers_replica_to_nearer_node_under_strict_quorum() {
-    let file = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "4s",
-        "cluster": { "nodes": 9, "racks": 3,
-            "ring": { "owners": ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"] } },
-        "clients": [{ "rate": "500/s", "location": "rack:r1", "keys": 10000, "mix": { "get": 1 },
-            "routing": { "ring_aware": { "order": "nearest", "among": "all" } } }],
-        "script": [{ "at": "0s", "crash": "n1" }],
-        "expect": ["coordinator.share at n4 < 0.37", "coordinator.share at n4 > 0.29"] }"#;
-    folder(&[("a.json", file)]).run_ok("run a.json");
-}
-
 const TWO_REGIONS: &str = r#"{ "version": 2, "duration": "1s", "clients": [{ "rate": "20/s" }],
     "cluster": { "nodes": 6, "regions": ["dc1", "dc2"], "replication": { "n": { "per_region": 3 } } },
     "network": { "between_regions": "5ms" } }"#;

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::common::{Folder, assert_line, combined_output, copy, folder, one_line, read, root};
+use crate::common::{DISKS, Folder, assert_line, combined_output, folder, one_line, read, root};
 
 fn data_fixture(file: &str) -> Folder {
     folder(&[("a.json", &read(root().join("tests/data").join(file)))])
@@ -17,15 +17,6 @@ fn assert_example(name: &str, expected: &[&str], forbidden: &[&str]) {
     let output = folder(&[]).assert_exit(&format!("run {name}"), 0, expected);
     assert!(!forbidden.iter().any(|part| output.contains(part)), "{output}");
 }
-
-/// A get takes four legs of 1 ms and one disk access: 5, 10 or 50 ms in total.
-const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "duration": "3s",
-  "show": { "metrics": ["get.latency.mean"] },
-  "cluster": { "nodes": 3, "storage": { "read": "1ms", "write": "1ms", "workers": 4 } }, "network": { "within_region": "1ms" },
-  "clients": [ { "name": "app", "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s", "spacing": "even" } } } ],
-  "expect": [ { "metric": "get.success", "equals": 1 },
-    { "metric": "get.latency.mean", "where": { "disk": "46ms" }, "versus": { "where": { "disk": "1ms" } }, "close_to": 9, "within": 2 } ],
-  "sweep": { "seeds": 2, "axes": [ { "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "6ms", "46ms"] } ] } }"#;
 
 #[test]
 #[ignore = "slow"]
@@ -100,42 +91,6 @@ fn drill_rows_do_not_wrap_and_resurrections_come_first() {
     assert!(output.lines().all(|line| line.chars().count() <= 100), "{output}");
     let output = output_at_100_columns(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
     assert!(output.starts_with("Deleted data can return"), "{output}");
-}
-
-#[test]
-fn unknown_field_rf_suggests_n() {
-    folder(&[]).assert_refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
-}
-
-#[test]
-#[ignore = "slow"]
-fn figures_of_suite_and_second_sweep_get_unique_names() {
-    let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
-    let scorecards = |command: &str| {
-        folder
-            .run_ok(&format!("{command} --figure scorecard --format svg"))
-            .lines()
-            .map(String::from)
-            .collect::<Vec<_>>()
-    };
-    folder.run_ok("run a.json b.json -o suite");
-    let together = scorecards("plot suite");
-    assert!(together.len() == 2 && together[0] != together[1], "{together:?}");
-    assert_eq!([scorecards("plot suite/a"), scorecards("plot suite/b")].concat(), together);
-    folder.run_ok("run a.json");
-    assert_eq!(scorecards("plot results/a"), ["results/a/figures/scorecard.svg"]);
-    folder.run_ok("run a.json --set duration=4s");
-    let both = scorecards("plot results/a");
-    assert!(both.len() == 2 && both[0] == "results/a/figures/scorecard.svg" && both[0] != both[1], "{both:?}");
-}
-
-#[test]
-fn shards_of_released_example_merge_after_example_changes() {
-    let folder = folder(&[]);
-    copy(&crate::common::released_path("2e1e0a6/example-shard"), &folder.join("shard"));
-    folder.run_ok("merge clock-set-back shard -o out");
-    assert_eq!(folder.read("out/scenario.json"), folder.read("shard/scenario.json"));
-    assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));
 }
 
 /// The metric of each harm, and the phrases of which the output must contain at least one.

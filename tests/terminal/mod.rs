@@ -22,19 +22,24 @@ mod table_parser;
 mod tail_warnings;
 mod warnings;
 
-use crate::common::{Folder, assert_line, copy, folder, one_line, root};
+use crate::common::{Folder, assert_line, copy, folder, one_line, read, root};
 use crate::results::mechanism_metrics::TOPICS;
 
-fn inputs() -> Folder {
+pub fn inputs() -> Folder {
     let place = folder(&[]);
     copy(&root().join("tests/data/screens"), place.path());
     place
 }
 
+/// Creates a folder that contains `tests/data/pages/{name}.json` as `x.json`.
+fn fixture(name: &str) -> Folder {
+    folder(&[("x.json", &read(root().join(format!("tests/data/pages/{name}.json"))))])
+}
+
 /// Runs a command and returns its output. Asserts that it contains `answer`, is at most 100 columns wide, and has at
 /// most `lines` lines as counted by `count_non_topic_lines`.
 #[track_caller]
-fn assert_concise_output(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
+pub fn assert_concise_output(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     let screen = place.run_ok(command);
     assert!(one_line(&screen).contains(answer), "{screen}");
     assert!(
@@ -133,26 +138,6 @@ fn each_client_group_has_row_in_each_phase() {
 }
 
 #[test]
-fn changed_options_get_new_folder_and_preserve_results() {
-    let place = inputs();
-    assert_concise_output(&place, "run repair.json", "stale reads", 20);
-    let first = place.files("results/repair/run-1");
-    for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
-        let screen = place.run_ok(&format!("run repair.json --set duration={duration}"));
-        assert!(screen.contains(&format!("replay results/repair/{name}\n")), "{screen}");
-    }
-    place.assert_refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
-    assert_eq!(place.files("results/repair/run-1"), first);
-    place.run_ok("sweep smallest --seeds 2 --set duration=10ms");
-    place.assert_exit("sweep smallest --seeds 2 --set duration=20ms", 0, &["plot results/smallest/sweep-2"]);
-    place.assert_exit(
-        "sweep smallest --seeds 3 --set duration=20ms",
-        0,
-        &["earlier results in results/smallest/sweep-2"],
-    );
-}
-
-#[test]
 fn many_faults_are_summarized_and_listed_in_details() {
     let place = inputs();
     let run = r#"run repair.json --set script=null --set failures.machine={"mtbf":"300ms","back_after":"50ms"} -o out"#;
@@ -186,11 +171,4 @@ fn drill_output_begins_with_worst_drill() {
         30,
     );
     assert!(one_line(&screen).contains("read P99 rises from"), "{screen}");
-}
-
-#[test]
-fn help_begins_with_examples_of_the_main_commands() {
-    let help = folder(&[]).run_ok("--help");
-    let commands = help.lines().take(6).filter_map(|line| line.strip_prefix("  dynamo-sim ")?.split(' ').next());
-    assert_eq!(Vec::from_iter(commands), ["run", "check", "sweep", "plot"]);
 }

@@ -1,6 +1,10 @@
-//! Tests how the output reports a run that ends before the cluster has recovered.
+//! Tests how the output reports recovery times, and a run that ends before the cluster has recovered.
 
+use serde_json::Value as Json;
+
+use super::fixture;
 use crate::common::{Folder, SHOP, assert_line, folder, has_line};
+use crate::html::matches_terminal::{COMMANDS, SMALL};
 use crate::results::mechanism_metrics::assert_sync_state;
 
 const TOO_SOON: &str = "load ends";
@@ -64,4 +68,25 @@ fn run_warns_if_load_ends_before_stale_replicas_are_read() {
     assert!(warns_with(""));
     assert!(!warns_with("--set duration=4s"), "the load goes on");
     assert!(!warns_with("--set r=2 --set w=2"), "no read is stale");
+}
+
+/// The nodes lose their unflushed writes, which nothing repairs. Their hints are still delivered.
+#[test]
+fn recovery_time_and_sync_time_are_reported_separately() {
+    let folder = fixture("outage");
+    let output =
+        folder.assert_exit("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
+    let summary = folder.json("out/summary.json");
+    let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
+    assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
+    let took = dynamo_sim::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
+    assert!(output.contains(&format!("Recovered after {took}")), "{output}");
+    // If nothing waits for recovery, the sync time is not labeled as recovery.
+    folder.write("x.json", SMALL);
+    assert!(
+        !folder
+            .assert_exit(COMMANDS[0].1, 0, &["Acknowledged writes were in sync"])
+            .to_lowercase()
+            .contains("recovered")
+    );
 }

@@ -1,10 +1,10 @@
-//! Tests that a sweep without `show` has a column for each mechanism that an axis varies.
+//! Tests that a sweep has a column for each mechanism that an axis varies, and for each metric requested with `--show`.
 
 use rayon::prelude::*;
 use serde_json::json;
 
-use super::inputs;
 use super::table_parser::parse_entries;
+use super::{fixture, inputs};
 use crate::common::{combined_output, folder, one_line};
 use dynamo_sim::measure::Metric;
 
@@ -112,4 +112,19 @@ fn ineffective_axis_gets_notice() {
     );
     let ring = "sweep s.json --set clients=[] --axis cluster.ring.random_tokens.per_node=1,64 -o ring";
     assert!(!place.run_ok(ring).contains("changes no run"), "no event differs, but the ring does");
+}
+
+#[test]
+fn sweep_table_shows_differing_and_requested_metrics() {
+    let folder = fixture("merkle");
+    let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
+    folder.assert_exit(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
+    let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
+    for metric in ["anti_entropy.total.bytes", "get.count"] {
+        let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
+        let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
+        assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");
+    }
+    folder.assert_refused(&format!("{sweep} --show get.cuont"), 2, "`get.count`");
+    folder.assert_refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
 }

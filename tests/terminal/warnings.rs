@@ -1,5 +1,6 @@
 //! Tests the warnings of runs and sweeps, and that following their advice works.
 
+use super::fixture;
 use crate::common::advice::{CRASH, REGIONS, SCENARIO, STRICT, assert_advice_resolves, between, invoke, project, run};
 use crate::common::assert_has_all;
 
@@ -239,4 +240,25 @@ fn per_run_expectation_advises_longer_runs_not_more_seeds() {
     let folder = crate::common::folder(&[("a.json", scenario)]);
     assert!(!folder.assert_exit("run a.json", 3, &["`duration`"]).contains("add seeds"));
     folder.run_ok("run a.json --set duration=2s");
+}
+
+#[test]
+fn sweep_notice_names_affected_settings() {
+    const REPAIR: &str = "here it costs only what differs";
+    const TIMEOUT: &str = "here they do not";
+    let folder = fixture("outage");
+    // At ALL, a paused replica lets reads time out at their coordinator after 5 s, which these clients wait for.
+    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB \
+        --set clients.app.timeout=6s";
+    let expected = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
+    let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
+    let output = folder.assert_exit(&command, 0, &expected.each_ref().map(String::as_str));
+    assert_eq!([REPAIR, TIMEOUT].map(|notice| output.matches(notice).count()), [1, 1]);
+    let results = dynamo_sim::Results::open(folder.join("out")).expect("they open");
+    let has = |drill: &str, notice: &str| {
+        let setting = results.settings().iter().find(|setting| setting.value("drill") == Some(drill));
+        setting.expect("it has run").notices().iter().any(|text| text.ends_with(notice))
+    };
+    assert!(has("long-outage", REPAIR) && has("node-pause", TIMEOUT));
+    assert!(!has("node-pause", REPAIR) && !has("none", REPAIR) && !has("none", TIMEOUT));
 }

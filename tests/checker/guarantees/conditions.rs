@@ -1,6 +1,7 @@
 //! Tests edge cases of the preconditions under which a property is guaranteed.
 
-use crate::common::{copy_fixtures, folder};
+use crate::commands::check::exit_status::{WRONG_GUARANTEE, check_fixture, status_and_output};
+use crate::common::{assert_one_with_terms, copy_fixtures, folder, one_line};
 
 /// The text with which `choose` marks a bound that the configuration guarantees.
 pub(super) const BY_GUARANTEE: &str = "by a guarantee";
@@ -82,4 +83,12 @@ fn blind_puts_in_trace_get_no_extra_guarantees() {
 #[test]
 fn long_partition_after_another_step_is_not_assumed_to_heal() {
     copy_fixtures(&["guarantees"]).run_ok("run after.json");
+}
+
+#[test]
+fn context_from_other_key_gets_notice_and_voids_guarantee() {
+    let (code, text) = status_and_output(&check_fixture("foreign-context.json"), "run foreign-context.json");
+    assert_eq!(code, 0, "{text}");
+    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write of "B""#, r#""A""#]);
+    assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
 }

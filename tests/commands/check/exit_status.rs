@@ -1,6 +1,9 @@
-//! Tests the exit status of `check` and `history`: they pass only what was tested, and fail only on real violations.
+//! Tests the exit status of `check`: it passes only what was tested, and fails only on real violations.
 
-use crate::common::{Folder, assert_one_with_terms, combined_output, count_with_terms, folder, one_line, read, status};
+use crate::common::exit_status::assert_exit;
+use crate::common::{
+    Folder, assert_one_with_terms, combined_output, copy_fixtures, count_with_terms, folder, read, status,
+};
 
 /// Part of the message printed when a run violates a guaranteed property.
 pub const WRONG_GUARANTEE: &str = "wrongly expected";
@@ -71,18 +74,6 @@ fn region_without_replicas_passes_placement_check() {
 }
 
 #[test]
-fn history_without_successful_operation_is_inconclusive() {
-    let dir = check_fixture("f5-nothing-succeeded.edn");
-    let (code, text) = status_and_output(&dir, "history f5-nothing-succeeded.edn");
-    assert!(code == 3 && text.contains("no operation succeeded") && !text.contains("linearizable"), "{text}");
-    dir.write("failed.edn", dir.read("f5-nothing-succeeded.edn").replace(":info", ":fail"));
-    let (code, text) = status_and_output(&dir, "history failed.edn");
-    assert!(code == 3 && text.contains("inconclusive: no operation succeeded"), "{text}");
-    let (code, json) = status_and_output(&dir, "history f5-nothing-succeeded.edn --format json");
-    assert!(code == 3 && json.contains(r#""verdict": "undecided""#), "{json}");
-}
-
-#[test]
 #[ignore = "slow"]
 fn undetected_partitions_are_reported_as_not_tried() {
     let dir = check_fixture("riak.json");
@@ -103,9 +94,13 @@ fn delayed_message_does_not_stall_healed_connection() {
 }
 
 #[test]
-fn context_from_other_key_gets_notice_and_voids_guarantee() {
-    let (code, text) = status_and_output(&check_fixture("foreign-context.json"), "run foreign-context.json");
-    assert_eq!(code, 0, "{text}");
-    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write of "B""#, r#""A""#]);
-    assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
+#[ignore = "slow"]
+fn divergence_with_pending_hints_is_inconclusive() {
+    let (folder, check) = (copy_fixtures(&["verdicts"]), "check no-settle.json --seeds 12..12");
+    assert_exit(&folder, check, 3, &["convergence", "raise `settle`"]);
+    assert_exit(&folder, &format!("{check} --set settle=10min"), 0, &[]);
+    // Without hints and repair, the replicas never converge.
+    let lasting =
+        "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
+    assert_exit(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
 }

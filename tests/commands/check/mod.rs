@@ -17,7 +17,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_sim::protocol::coverage::CoveragePoint;
 use dynamo_sim::scenario::generate::swarm::{self, Additions, Swarm};
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::{Host, Progress, Scenario};
@@ -29,7 +28,7 @@ use crate::common::{
 };
 
 /// A user scenario without faults, with an expectation that random faults violate.
-const NO_FAULTS: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
+pub const NO_FAULTS: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } } } ],
   "expect": [ { "metric": "faults.hits", "equals": 0 } ] }"#;
 
@@ -91,18 +90,6 @@ fn run_with_chaos_reproduces_checked_digest() {
         let plain = ["run", "own.json", "--seed", &seed, "--format", "json", "--out", "plain", "--force"];
         assert_ne!(parse_stdout(&run(&plain, directory.path()))["digest"], rerun["digest"], "chaos makes a difference");
     }
-}
-
-#[test]
-fn chaos_run_does_not_overwrite_earlier_results() {
-    let directory = folder(&[("own.json", &NO_FAULTS.replace("20s", "2s"))]);
-    directory.run_ok("run own.json --set expect=[]");
-    let plain = directory.files("results/own/run-1");
-    for (nodes, out_dir) in [(5, "run-1-chaos-1"), (4, "run-1-chaos-2")] {
-        let command = format!("run own.json --chaos --seed 1 --set expect=[] --set cluster.nodes={nodes}");
-        directory.assert_exit(&command, 0, &[out_dir]);
-    }
-    assert_eq!(directory.files("results/own/run-1"), plain);
 }
 
 #[test]
@@ -216,19 +203,6 @@ fn junit_report_passes_only_with_exit_status_0() {
 }
 
 #[test]
-fn coverage_points_can_be_used_in_expectations() {
-    let marks = r#"{ "metric": "marks.hint_stored", "above": 0 }, { "metric": "marks.hint_delivered", "above": 0 },
-      { "metric": "marks.true_suspicion", "above": 0 }, { "metric": "marks.hint_expired", "equals": 0 }"#;
-    let crash = r#""script": [ { "at": "5s", "for": "5s", "crash": { "nodes": "n1" } } ], "expect""#;
-    let scenario =
-        NO_FAULTS.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
-    let scenario = scenario.replace(r#""get""#, r#""put""#).replace(r#""settle": "5s""#, r#""settle": "15s""#);
-    let directory = folder(&[("own.json", &scenario)]);
-    let output = run(&["run", "own.json", "--set", "clients.users.mix.update=1"], directory.path());
-    assert_eq!(status(&output), 0, "{}{}", text(&output.stdout), text(&output.stderr));
-}
-
-#[test]
 fn liveness_is_inconclusive_if_all_nodes_stay_down() {
     let directory = folder(&[("dead.json", ALL_NODES_DOWN)]);
     let output = run(&["check", "dead.json", "--seeds", "1..2"], directory.path());
@@ -286,24 +260,6 @@ fn default_profile_matches_file_and_injects_every_fault_class() {
     let plain = Memory::new("check.json", &file);
     let swarm = Swarm::read(&plain, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));
     assert!(swarm.drawn(1).iter().all(|(path, _)| path.starts_with("chaos.")), "a file keeps its own cluster");
-}
-
-#[test]
-fn list_describes_every_coverage_point() {
-    let directory = folder(&[]);
-    let printed = text(&run(&["list", "--marks"], directory.path()).stdout);
-    assert_eq!(printed.lines().count(), CoveragePoint::ALL.len());
-    assert!(CoveragePoint::ALL.len() >= 40);
-    assert_line(&printed, &["hint_stored", "stand-in"]);
-}
-
-/// In this seed, a former owner redirects a write to a suspected pending replica that had not been contacted. Its
-/// response replaces the former owner's, so the two count once.
-#[test]
-fn redirect_to_pending_replica_is_not_a_violation() {
-    let directory = folder(&[]);
-    let output = run(&["run", "--chaos", "--seed", "301", "--set", "store=cassandra-4.1"], directory.path());
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
 }
 
 #[test]

@@ -10,7 +10,7 @@ const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes"
   "network": { "within_region": "1ms" }, "clients": [ { "rate": "50/s" } ] }"#;
 
 /// Creates a folder whose `old` and `new` directories hold a suite's results, in the layout used without `-o`.
-fn suites() -> Folder {
+pub fn suites() -> Folder {
     let folder = folder(&[("a.json", SCENARIO), ("b.json", SCENARIO)]);
     assert_exit(&folder, "run a.json b.json --seeds 5", 0, &[]);
     ["old", "new"].iter().for_each(|side| copy(&folder.join("results"), &folder.join(side)));
@@ -43,18 +43,6 @@ fn unfinished_sweep_is_reported_and_inconclusive() {
     folder.write("new/a/sweep/journal.partial", &journal);
     assert_exit(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
     assert_exit(&folder, "compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
-}
-
-#[test]
-#[ignore = "slow"]
-fn unmerged_shards_make_replay_inconclusive() {
-    let folder = suites();
-    for number in [1, 2] {
-        assert_exit(&folder, &format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
-    }
-    assert_exit(&folder, "replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
-    assert_exit(&folder, "merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
-    assert_exit(&folder, "replay new", 0, &["3 reproduced"]);
 }
 
 #[test]

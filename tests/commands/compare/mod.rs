@@ -1,6 +1,6 @@
 //! Tests `compare` on changes with a known effect, and on results written by released versions.
 
-mod directories;
+pub mod directories;
 mod every_metric;
 mod guarantees;
 mod known_changes;

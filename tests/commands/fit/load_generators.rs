@@ -132,11 +132,3 @@ fn parses_summaries_in_native_tool_formats() {
     assert_line(&text(&twice.stderr), &["one row", "`get,tag:NAME=FILE`"]);
     assert_eq!(first(&(locust + "POST,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
 }
-
-#[test]
-fn round_trip_table_uses_mean_column() {
-    let folder = crate::common::copy_fixtures(&["fit"]);
-    folder.run_ok("run mean-and-spread.json -o a");
-    folder.write("mean-and-spread.csv", "src,dst,min,avg,max,mdev\neast,west,40,48,70,2\n");
-    folder.run_ok("run mean-and-spread.json -o b");
-}

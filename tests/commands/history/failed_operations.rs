@@ -1,5 +1,6 @@
 //! Tests `history` on histories with failed or unfinished operations.
 
+use crate::commands::check::exit_status::{check_fixture, status_and_output};
 use crate::common::assert_line;
 use crate::common::measurement_files;
 
@@ -30,4 +31,16 @@ fn failed_write_is_blamed_only_for_unique_value() {
     assert!(!dir.assert_exit(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
     dir.write("h.txt", dir.read(name).replace(":write 5", ":write 4"));
     assert_line(&dir.run_expecting("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
+}
+
+#[test]
+fn history_without_successful_operation_is_inconclusive() {
+    let dir = check_fixture("f5-nothing-succeeded.edn");
+    let (code, text) = status_and_output(&dir, "history f5-nothing-succeeded.edn");
+    assert!(code == 3 && text.contains("no operation succeeded") && !text.contains("linearizable"), "{text}");
+    dir.write("failed.edn", dir.read("f5-nothing-succeeded.edn").replace(":info", ":fail"));
+    let (code, text) = status_and_output(&dir, "history failed.edn");
+    assert!(code == 3 && text.contains("inconclusive: no operation succeeded"), "{text}");
+    let (code, json) = status_and_output(&dir, "history f5-nothing-succeeded.edn --format json");
+    assert!(code == 3 && json.contains(r#""verdict": "undecided""#), "{json}");
 }

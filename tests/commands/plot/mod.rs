@@ -10,7 +10,7 @@ use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
 
-use crate::common::{self, assert_one_with_terms, assert_terms, folder, replace_result_file, text};
+use crate::common::{self, DISKS, assert_one_with_terms, assert_terms, folder, replace_result_file, text};
 
 mod advice;
 mod all_settings;
@@ -19,6 +19,7 @@ mod curves;
 mod faults;
 mod label_overlap;
 mod measured_data;
+mod options;
 mod paper_layout;
 mod physical_size;
 mod publication;
@@ -544,4 +545,26 @@ fn plot_draws_timeline_from_run_results() {
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let paths = text(&output.stdout).replace(std::path::MAIN_SEPARATOR, "/");
     assert!(paths.starts_with("results/small/figures/run-1-timeline.svg\n"), "{paths}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn figures_of_suite_and_second_sweep_get_unique_names() {
+    let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
+    let scorecards = |command: &str| {
+        folder
+            .run_ok(&format!("{command} --figure scorecard --format svg"))
+            .lines()
+            .map(String::from)
+            .collect::<Vec<_>>()
+    };
+    folder.run_ok("run a.json b.json -o suite");
+    let together = scorecards("plot suite");
+    assert!(together.len() == 2 && together[0] != together[1], "{together:?}");
+    assert_eq!([scorecards("plot suite/a"), scorecards("plot suite/b")].concat(), together);
+    folder.run_ok("run a.json");
+    assert_eq!(scorecards("plot results/a"), ["results/a/figures/scorecard.svg"]);
+    folder.run_ok("run a.json --set duration=4s");
+    let both = scorecards("plot results/a");
+    assert!(both.len() == 2 && both[0] == "results/a/figures/scorecard.svg" && both[0] != both[1], "{both:?}");
 }

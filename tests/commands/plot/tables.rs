@@ -153,25 +153,3 @@ fn invalid_show_option_fails_validation() {
         folder.assert_refused("validate wrong.json", 2, message);
     }
 }
-
-#[test]
-#[ignore = "slow"]
-fn ranking_by_siblings_prefers_fewer_unless_overridden() {
-    // Blind writes to one key create siblings, but writes spread over many keys create hardly any.
-    let folder = folder(&[(
-        "s.json",
-        r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "dotted" }, "expect": ["ops.success > 50%"],
-        "clients": [{ "name": "app", "count": 8, "rate": "200/s", "keys": 1 }],
-        "sweep": { "seeds": 5, "axes": { "clients.app.keys": [1, 10000] } } }"#,
-    )]);
-    for (by, first) in [
-        ("siblings.share(1)", 1),
-        ("lowest siblings.share(1)", 0),
-        ("highest siblings.mean", 0),
-        ("clients.app.keys", 0),
-    ] {
-        let output = folder.command("sweep s.json -q -o out --force --by").arg(by).output().expect("it starts");
-        assert_eq!(folder.json("out/summary.json")["answer"]["settings"][0]["setting"], first, "{by}: {output:?}");
-        folder.run_ok("replay out");
-    }
-}

@@ -22,6 +22,7 @@ use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
 use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
 
+use crate::common::exit_status::assert_exit;
 use crate::common::{self, Folder, copy_fixtures, folder_with_scenario, one_line, run, status, text};
 
 fn build(spec: &Spec) -> Built {
@@ -571,4 +572,12 @@ fn shrunk_final_state_violation_keeps_settle_time() {
     assert_eq!(folder.json("small.json")["settle"], "60s");
     // With anti-entropy, the violation that the file expects is gone.
     folder.assert_exit(r#"run small.json --set cluster.anti_entropy={"every":"3s"}"#, 1, &["expected a violation"]);
+}
+
+#[test]
+fn shrink_suggests_chaos_for_passing_seed() {
+    let folder = copy_fixtures(&["verdicts"]);
+    assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
+    let output = assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+    assert!(!output.contains("add --chaos"), "{output}");
 }

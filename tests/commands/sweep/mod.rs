@@ -7,6 +7,7 @@
     reason = "a test starts the program, stops it and looks at its files"
 )]
 
+mod added_seeds;
 mod recommendations;
 mod shards_and_resume;
 

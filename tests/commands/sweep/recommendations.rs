@@ -1,4 +1,5 @@
-//! Tests the conclusions of a sweep: its harms, its Pareto frontier, and the settings that meet its bounds.
+//! Tests the conclusions of a sweep: its harms, its Pareto frontier, and how it ranks the settings that meet its
+//! bounds.
 
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind, Results, Scenario, Status, Sweep};
 use serde_json::json;
@@ -250,4 +251,26 @@ fn nrw_tradeoff_example_has_four_dominated_settings() {
     let dominated =
         dominated.map(|entry| [entry.setting].into_iter().chain(entry.by).map(name).collect::<Vec<_>>().join(" "));
     assert_eq!(dominated.collect::<Vec<_>>(), ["222 212 322", "323 313", "332 322", "333 313 323"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn ranking_by_siblings_prefers_fewer_unless_overridden() {
+    // Blind writes to one key create siblings, but writes spread over many keys create hardly any.
+    let folder = folder(&[(
+        "s.json",
+        r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "dotted" }, "expect": ["ops.success > 50%"],
+        "clients": [{ "name": "app", "count": 8, "rate": "200/s", "keys": 1 }],
+        "sweep": { "seeds": 5, "axes": { "clients.app.keys": [1, 10000] } } }"#,
+    )]);
+    for (by, first) in [
+        ("siblings.share(1)", 1),
+        ("lowest siblings.share(1)", 0),
+        ("highest siblings.mean", 0),
+        ("clients.app.keys", 0),
+    ] {
+        let output = folder.command("sweep s.json -q -o out --force --by").arg(by).output().expect("it starts");
+        assert_eq!(folder.json("out/summary.json")["answer"]["settings"][0]["setting"], first, "{by}: {output:?}");
+        folder.run_ok("replay out");
+    }
 }

@@ -3,7 +3,7 @@
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
 
-use crate::common::{TestRng, combined_output, copy_fixtures, folder, one_line, root, search_size};
+use crate::common::{TestRng, combined_output, copy, copy_fixtures, folder, one_line, root, search_size};
 
 fn result_files(results: &Results) -> Vec<(String, String)> {
     let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
@@ -170,4 +170,13 @@ fn assert_short_examples_agree(every: usize) {
 #[ignore = "slow: a search"]
 fn short_examples_agree_in_all_modes() {
     assert_short_examples_agree(search_size(24, 1));
+}
+
+#[test]
+fn shards_of_released_example_merge_after_example_changes() {
+    let folder = folder(&[]);
+    copy(&crate::common::released_path("2e1e0a6/example-shard"), &folder.join("shard"));
+    folder.run_ok("merge clock-set-back shard -o out");
+    assert_eq!(folder.read("out/scenario.json"), folder.read("shard/scenario.json"));
+    assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));
 }

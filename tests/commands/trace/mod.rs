@@ -1,4 +1,4 @@
-//! Tests the lines and filters of `trace`, and how `replay --verify` compares two processes.
+//! Tests the lines and filters of `trace`.
 //!
 //! `UPDATE_GOLDEN=1 cargo test trace::` rewrites the golden trace. Read it through before committing it.
 
@@ -7,23 +7,22 @@
 mod diagrams;
 mod exports;
 
-use std::io::{BufRead, BufReader, Write};
-use std::process::Stdio;
+use std::io::{BufRead, BufReader};
 
 use dynamo_sim::cluster;
 use dynamo_sim::report::trace::{Lines, Style, Trace, TraceFilter};
 use serde_json::Value as Json;
 
 use crate::common::{
-    Invocation, Process, assert_golden, build_run_config, config, has_all, load_file, program, root, run_in_root,
-    scenario_text, text, trace_stdout,
+    Invocation, Process, assert_golden, build_run_config, config, load_file, program, root, run_in_root, scenario_text,
+    text, trace_stdout,
 };
 
-const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
-const CE3: &str = "scenarios/ce-3-sloppy-stale-after-ack.json";
+pub const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
+pub const CE3: &str = "scenarios/ce-3-sloppy-stale-after-ack.json";
 
 /// Arguments for the quickstart example, shortened to three seconds.
-const QUICKSTART: &[&str] = &[
+pub const QUICKSTART: &[&str] = &[
     "scenarios/quickstart.json",
     "--set",
     "duration=\"3s\"",
@@ -211,56 +210,6 @@ fn trace_shows_messages_held_by_pause_and_lost_in_crash() {
     assert!(waits < position("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
     let crashed = trace_with_pause(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
     assert!(crashed.contains("10.000 ms  A -> B  w     write request K = v {A: 1}  (LOST, B is down)"), "{crashed}");
-}
-
-#[test]
-fn replay_compares_digest() {
-    let (status, out, stderr) = run_in_root(&["replay", CE3]);
-    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{stderr}");
-    let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
-    assert!(matches!(status, 0 | 3), "as a run of it: {stderr}");
-    let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);
-    assert_eq!(status, 0);
-    let (status, _, stderr) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
-    assert_eq!(status, 1);
-    assert!(stderr.contains(&digest), "{stderr}");
-    assert!(!root().join("results/ce-3").join("replay").exists());
-    assert!(trace_stdout(&[CE3]).contains(&digest), "a trace ends with the name of the run");
-}
-
-#[test]
-#[ignore = "slow"]
-fn two_processes_simulate_the_same_run() {
-    let chaos = ["replay", "scenarios/chaos.json", "--seed", "3", "--verify"];
-    for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
-        let (status, out, stderr) = run_in_root(arguments);
-        assert_eq!(status, 0, "{out}{stderr}");
-        assert!(out.contains("the same run: digest ") && stderr.is_empty(), "{out}{stderr}");
-    }
-    let (status, _, stderr) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
-    assert_eq!(status, 1, "{stderr}");
-}
-
-#[test]
-fn verify_reports_first_differing_event() {
-    let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
-    let (status, out, stderr) = run_in_root(&arguments);
-    assert_eq!((status, stderr.as_str()), (1, ""), "{out}");
-    let lines: Vec<&str> = out.lines().collect();
-    assert_eq!(lines.len(), 5, "{out}");
-    assert!(has_all(lines[0], &["differ", "event"]), "{out}");
-    assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
-    assert_ne!(lines[2], lines[4], "both say what they saw");
-}
-
-#[test]
-fn verify_passes_stdin_scenario_to_both_processes() {
-    let scenario = std::fs::read(root().join(CE3)).expect("it is there");
-    let mut process = Process::start(program(&["replay", "-", "--verify"], root()).stdin(Stdio::piped()));
-    process.child.stdin.take().expect("it was asked for").write_all(&scenario).expect("it reads");
-    let output = process.output();
-    assert_eq!(output.status.code(), Some(0));
-    assert!(text(&output.stdout).contains("the same run"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::{
     LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, failed_operations, scripted_scenario,
     simulate,
 };
-use crate::common::config;
+use crate::common::{config, folder};
 
 #[test]
 fn client_options_take_effect() {
@@ -206,4 +206,17 @@ fn readded_or_set_item_survives_earlier_removal() {
         r#"{ "at": "200ms", "client": "zoe", "get": { "key": "K", "r": 3 } }"#.into(),
     ];
     assert_eq!(simulate(&scripted_scenario(&steps.join(",")), &[]).values(5), ["[a, b, c, d, z]"]);
+}
+
+/// Each of the three nodes of the clients' rack is a replica of a third of the keys. Those of n1 go to other racks.
+#[test]
+fn ring_aware_client_prefers_replica_to_nearer_node_under_strict_quorum() {
+    let file = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "4s",
+        "cluster": { "nodes": 9, "racks": 3,
+            "ring": { "owners": ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"] } },
+        "clients": [{ "rate": "500/s", "location": "rack:r1", "keys": 10000, "mix": { "get": 1 },
+            "routing": { "ring_aware": { "order": "nearest", "among": "all" } } }],
+        "script": [{ "at": "0s", "crash": "n1" }],
+        "expect": ["coordinator.share at n4 < 0.37", "coordinator.share at n4 > 0.29"] }"#;
+    folder(&[("a.json", file)]).run_ok("run a.json");
 }

@@ -1,6 +1,7 @@
 //! Tests storage and network options, and scripted and random faults of disks, links and processes.
 
 use super::{LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, scripted_scenario, simulate};
+use crate::common::folder;
 
 #[test]
 fn storage_options_take_effect() {
@@ -255,4 +256,13 @@ fn write_reaches_region_when_relay_refuses() {
     assert!(runs.iter().all(|run| run.metric("put.success") == 1.0));
     let [first, second] = runs.map(|run| run.latency_ms(0));
     assert_eq!([first.min(second), first.max(second)], [20.0, 40.0]);
+}
+
+#[test]
+fn network_slowdown_applies_once_between_slow_nodes() {
+    let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
+        "network": { "client": "0s", "within_region": "1ms" }, "clients": [{ "rate": "100/s", "mix": { "get": 1 } }],
+        "script": [{ "at": "0s", "slow": { "nodes": "all", "network": 3 } }],
+        "expect": ["get.latency.p50 < 6.1ms", "get.latency.p50 > 5.9ms"] }"#;
+    folder(&[("a.json", file)]).run_ok("run a.json");
 }

@@ -1,7 +1,7 @@
 //! Tests joins, leaves, replacements, key placement and failure detection.
 
 use super::{LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, scripted_scenario, simulate};
-use crate::common::{FileRun, Invocation, run_file, run_text, three_owner_scenario};
+use crate::common::{FileRun, Invocation, folder, run, run_file, run_text, three_owner_scenario};
 
 #[test]
 fn membership_and_transfer_options_take_effect() {
@@ -380,4 +380,13 @@ fn throttled_transfer_replaces_dead_source_after_normal_timeout() {
         run_file("membership/four-to-five", &[script, "clients.app.keys.uniform.count=400", throttle, "expect=null"]);
     let time = joined.metric("movement.time_ms");
     assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.output);
+}
+
+/// In this seed, a former owner redirects a write to a suspected pending replica that had not been contacted. Its
+/// response replaces the former owner's, so the two count once.
+#[test]
+fn redirect_to_pending_replica_is_not_a_violation() {
+    let directory = folder(&[]);
+    let output = run(&["run", "--chaos", "--seed", "301", "--set", "store=cassandra-4.1"], directory.path());
+    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
 }

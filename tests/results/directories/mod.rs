@@ -7,6 +7,7 @@ mod force_overwrite;
 mod input_protection;
 mod latest_results;
 #[cfg(unix)]
+mod numbering;
 mod random_sequences;
 mod scenario_hash;
 

@@ -5,7 +5,7 @@ use dynamo_sim::measure::metrics::{Kind, Metric, Narrowing};
 use serde_json::json;
 
 use super::{assert_near, assert_output, csv_column, plotted_values};
-use crate::common::{Folder, combined_output, copy_fixtures, folder, status};
+use crate::common::{copy_fixtures, folder};
 
 #[test]
 fn p95_works_as_expectation_series_and_stored_metric() {
@@ -129,18 +129,6 @@ fn push_gossip_at_most_doubles_and_minimum_agreement_matches_series() {
     assert_near(&agreement[4..6], &[1.0, 61.0 / 63.0], 1e-6);
     let whole_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
     assert_near(&[agreement.into_iter().fold(1.0, f64::min)], &[whole_run], 1e-5);
-}
-
-#[test]
-#[ignore = "slow"]
-fn latency_figures_accept_by_and_window() {
-    let folder = copy_fixtures(&["numbers"]);
-    folder.run_ok("run r5.json --set duration=25s -o out");
-    assert_output(&folder, "plot out --figure latency --by region", 0, &["latency-by-region.svg"]);
-    assert!(!plotted_values(&folder, "--figure latency --by region", &[("series", "successful gets, ap")]).is_empty());
-    assert_output(&folder, "plot out --figure latency --by nonsense", 2, &["nonsense"]);
-    folder.run_ok("run r2.json --set cluster.reads.ask=needed --set duration=7s --seeds 1 -o reads");
-    assert_output(&folder, "plot reads --figure latency-get --window slow", 0, &["latency-get-in-slow.svg"]);
 }
 
 #[test]
@@ -284,53 +272,4 @@ fn region_session_violations_equal_those_of_its_only_group() {
     let [regions, groups] =
         ["region", "client"].map(|x| plotted_values(&folder, &format!("--y {metric} --x {x}"), &[]));
     assert!(regions == groups && regions.iter().sum::<f64>() > 0.0, "{regions:?} {groups:?}");
-}
-
-fn plot_outcome(folder: &Folder, arguments: &str) -> (i32, String, Vec<Vec<u8>>) {
-    let _ = std::fs::remove_dir_all(folder.join("f"));
-    let output = folder.run(&format!("plot {arguments} -o f --format svg"));
-    let files = if folder.join("f").exists() { folder.files("f").into_values().collect() } else { Vec::new() };
-    (status(&output), combined_output(&output), files)
-}
-
-#[test]
-#[ignore = "slow"]
-fn each_plot_option_changes_figure_or_output() {
-    let folder =
-        folder(&[("cut.json", &super::cut_with(r#""series": ["get.count"]"#)), ("ref.csv", "x,y\n1,0.5\n2,0.6\n")]);
-    folder.run_ok("sweep cut.json -o sweep");
-    folder.run_ok("run cut.json --where r=2 --seed 1 -o run");
-    let options = "--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
-                   --y-axis 0.2..0.9|--reference ref.csv|--height 200mm|--width 120mm|--font-size 12pt|--no-title|--text|\
-                   --kind bars|--baseline r=2|--style r=2=pink|--title T";
-    let help = folder.run_ok("plot --help");
-    let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
-    let others = ["format", "figure", "y", "color", "max-memory", "mutant"];
-    assert_eq!(
-        flags.filter(|flag| !options.contains(&format!("--{flag}")) && !others.contains(flag)).collect::<Vec<_>>(),
-        [""; 0]
-    );
-    let figures = "sweep --figure availability|sweep --figure failures|sweep --figure latency-get|sweep --y get.success|sweep --y get.latency|\
-                   sweep --y get.count --x time|run --figure timeline|run --figure latency|run --y get.latency";
-    let mut ignored = Vec::new();
-    for figure in figures.split('|') {
-        let plain = plot_outcome(&folder, figure);
-        assert_eq!(plain.0, 0, "{figure}: {}", plain.1);
-        ignored.extend(
-            options
-                .split('|')
-                .map(|option| format!("{figure} {option}"))
-                .filter(|arguments| plot_outcome(&folder, arguments) == plain),
-        );
-    }
-    assert!(ignored.is_empty(), "{ignored:#?}");
-}
-
-#[test]
-fn narrow_figure_keeps_full_series_names() {
-    let folder = folder(&[("cut.json", &super::cut_with(r#""series": ["get.success", "stale.fraction"]"#))]);
-    folder.run_ok("sweep cut.json -o out");
-    folder.run_ok("plot out --y get.success --y stale.fraction --x time --width 84mm --text -o f.svg");
-    let svg = folder.read("f.svg");
-    assert!(svg.contains("Success rate of gets, r=2") && !svg.contains('…'), "{svg}");
 }

@@ -23,8 +23,8 @@ const CUT: &str = r#"{ "version": 1, "duration": "6s",
   "script": [ { "name": "cut", "at": "2s", "for": "2s", "cut": { "between": ["region:ap", ["region:us", "region:eu"]] } } ],
   "sweep": { "seeds": 2, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] } }"#;
 
-/// Returns [`CUT`] with extra fields inserted at its second line.
-fn cut_with(fields: &str) -> String {
+/// Returns `CUT` with extra fields inserted at its second line.
+pub fn cut_with(fields: &str) -> String {
     CUT.replacen('\n', &format!("\n  {fields},\n"), 1)
 }
 
@@ -35,7 +35,7 @@ fn slices_fixture(name: &str) -> Folder {
 /// Runs a command and asserts its exit code and that its output contains all `parts`. Arguments may be
 /// single-quoted. Returns the output joined into one line.
 #[track_caller]
-fn assert_output(folder: &Folder, command: &str, code: i32, parts: &[&str]) -> String {
+pub fn assert_output(folder: &Folder, command: &str, code: i32, parts: &[&str]) -> String {
     let pieces = command.split('\'').enumerate();
     let words =
         pieces.flat_map(|(index, piece)| if index % 2 == 1 { vec![piece] } else { piece.split_whitespace().collect() });
@@ -64,7 +64,7 @@ fn csv_column(folder: &Folder, file: &str, cells: &[(&str, &str)], column: &str)
 
 /// Plots the results in `out` as CSV, and returns the y values of the rows that match all `cells`.
 #[track_caller]
-fn plotted_values(folder: &Folder, options: &str, cells: &[(&str, &str)]) -> Vec<f64> {
+pub fn plotted_values(folder: &Folder, options: &str, cells: &[(&str, &str)]) -> Vec<f64> {
     assert_output(folder, &format!("plot out {options} -o drawn.csv"), 0, &[]);
     csv_column(folder, "drawn.csv", cells, "y")
 }

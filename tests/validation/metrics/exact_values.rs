@@ -16,7 +16,7 @@ use crate::common::{json_files, read, read_json, root};
 /// Metrics whose exact cases are separate tests: metric path prefix, file and test name.
 const TESTED_ELSEWHERE: [(&str, &str, &str); 4] = [
     ("levels.", "protocol/policies/levels.rs", "level_is_chosen_per_retry_but_not_per_hedge"),
-    ("<risk>", "commands/nines/known.rs", "estimates_match_the_exact_values"),
+    ("<risk>", "commands/nines/exact_values.rs", "estimates_match_the_exact_values"),
     ("messages.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
     ("bytes.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
 ];

@@ -1,7 +1,7 @@
-//! Exit status assertions, for testing that a passing command has checked everything requested or lists what it
-//! skipped.
+//! Variants of [`Folder::run`] and [`Folder::assert_exit`] as free functions. Prefer the methods in new tests.
 //!
-//! Set `DYNAMO_SIM` to test a different binary.
+//! Both forms honour `DYNAMO_SIM` and return the output. These functions differ in two ways: they use that binary even
+//! with `--mutant`, and a slash in an expected string does not match a Windows path separator.
 
 use std::process::{Command, Output};
 

@@ -71,10 +71,10 @@ pub mod results {
 }
 
 pub mod scenario {
-    pub use crate::scenario::analysis::{guarantees as properties, memory_estimate as needs};
+    pub use crate::scenario::analysis::guarantees as properties;
     pub use crate::scenario::distributions::visit;
-    pub use crate::scenario::expectations::metrics;
     pub use crate::scenario::generate::{edit, swarm};
+    pub use crate::scenario::memory_estimate as needs;
     pub use crate::scenario::overrides::paths;
     pub use crate::scenario::syntax::json;
     pub use crate::scenario::values::{containers, names, numbers, scalars};

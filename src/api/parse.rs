@@ -15,7 +15,7 @@ use core::time::Duration;
 
 use super::{Error, EventKind, Property, Seeds};
 use crate::scenario::errors::suggestion;
-use crate::scenario::expectations::requirement;
+use crate::scenario::metrics::requirement;
 use crate::scenario::values::{numbers, scalars};
 
 /// Parses a duration such as `1500ms`.

@@ -18,12 +18,12 @@ use core::time::Duration;
 use serde_json::json;
 
 use crate::scenario::defaults::stores::Store;
+use crate::scenario::display::pretty_print;
 use crate::scenario::errors::Errors;
 use crate::scenario::files::nodetool::HistogramKind;
+use crate::scenario::generate::rewrite::rewrite_with_overrides;
 use crate::scenario::input_error::InputError;
-use crate::scenario::overrides::rewrite::rewrite_with_overrides;
 use crate::scenario::source::Memory;
-use crate::scenario::syntax::pretty_print;
 use crate::scenario::{Loaded, load};
 use keyspace::Schema;
 use ownership::Ownership;

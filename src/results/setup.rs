@@ -6,11 +6,12 @@ use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::humanize::{compact_number, pluralize, span};
 use crate::protocol::config::Quorum;
+use crate::scenario::Loaded;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::decode::defaults;
+use crate::scenario::display::step_descriptions;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
-use crate::scenario::{Loaded, step_descriptions};
 
 record! {
     /// A human-readable description of what was simulated. Programs should read the scenario instead.

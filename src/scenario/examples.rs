@@ -80,7 +80,7 @@ pub fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
 
 /// If `source` is a built-in example and an earlier release shipped `text` for it, returns the example with that text.
 pub(crate) fn find_earlier_version(source: &dyn super::Source, text: String) -> Option<Memory> {
-    let hash = super::hashing::hash_data_file;
+    let hash = super::syntax::hashing::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
     let line = format!("{stem} {:032x}", hash(&text));
     include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;

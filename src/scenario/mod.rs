@@ -6,9 +6,12 @@
 
 pub mod analysis;
 pub mod build;
+pub(crate) mod cases;
 pub mod decode;
 pub(crate) mod defaults;
+pub(crate) mod derived_defaults;
 pub(crate) mod diagnostics;
+pub(crate) mod display;
 pub mod distributions;
 pub mod errors;
 pub mod examples;
@@ -16,16 +19,17 @@ pub mod expectations;
 pub(crate) mod extends;
 pub mod files;
 pub mod generate;
-pub(crate) mod hashing;
-mod json_schema;
+pub mod memory_estimate;
+pub mod metrics;
 pub mod name_table;
 pub mod overrides;
 pub(crate) mod policies;
+pub(crate) mod published_schema;
 pub mod rules;
+pub(crate) mod shorthand;
 pub(crate) mod show;
 pub mod source;
 pub mod spec;
-pub(crate) mod step_descriptions;
 pub mod sweep;
 pub mod syntax;
 pub mod values;
@@ -42,12 +46,12 @@ use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
 
-use analysis::memory_estimate::Needs;
-use hashing::{CompactText, Overrides};
-pub(crate) use json_schema::published::published_schema;
+use memory_estimate::Needs;
+pub(crate) use published_schema::published_schema;
 use source::{Source, new_errors};
 use spec::Spec;
 use sweep::AxisValue;
+use syntax::hashing::{CompactText, Overrides};
 use syntax::json::{Node, Origin};
 
 use crate::check::Property;
@@ -181,14 +185,14 @@ impl<'a> Draft<'a> {
             return Err(cx);
         }
         let Some(mut tree) = syntax::json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
-        if syntax::file_kind::is_result_file(&tree) {
+        if source::file_kind::is_result_file(&tree) {
             let message = "this is a result file, not a scenario; results keep their scenario in scenario.json";
             cx.error(&Origin::Nowhere, message);
             return Err(cx);
         }
         let compact_text = CompactText::new(&tree);
         let schema = shared_schema();
-        syntax::normalize::normalize_tree(&mut tree, &schema);
+        shorthand::normalize::normalize_tree(&mut tree, &schema);
         let file_axes = FileAxes::new(&tree, overrides, &schema);
         let mut draft = Draft {
             source,
@@ -206,10 +210,12 @@ impl<'a> Draft<'a> {
             let field = if source.is_before_0_11() {
                 path.clone()
             } else {
-                syntax::short_forms::target_path(&node, path, &draft.tree, &draft.schema)
+                shorthand::short_forms::target_path(&node, path, &draft.tree, &draft.schema)
             };
             if value.contains(',') {
-                draft.comma_overrides.push((syntax::normalize::normalize_path(&field, &draft.schema), value.clone()));
+                draft
+                    .comma_overrides
+                    .push((shorthand::normalize::normalize_path(&field, &draft.schema), value.clone()));
             }
             if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
@@ -218,7 +224,7 @@ impl<'a> Draft<'a> {
                 draft.overrides.user_supplied.push((path.clone(), value.clone()));
             }
         }
-        syntax::normalize::normalize_axes(&mut draft.tree, &draft.schema);
+        shorthand::normalize::normalize_axes(&mut draft.tree, &draft.schema);
         if cx.is_empty() {
             return Ok(draft);
         }
@@ -241,9 +247,9 @@ impl<'a> Draft<'a> {
     /// Returns whether two paths refer to the same field, regardless of spelling.
     #[cfg(feature = "cli")]
     pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
-        let [left, right] = [left, right].map(|path| syntax::normalize::normalize_path(path, &self.schema));
-        overrides::path_lookup::canonical_path(&self.tree, &left)
-            == overrides::path_lookup::canonical_path(&self.tree, &right)
+        let [left, right] = [left, right].map(|path| shorthand::normalize::normalize_path(path, &self.schema));
+        syntax::path_lookup::canonical_path(&self.tree, &left)
+            == syntax::path_lookup::canonical_path(&self.tree, &right)
     }
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
@@ -261,7 +267,7 @@ impl<'a> Draft<'a> {
 
     /// Formats the scenario as JSON text, with overrides applied and `store` replaced by that store's defaults.
     pub(crate) fn to_expanded_text(&self) -> String {
-        syntax::pretty_print::format_pretty(
+        display::pretty_print::format_pretty(
             &defaults::stores::apply_store_defaults(&self.tree).as_ref().unwrap_or(&self.tree).to_json(),
         )
     }
@@ -344,7 +350,7 @@ impl<'a> Draft<'a> {
             // If the errors have unambiguous fixes, validate the fixed tree too, to report rule violations in the same
             // pass.
             let mut fixed = Draft { tree: diagnostics::fixes::report_with_fixes(tree, schema, cx)?, ..self.clone() };
-            syntax::normalize::normalize_axes(&mut fixed.tree, schema);
+            shorthand::normalize::normalize_axes(&mut fixed.tree, schema);
             fixed.decode_base()?;
             for problem in fixed.understand().err()?.take_problems() {
                 cx.error_at(problem.path, &problem.origin, problem.message);
@@ -387,7 +393,7 @@ impl<'a> Draft<'a> {
             [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
         }
-        defaults::peer_timeout::add_notice(&settings, cx);
+        derived_defaults::peer_timeout::add_notice(&settings, cx);
         let dropped_points = file_axes.dropped_points(&base.sweep.axes);
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let shown = self.resolve_show(&base, &settings, cx);
@@ -469,9 +475,9 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
     }
     defaults::spares::resolve(&mut spec);
     spec.derives_peer_timeout =
-        defaults::format_version::is_version_2(tree) && defaults::peer_timeout::is_omitted(&with_defaults);
+        defaults::format_version::is_version_2(tree) && derived_defaults::peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
-        defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
+        derived_defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }
     Some((spec, with_defaults))
 }
@@ -583,7 +589,7 @@ fn expand_sweep(
         shadowed.add_notices(cx);
     }
     expectations::check(base, tree, &settings, &skipped, cx);
-    sweep::cases::check(base, tree, &settings, &skipped, cx);
+    cases::check(base, tree, &settings, &skipped, cx);
     hoist_common_notices(&mut notices, cx);
     Some(ExpandedSweep { settings, notices, skipped })
 }
@@ -592,7 +598,7 @@ fn expand_sweep(
 fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
     spec.mark_default_delays_assumed(tree);
     if overrides::paths::get(tree, "measure.bucket").is_none() {
-        spec.measure.bucket = analysis::memory_estimate::default_bucket(spec);
+        spec.measure.bucket = memory_estimate::default_bucket(spec);
     }
     files.read(spec, tree, source, cx);
     // Traces add their own clients.
@@ -601,7 +607,7 @@ fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &m
         spec.derive_peer_timeout(files);
     }
     let (bytes, path, description) =
-        analysis::memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);
+        memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);
     let mut errors = new_errors(source);
     errors.error_in(tree, &path, Needs::message(bytes, &description));
     Needs { bytes, said: errors.to_string() }
@@ -633,8 +639,7 @@ pub fn schema() -> Json {
     let mut defs = defs.into_json();
     // Listing these names lets editors complete and check fields that are plain strings in the Rust types. Metrics with
     // parentheses have unboundedly many names, and coverage points are too numerous.
-    let metrics: Vec<String> =
-        expectations::metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
+    let metrics: Vec<String> = metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
     for definition in ["Expectation", "Versus"] {
         defs[definition]["properties"]["metric"]["anyOf"] =
             json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);

@@ -13,7 +13,7 @@ const MAX_CYCLE_SIZE: usize = 4;
 
 /// Accepted large cycles among a folder's entries: the folder, one member, the size and the reason.
 const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
-    ("cli", "out", 8, "a signal ends child processes and suites, which in turn ask whether one has come"),
+    ("cli", "output", 8, "a signal ends child processes and suites, which in turn ask whether one has come"),
     (
         "core/cluster",
         "environment",
@@ -23,7 +23,7 @@ const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
     ("core/measure", "measured", 9, "the methods of the measurements are spread over files, by family of metrics"),
     ("core/node", "context", 12, "the state machines of a node share one context, and one enum has all their messages"),
     ("results", "reader", 6, "the reader upgrades old results with the code that writes today's"),
-    ("scenario", "spec", 6, "methods of a scenario resolve its names, levels and store"),
+    ("scenario", "spec", 5, "methods of a scenario resolve its names, levels and store"),
 ];
 
 /// The roots of the other crates below `src/`.
@@ -150,7 +150,7 @@ fn large_import_cycles_match_known_list() {
         }
     }
     assert!(unknown.is_empty(), "these import each other; move an item down: {unknown:?}");
-    assert_eq!(known_count, KNOWN_CYCLES.len(), "a known circle is gone: remove it from the list");
+    assert_eq!(known_count, KNOWN_CYCLES.len(), "a known cycle is gone: remove it from the list");
 }
 
 #[test]

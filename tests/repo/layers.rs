@@ -239,7 +239,7 @@ fn only_listed_modules_handle_json() {
 }
 
 /// Scenario fields that are only one of several ways to express something, each with the modules that may read it:
-/// those that declare, check, build, edit or resolve it. Analyses use `scenario::effects` instead.
+/// those that declare, check, build, edit or resolve it. Analyses use `scenario::analysis::effects` instead.
 const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
     (
         ".mix",
@@ -247,8 +247,8 @@ const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
             "import",
             "scenario/build/clients.rs",
             "scenario/rules/operations.rs",
-            "scenario/swarm",
-            "campaign/runs/rough.rs",
+            "scenario/generate/swarm",
+            "campaign/runs/sampling_error.rs",
         ],
     ),
     (".trace_contents", &["scenario/files"]),
@@ -258,7 +258,7 @@ const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
         &[
             "scenario/build",
             "scenario/rules/timeline.rs",
-            "scenario/step_words.rs",
+            "scenario/display/step_descriptions.rs",
             "scenario/memory_estimate/load.rs",
             "campaign/shrink",
             "campaign/fit",
@@ -276,10 +276,13 @@ fn analyses_use_scenario_effects_instead_of_raw_fields() {
             let text = fs::read_to_string(file).unwrap();
             text.split(field).skip(1).any(|rest| !rest.starts_with(char::is_alphabetic))
         });
-        assert!(files.iter().any(|file| file.starts_with(root.join("scenario/effects"))), "nothing resolves {field}");
-        let allowed = || readers.iter().chain(&["core", "scenario/spec", "scenario/effects"]);
+        assert!(
+            files.iter().any(|file| file.starts_with(root.join("scenario/analysis/effects"))),
+            "nothing resolves {field}"
+        );
+        let allowed = || readers.iter().chain(&["core", "scenario/spec", "scenario/analysis/effects"]);
         files.retain(|file| !allowed().any(|module| file.starts_with(root.join(module))));
-        assert!(files.is_empty(), "{files:?} read {field}: ask `scenario::effects`");
+        assert!(files.is_empty(), "{files:?} read {field}: ask `scenario::analysis::effects`");
     }
 }
 
@@ -311,8 +314,8 @@ fn only_released_api_and_legacy_readers_use_adapter() {
 const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "campaign::Status",
     "campaign::advice::answer::",
-    "campaign::advice::axes::CANDIDATES",
-    "campaign::statistics::estimate::SEEDS_MIN",
+    "campaign::advice::axes::CANDIDATES_AXIS",
+    "campaign::statistics::estimate::MIN_SEEDS",
     "campaign::advice::evidence::BEFORE",
     "campaign::advice::frontier::Frontier",
     "campaign::advice::precision::",
@@ -320,15 +323,15 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "campaign::runs::notices::kind::",
     "campaign::statistics::level",
     "campaign::verdicts::checklist::Omission",
-    "campaign::verdicts::checklist::{Excuse, Omission}",
-    "campaign::verdicts::ruling::Decision",
+    "campaign::verdicts::checklist::{Omission, OmissionKind}",
+    "campaign::verdicts::decision::Decision",
     "check::expectation::Narrow",
     "check::expectation::Query",
     "check::Verdict",
     "check::evaluate::median",
     "check::expectation::shown",
     "check::expectation::{Narrow, Query}",
-    "results::numbers::",
+    "results::lookup::",
     "scenario::show::",
     "encoding::Encoded",
     "encoding::Named",
@@ -358,11 +361,11 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "results::tables::POOLED",
     "scenario::errors::nearest",
     "scenario::input_error::InputError",
-    "scenario::quantity::AxisUnit",
-    "scenario::quantity::label_meant",
-    "scenario::quantity::same_label",
-    "scenario::sweep::axis_called",
-    "scenario::sweep::written_name",
+    "scenario::values::quantity::AxisUnit",
+    "scenario::values::quantity::find_label",
+    "scenario::values::quantity::same_label",
+    "scenario::sweep::find_axis",
+    "scenario::sweep::original_axis_name",
     "scenario::text::escape_control_chars",
     "view::",
 ];
@@ -372,7 +375,9 @@ fn run_and_sweep_views_use_only_stored_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
     let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("caveats.rs")];
     files.extend(
-        ["terminal", "form", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))),
+        ["terminal", "outcome_tables", "cases", "page", "figures"]
+            .iter()
+            .flat_map(|folder| rust_files_below(root.join(folder))),
     );
     // `nines` produces no runs.
     files.retain(|file| !file.to_string_lossy().contains("nines"));
@@ -384,7 +389,7 @@ fn run_and_sweep_views_use_only_stored_results() {
         for (number, line) in code.lines().enumerate() {
             let mut paths = line.split("//").next().unwrap_or("").split("crate::").skip(1);
             if paths.any(|path| {
-                path.contains("of_run::") || !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
+                path.contains("run_summary::") || !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
             }) {
                 violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
@@ -402,9 +407,9 @@ const RAW_ROW_ACCESSORS: &[&str] = &[
     ".differences.rows(",
     ".latency.rows(",
     ".histograms",
-    "own.runs",
-    "each_run(",
-    "RunPart",
+    "setting.runs",
+    "for_each_run(",
+    "RunContribution",
     "buckets::Buckets",
     "stored_median",
     "reduce(&",
@@ -425,7 +430,7 @@ fn views_and_rankings_read_cells_and_distributions() {
             .collect::<Vec<_>>()
     };
     let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, RAW_ROW_ACCESSORS)).collect();
-    assert!(violations.is_empty(), "ask `results::numbers` for a cell:\n{}", violations.join("\n"));
+    assert!(violations.is_empty(), "ask `results::lookup` for a cell:\n{}", violations.join("\n"));
     assert!(
         find_uses(Path::new("src/results/lookup/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
         "the test finds them where they belong"

@@ -10,8 +10,8 @@ use crate::results::command::quoted;
 use crate::results::files::{NewFile, output_error, write_batch};
 use crate::results::folders::names::numbered_names;
 use crate::results::untrusted;
+use crate::scenario::display::pretty_print;
 use crate::scenario::extends::regression;
-use crate::scenario::syntax::pretty_print;
 use crate::view::exhaustive::is_counterexample_about;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use crate::api::{Error, Scenario, Status};
 use crate::campaign::shrink::faults::without_chaos;
 use crate::scenario::build::run_config;
 use crate::scenario::decode::Decode;
+use crate::scenario::display::pretty_print;
 use crate::scenario::spec::Spec;
-use crate::scenario::syntax::pretty_print;
 
 impl Scenario {
     /// Returns whether `check` runs this scenario with random faults.

@@ -1,10 +1,11 @@
-//! Input files for `import`, `fit` and the reference curves of figures.
+//! Input files for `import`, `fit` and the reference curves of figures, and the hashes of data files.
 
 use std::fmt;
 use std::path::Path;
 
 use crate::api::Error;
 use crate::scenario::input_error::InputError;
+use crate::scenario::syntax::hashing::hash_data_file;
 use crate::scenario::syntax::json::MAX_BYTES;
 use crate::scenario::text::{decode, read_file, read_stream};
 
@@ -60,4 +61,10 @@ impl fmt::Debug for InputFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("InputFile").field("name", &self.name).finish_non_exhaustive()
     }
+}
+
+/// Returns the hash of a data file as manifests record it, or `None` if the file is not text.
+pub(in crate::api) fn data_file_hash(bytes: &[u8]) -> Option<String> {
+    let decoded = decode(bytes.to_vec(), MAX_BYTES).ok()?;
+    Some(format!("{:032x}", hash_data_file(&decoded.text)))
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::api::results::stored_source::data_file_hash;
+use super::input_file::data_file_hash;
 use crate::api::{Error, Scenario};
 use crate::results::folders::names::RESULT_FILES;
 use crate::results::folders::replacement::is_result_file;
@@ -22,7 +22,7 @@ pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Res
 /// it.
 #[cfg(feature = "cli")]
 pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
-    if crate::scenario::syntax::file_kind::looks_like_scenario(output) {
+    if crate::scenario::source::file_kind::looks_like_scenario(output) {
         return Err(overwrite_error(output, "looks like a scenario"));
     }
     Ok(())

@@ -9,7 +9,7 @@ use crate::results::lookup::tidy_tables::TidyTable;
 use crate::results::lookup::{LookupError, MetricReader};
 use crate::results::reader;
 use crate::results::summary::Summary;
-use crate::scenario::expectations::metrics::parse_query;
+use crate::scenario::metrics::parse_query;
 use crate::scenario::show::entry::ShowEntry;
 
 /// The value of a metric in one run.

@@ -9,7 +9,7 @@ use crate::measure::Metric;
 use crate::results::reader::Table;
 use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::results::tables::POOLED_PREFIX;
-use crate::scenario::expectations::metrics;
+use crate::scenario::metrics;
 use crate::scenario::sweep::find_axis;
 
 /// One combination of values on the axes of a sweep, with its metrics. It is displayed as `r = 1, w = 2`.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use crate::api::files::input_file::data_file_hash;
 use crate::api::{Error, Results, Scenario, Source};
 use crate::results::provenance::{Build, DataHashes};
 use crate::results::{data_copies, untrusted};
 use crate::scenario::files::MAX_COPY_BYTES;
-use crate::scenario::{hashing, text};
+use crate::scenario::syntax::hashing;
 
 #[derive(Clone)]
 pub(in crate::api) struct StoredSource {
@@ -81,12 +82,6 @@ impl StoredSource {
         let path: PathBuf = Path::new(file).components().filter(|part| *part != Component::CurDir).collect();
         self.result_files.iter().any(|file| path == Path::new(file))
     }
-}
-
-/// Returns the hash of a data file as manifests record it, or `None` if the file is not text.
-pub(in crate::api) fn data_file_hash(bytes: &[u8]) -> Option<String> {
-    let decoded = text::decode(bytes.to_vec(), Scenario::MAX_BYTES).ok()?;
-    Some(format!("{:032x}", hashing::hash_data_file(&decoded.text)))
 }
 
 impl Source for StoredSource {

@@ -9,9 +9,9 @@ use super::selection::normalize_filters;
 use crate::api::{Error, Scenario};
 use crate::measure::humanize::pluralize;
 use crate::scenario::decode::Decode;
+use crate::scenario::shorthand::short_forms::{axis_name, expand_path, with_omitted_prefix};
 use crate::scenario::spec::{Axis, Scalar};
 use crate::scenario::sweep::{original_axis_name, points_of};
-use crate::scenario::syntax::short_forms::{axis_name, expand_path, with_omitted_prefix};
 use crate::scenario::values::quantity::find_label;
 use crate::scenario::{Draft, Setting};
 

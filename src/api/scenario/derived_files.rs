@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::api::Scenario;
-use crate::api::results::stored_source::data_file_hash;
+use crate::api::files::input_file::data_file_hash;
 use crate::results::data_copies;
 use crate::results::files::NewFile;
-use crate::scenario::overrides::rewrite::with_files_renamed;
+use crate::scenario::generate::rewrite::with_files_renamed;
 
 impl Scenario {
     /// Returns the files to write for the scenario `json` at `path`, starting with the scenario itself. The new

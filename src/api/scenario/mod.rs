@@ -23,12 +23,12 @@ use super::sweep::choose::SweepGoal;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
 use crate::campaign::Campaign;
 use crate::results::command::{assignments, quoted};
-use crate::scenario::analysis::memory_estimate;
 use crate::scenario::generate::swarm;
+use crate::scenario::memory_estimate;
+use crate::scenario::shorthand::short_forms::expand_path;
 use crate::scenario::show::entry::ShowEntry;
 use crate::scenario::source::{CachingSource, Disk};
 use crate::scenario::syntax::json::MAX_BYTES;
-use crate::scenario::syntax::short_forms::expand_path;
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded};
 

@@ -280,7 +280,7 @@ impl Counterexample {
                 }
             }
         }
-        crate::scenario::syntax::pretty_print::format_pretty(&file)
+        crate::scenario::display::pretty_print::format_pretty(&file)
     }
 
     /// Returns a description of the property or expectation that the counterexample violates.

@@ -13,11 +13,11 @@ use crate::campaign::exhaustive::PROBING_CLIENT;
 use crate::campaign::shrink::requests::original_group_name;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::Decode;
+use crate::scenario::display::pretty_print;
 use crate::scenario::extends::{diff, regression};
-use crate::scenario::overrides::rewrite::with_files_renamed;
+use crate::scenario::generate::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::combinations::axis_labels;
-use crate::scenario::syntax::pretty_print;
 use crate::scenario::{Draft, Setting};
 
 /// The fields of the user's file that describe the cluster rather than an experiment.

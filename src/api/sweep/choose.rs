@@ -19,7 +19,7 @@ use crate::scenario::analysis::effects::quorum_overrides;
 use crate::scenario::analysis::quorums::encode_level;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::nearest;
-use crate::scenario::expectations::requirement;
+use crate::scenario::metrics::requirement;
 use crate::scenario::show::catalog::FAULT_PHASES;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{find_axis, original_axis_name, resolve_axis};
@@ -98,7 +98,7 @@ impl Scenario {
         let Some(text) = &self.goal.rank_by else { return Ok(None) };
         let invalid = |reason: &str| Err(Error::input(format!("cannot rank by {text:?}: {reason}")));
         let (direction, name) = RankBy::parse_direction(text);
-        let metric_error = match crate::scenario::expectations::metrics::parse_query(name) {
+        let metric_error = match crate::scenario::metrics::parse_query(name) {
             Ok(query) => {
                 return Ok(Some(RankBy::Metric {
                     prefers_more: direction.unwrap_or(query.metric.is_more_better()),

@@ -268,8 +268,7 @@ impl<'a> Case<'a> {
     /// Returns whether the violation concerns the final state. Without time to settle, such a scenario would fail
     /// regardless of the cluster's repair mechanisms, and could never show that a fix works.
     pub(super) fn concerns_final_state(&self, spec: &Spec) -> bool {
-        let metric =
-            || crate::scenario::expectations::metrics::parse_query(spec.expect.first()?.metric.as_deref()?).ok();
+        let metric = || crate::scenario::metrics::parse_query(spec.expect.first()?.metric.as_deref()?).ok();
         match self.target {
             Target::Property(_) => !self.is_seen_on_the_way(),
             Target::Metric => {

@@ -11,9 +11,9 @@ use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Judgement, Property};
 use crate::encoding::{keyed, record};
+use crate::scenario::cases::exemption;
 use crate::scenario::expectations::matches;
 use crate::scenario::generate::drills::BASELINE;
-use crate::scenario::sweep::cases::exemption;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting, spec};
 

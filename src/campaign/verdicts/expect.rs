@@ -10,10 +10,10 @@ use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Vers
 use crate::check::properties::{Finding, Property};
 #[doc(hidden)]
 pub use crate::released::expect::*;
+use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::sweep::cases::exemption;
 use crate::scenario::sweep::points_of;
 use crate::scenario::values::names::{Select, Selector};
 use crate::scenario::{Loaded, Setting, spec};

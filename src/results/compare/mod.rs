@@ -380,7 +380,7 @@ fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
     for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
-            texts.extend(crate::scenario::defaults::peer_timeout::describe_change([old, new]));
+            texts.extend(crate::scenario::derived_defaults::peer_timeout::describe_change([old, new]));
         }
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MetricReader, ResultFiles};
 use crate::campaign::runs::names::is_unnamed;
+use crate::scenario::display::step_descriptions::phase_name;
 use crate::scenario::spec::Spec;
-use crate::scenario::step_descriptions::phase_name;
 
 #[derive(Default)]
 pub(super) struct StepNames {

@@ -1,6 +1,5 @@
-//! Static analysis of a scenario: the effects of its clients and faults, quorums, guarantees and memory usage.
+//! Static analysis of a scenario: the effects of its clients and faults, its quorums and its guarantees.
 
 pub(crate) mod effects;
 pub mod guarantees;
-pub mod memory_estimate;
 pub(crate) mod quorums;

@@ -8,15 +8,16 @@
 //! non-generic functions that are compiled once.
 
 mod schema;
+pub(crate) mod unsupported_features;
 
 use std::borrow::Cow;
 
 use serde_json::{Map as JsonMap, Value as Json, json};
 
-use super::diagnostics::unsupported_features::unsupported_feature_message;
 use super::errors::{DecodeErrorKind, Errors, nearest, suggestion};
 use super::syntax::json::{Entry, Node, Origin, Value};
 pub use schema::*;
+use unsupported_features::unsupported_feature_message;
 
 /// A type that can be read from and written to a scenario file.
 pub trait Decode: Sized + PartialEq {

@@ -3,5 +3,3 @@
 pub(super) mod ambiguous_overrides;
 pub(crate) mod fixes;
 pub(super) mod sweep_warnings;
-pub(super) mod synonyms;
-pub(super) mod unsupported_features;

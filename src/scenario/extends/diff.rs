@@ -3,8 +3,8 @@
 use serde_json::{Map, Value as Json};
 
 use super::are_different_variants;
-use crate::scenario::json_schema::cursor::SchemaCursor;
 use crate::scenario::shared_schema;
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 
 /// Returns the fields that a file must set to turn the inherited `base` into `target`. Both must be normalized.
 pub(crate) fn diff_from_base(base: &Json, target: &Json) -> Map<String, Json> {

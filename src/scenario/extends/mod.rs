@@ -10,15 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use super::display::pretty_print;
 use super::errors::{Errors, Problem, SourceMap};
-use super::json_schema::cursor::SchemaCursor;
 use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
 use super::policies::Policies;
+use super::shorthand::short_forms;
 use super::source::{ParseCache, Source};
 use super::spec::{invalidate_origins, percentiles};
 use super::syntax::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
-use super::syntax::{pretty_print, short_forms};
+use super::syntax::schema_cursor::SchemaCursor;
 use super::{shared_schema, text};
 
 const FIELD: &str = "extends";

@@ -28,10 +28,11 @@ use super::policies::Policies;
 use super::source::Source;
 use super::spec::percentiles::sparse_quantiles_warning;
 use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
+use super::syntax::hashing;
 use super::syntax::json::{MAX_BYTES, Node};
+use super::text;
 use super::values::quantity::Dimension;
 use super::values::scalars::Size;
-use super::{hashing, text};
 use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 

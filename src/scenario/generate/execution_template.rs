@@ -6,9 +6,9 @@ use serde_json::{Value as Json, json};
 use crate::kernel::time::Span;
 use crate::scenario::Draft;
 use crate::scenario::decode::Decode;
+use crate::scenario::display::pretty_print;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{DistSpec, Spec};
-use crate::scenario::syntax::pretty_print;
 
 /// The service time fields of `cluster`, each as a JSON pointer to its parent object and a field name.
 const SERVICE_TIMES: [(&str, &str); 5] =

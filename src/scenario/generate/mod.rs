@@ -5,4 +5,5 @@ pub mod edit;
 pub(crate) mod execution_template;
 pub(super) mod fault_free;
 pub(super) mod lost_key_script;
+pub(crate) mod rewrite;
 pub mod swarm;

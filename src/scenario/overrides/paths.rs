@@ -6,18 +6,18 @@
 
 use serde_json::Value as Json;
 
-use super::path_lookup::{default_at, is_field};
-pub use super::path_lookup::{fields, get};
 #[doc(hidden)]
 pub use crate::released::paths::*;
 use crate::scenario::defaults::format_version;
 use crate::scenario::defaults::stores::Store;
 use crate::scenario::errors::suggestion;
 use crate::scenario::input_error::InputError;
+use crate::scenario::shorthand::normalize::normalize_at;
+use crate::scenario::shorthand::short_forms::name_sole_client_group;
 use crate::scenario::spec::invalidate_origins;
 use crate::scenario::syntax::json::{Entry, Node, Origin, Value, find_item};
-use crate::scenario::syntax::normalize::normalize_at;
-use crate::scenario::syntax::short_forms::name_sole_client_group;
+use crate::scenario::syntax::path_lookup::{default_at, is_field};
+pub use crate::scenario::syntax::path_lookup::{fields, get};
 use crate::scenario::values::containers::member_name;
 
 pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
@@ -121,7 +121,7 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
     if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos")
         && segments == ["chaos", "faults"]
     {
-        crate::scenario::syntax::short_forms::expand_faults(chaos);
+        crate::scenario::shorthand::short_forms::expand_faults(chaos);
     }
     name_sole_client_group(tree);
     Ok(())

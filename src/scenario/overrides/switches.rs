@@ -8,12 +8,12 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 
 use super::paths;
-use crate::scenario::json_schema::cursor::SchemaCursor;
 use crate::scenario::policies::Policies;
+use crate::scenario::shorthand::normalize;
 use crate::scenario::source::Source;
 use crate::scenario::spec::Chaos;
 use crate::scenario::syntax::json::{Entry, Node, Value};
-use crate::scenario::syntax::normalize;
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 
 /// Returns the settings to keep if `value` switches on a mechanism that has settings in `existing`.
 pub(crate) fn kept_settings(value: &Node, existing: &Node, shapes: &SchemaCursor<'_>) -> Option<Node> {

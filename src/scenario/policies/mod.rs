@@ -10,8 +10,8 @@ pub use parameters::Parameters;
 
 use super::decode::Decode;
 use super::errors::{Errors, suggestion};
-use super::hashing;
 use super::spec::{Action, NamedPolicy, Spec};
+use super::syntax::hashing;
 use super::syntax::json::{Node, Value};
 use super::values::containers::member_name;
 use super::values::names::parse_name;

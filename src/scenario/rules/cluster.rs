@@ -12,10 +12,10 @@ use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::distributions::visit::{DistAt, distributions, outermost};
 use crate::scenario::errors::suggestion;
 use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
-use crate::scenario::overrides::path_lookup;
 use crate::scenario::spec::WorkersPer;
 use crate::scenario::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
 use crate::scenario::spec::*;
+use crate::scenario::syntax::path_lookup;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_nodes(rules);

@@ -10,8 +10,8 @@ use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::check::query::REGION_PREFIX;
 use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
-use crate::scenario::expectations::metrics::parse_query;
 use crate::scenario::input_error::InputError;
+use crate::scenario::metrics::parse_query;
 use crate::scenario::sweep::{find_axis, original_axis_name};
 
 /// The prefix of columns that pool all runs, as opposed to medians over runs.
@@ -146,8 +146,7 @@ impl PlottedQuantity {
             }
             _ => {
                 let pooled = text.trim().strip_prefix(POOLED_PREFIX);
-                let Query { metric, narrow } =
-                    crate::scenario::expectations::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
+                let Query { metric, narrow } = crate::scenario::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
                 if pooled.is_some() && !matches!(metric.kind(), metrics::Kind::Share | metrics::Kind::Distribution) {
                     return Err(InputError::new("only shares, rates and distributions are pooled"));
                 }

@@ -6,8 +6,8 @@ use super::catalog::NameCatalog;
 use super::tail;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Metric, Stat, Topic};
-use crate::scenario::expectations::metrics::parse_query;
 use crate::scenario::input_error::InputError;
+use crate::scenario::metrics::parse_query;
 
 /// A parsed entry of a metric list.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,8 +4,8 @@ use super::super::decode::{Decode, words};
 use super::super::errors::{Errors, suggestion};
 use super::super::shared_schema;
 use super::{Map, Spec};
-use crate::scenario::overrides::path_lookup;
 use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::syntax::path_lookup;
 
 words! {
     /// Where a value comes from.

@@ -5,9 +5,9 @@ use serde_json::Value as Json;
 use super::points_of;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::Errors;
+use crate::scenario::shorthand::normalize;
 use crate::scenario::spec::{Axis, Sweep};
 use crate::scenario::syntax::json::Node;
-use crate::scenario::syntax::normalize;
 use crate::scenario::values::quantity::same_label;
 
 /// The file's original axes, or `None` if no override changes the sweep.

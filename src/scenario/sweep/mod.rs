@@ -1,6 +1,5 @@
 //! Expands a sweep into the Cartesian product of its axes. The last axis varies fastest.
 
-pub(crate) mod cases;
 pub(crate) mod combinations;
 pub(super) mod file_axes;
 
@@ -11,9 +10,9 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings_at};
+use super::shorthand::short_forms::{MAX_AXES, expand_path, has_other_fields, target_path};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::syntax::json::{Node, Origin, Value};
-use super::syntax::short_forms::{MAX_AXES, expand_path, has_other_fields, target_path};
 use super::text::escape_control_chars;
 use super::{Setting, Skipped};
 use crate::measure::Metric;

@@ -1,7 +1,6 @@
-//! The textual form of scenarios: JSON parsing, normalization, short forms and pretty-printing.
+//! The textual form of scenarios: JSON parsing, path lookup, hashing and navigation of the schema.
 
-pub(crate) mod file_kind;
+pub(crate) mod hashing;
 pub mod json;
-pub(super) mod normalize;
-pub(crate) mod pretty_print;
-pub(crate) mod short_forms;
+pub(crate) mod path_lookup;
+pub(crate) mod schema_cursor;

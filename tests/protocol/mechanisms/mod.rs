@@ -17,7 +17,7 @@ use dynamo_sim::cluster::outcome::RunEnd;
 use dynamo_sim::measure::{Measured, Recorder, Scope};
 use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::expectations::metrics;
+use dynamo_sim::scenario::metrics;
 
 use crate::common::{OverrideList, assert_terms, load_text};
 

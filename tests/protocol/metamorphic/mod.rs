@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use dynamo_sim::campaign::{Checks, simulate::simulate_observed};
 use dynamo_sim::cluster::observation::Observer;
 use dynamo_sim::measure::{Measured, Scope};
-use dynamo_sim::scenario::expectations::metrics;
+use dynamo_sim::scenario::metrics;
 use serde_json::Value as Json;
 
 use crate::common::{OverrideList, config};

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use dynamo_sim::campaign::runs::sampling_error::{SamplingErrorGroup, imprecise_quantities};
 use dynamo_sim::kernel::ids::GroupId;
 use dynamo_sim::measure::{Measured, Scope};
-use dynamo_sim::scenario::expectations::metrics;
+use dynamo_sim::scenario::metrics;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, STORES, push};

@@ -61,9 +61,9 @@ impl Store {
     /// Returns the store's defaults for `cluster`, `network` and, under `clients`, every client group.
     pub fn defaults(self) -> serde_json::Value {
         let text = match self {
-            Store::Cassandra41 | Store::Cassandra50 => include_str!("../../stores/cassandra-4.1.json"),
-            Store::ScyllaDb6 => include_str!("../../stores/scylladb-6.json"),
-            Store::Riak3 => include_str!("../../stores/riak-3.json"),
+            Store::Cassandra41 | Store::Cassandra50 => include_str!("cassandra-4.1.json"),
+            Store::ScyllaDb6 => include_str!("scylladb-6.json"),
+            Store::Riak3 => include_str!("riak-3.json"),
         };
         let mut defaults: serde_json::Value = serde_json::from_str(text).expect("the defaults are JSON");
         if self == Store::Cassandra50 {

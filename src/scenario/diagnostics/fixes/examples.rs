@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::scenario::json_schema::cursor::SchemaCursor;
 use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 
 /// Examples for types that have no fields, or whose required fields alone would not be useful.
 const TYPE_EXAMPLES: &[(&str, &str)] = &[
@@ -151,7 +151,7 @@ mod tests {
 
     use super::*;
     use crate::scenario::schema;
-    use crate::scenario::syntax::normalize;
+    use crate::scenario::shorthand::normalize;
 
     #[test]
     fn every_field_example_decodes() {

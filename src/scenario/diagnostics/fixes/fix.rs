@@ -4,11 +4,11 @@ use serde_json::Value as Json;
 
 use super::examples;
 use super::field_suggestions::LIST_ITEM;
+use crate::scenario::display::pretty_print::format_inline;
 use crate::scenario::errors::{DecodeError, DecodeErrorKind};
-use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::shorthand::normalize::normalize_at;
 use crate::scenario::syntax::json::{Node, Origin, Value, child, find_item};
-use crate::scenario::syntax::normalize::normalize_at;
-use crate::scenario::syntax::pretty_print::format_inline;
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 
 /// The maximum length of a fragment in a message. Longer ones are shown without their nested values.
 const MAX_FRAGMENT_LEN: usize = 240;

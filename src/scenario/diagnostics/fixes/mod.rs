@@ -17,17 +17,17 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::unsupported_features::unsupported_feature_message;
 use crate::kernel::sort;
 use crate::scenario::decode::Decode;
+use crate::scenario::decode::unsupported_features::unsupported_feature_message;
 use crate::scenario::defaults::format_version;
 use crate::scenario::errors::{DecodeError, DecodeErrorKind, Errors, SHOWN_AT_MOST};
-use crate::scenario::expectations::requirement;
-use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::metrics::requirement;
 use crate::scenario::name_table::NameTable;
+use crate::scenario::shorthand::normalize;
 use crate::scenario::spec::Spec;
 use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::syntax::normalize;
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 use fix::{Fix, format_fields, node_at};
 
 /// The maximum number of JSON values decoded by all trials for a scenario, so that a large file is rejected as quickly
@@ -131,9 +131,9 @@ fn decode_errors(tree: &Node) -> Vec<DecodeError> {
 #[cfg(feature = "cli")]
 pub(crate) fn suggest_path_for_flag(name: &str, schema: &Json) -> Option<String> {
     let root = SchemaCursor::new(schema, [schema]);
-    let is_path = crate::scenario::overrides::path_lookup::is_field(
+    let is_path = crate::scenario::syntax::path_lookup::is_field(
         schema,
-        &crate::scenario::syntax::short_forms::expand_path(name),
+        &crate::scenario::shorthand::short_forms::expand_path(name),
     );
     let suggested_path = || {
         Some(
@@ -372,7 +372,7 @@ impl Fixer<'_> {
             ["expect", _, "window"] => Some(format!("{}; {WINDOW_HINT}", error.problem.message)),
             ["chaos", "faults"] => {
                 let Value::Map(chaos) = &self.tree.get("chaos")?.value else { return None };
-                Some(match crate::scenario::syntax::short_forms::unlisted_class(chaos) {
+                Some(match crate::scenario::shorthand::short_forms::unlisted_class(chaos) {
                     Some(class) => format!("leaves out {class:?}, which has fields; list it, or remove them"),
                     None => r#"needs a whole list of classes, like ["crash", "pause"]"#.into(),
                 })

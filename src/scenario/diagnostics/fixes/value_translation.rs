@@ -5,8 +5,8 @@ use serde_json::{Value as Json, json};
 
 use super::field_suggestions;
 use super::fix::Fix;
-use crate::scenario::json_schema::cursor::SchemaCursor;
 use crate::scenario::syntax::json::{Node, Value};
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 use crate::scenario::values::numbers::parse_number;
 
 /// Each entry has the names of a boolean switch, the equivalent field, and that field's values for `true` and `false`.

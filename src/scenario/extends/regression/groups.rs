@@ -11,9 +11,9 @@ use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::defaults::format_version;
 use crate::scenario::input_error::InputError;
 use crate::scenario::shared_schema;
+use crate::scenario::shorthand::normalize;
 use crate::scenario::spec::{ClientGroup, Update};
 use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::syntax::normalize;
 
 /// The fields that each kind of scripted operation inherits from a group.
 const OPERATION_FIELDS: [(&str, &[&str]); 4] = [

@@ -194,7 +194,7 @@ pub(crate) fn build_sweep(
     file["settle"] = duration_json(subject.spec.settle.max(MIN_SETTLE));
     file["sweep"] = json!({ "axes": [{ "name": AXIS_NAME, "cases": true, "points": points }] });
     Ok(DrillSweep {
-        text: crate::scenario::syntax::pretty_print::format_pretty(&file),
+        text: crate::scenario::display::pretty_print::format_pretty(&file),
         operations,
         rate: subject.total_rate(),
     })

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::json::{Entry, Node, Origin, Value};
 use super::normalize;
 use crate::kernel::sort;
-use crate::scenario::expectations::requirement;
-use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::metrics::requirement;
 use crate::scenario::overrides::paths;
 use crate::scenario::spec::{Chaos, percentiles};
+use crate::scenario::syntax::json::{Entry, Node, Origin, Value};
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 
 /// The maximum number of axes in a sweep.
 pub(crate) const MAX_AXES: usize = 256;

@@ -1,9 +1,6 @@
 //! Resolves and validates expectations: their metric and property names, the units of their bounds, and the sweep
 //! settings that they apply to.
 
-pub mod metrics;
-pub(crate) mod requirement;
-
 use super::Setting;
 use super::Skipped;
 use super::errors::{Errors, nearest, suggestion};
@@ -11,7 +8,7 @@ use super::input_error::InputError;
 use super::syntax::json::Node;
 use super::values::containers::OneOrMany;
 
-use super::diagnostics::synonyms::nearest_by_words;
+use super::metrics::synonyms::nearest_by_words;
 use super::spec::*;
 use super::sweep::{AxisValue, describe, points_of};
 use super::values::quantity::same_label;
@@ -61,12 +58,12 @@ fn bound_fields(expectation: &Expectation) -> [(&'static str, BoundKind, &Option
 pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(String, String)>> {
     let Some(path) = &expectation.metric else { return Ok(None) };
     let mut errors: Vec<(String, String)> = Vec::new();
-    let metric = metrics::parse(path).map_err(|message| vec![("metric".to_string(), message)])?;
+    let metric = super::metrics::parse(path).map_err(|message| vec![("metric".to_string(), message)])?;
     let mut unit = metric.unit();
     let mut versus_metric = None;
     if let Some(versus) = &expectation.versus {
         if let Some(path) = &versus.metric {
-            match metrics::parse(path) {
+            match super::metrics::parse(path) {
                 Ok(metric) => versus_metric = Some(metric),
                 Err(message) => errors.push(("versus.metric".into(), message)),
             }
@@ -84,7 +81,8 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
     let mut bounds = Vec::new();
     for (name, kind, bound) in bound_fields(expectation) {
         let Some(bound) = bound else { continue };
-        let parse = |value: &Option<Scalar>| value.as_ref().map(|value| metrics::in_unit(unit, value)).transpose();
+        let parse =
+            |value: &Option<Scalar>| value.as_ref().map(|value| super::metrics::in_unit(unit, value)).transpose();
         let values = match bound {
             OneOrMany::One(value) => parse(value).map(OneOrMany::One),
             OneOrMany::Many(values) => values.iter().map(parse).collect::<Result<_, _>>().map(OneOrMany::Many),
@@ -126,7 +124,7 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
             }
         }
     }
-    let value = metrics::in_unit(unit, within).map_err(InputError::new)?;
+    let value = super::metrics::in_unit(unit, within).map_err(InputError::new)?;
     if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Within::Absolute(value)) }
 }
 

@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use super::metrics;
 use crate::scenario::input_error::InputError;
+use crate::scenario::metrics;
 
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};

@@ -2,15 +2,18 @@
 //!
 //! The metrics themselves are defined in [`crate::measure::metrics`].
 
+pub(crate) mod requirement;
+pub(crate) mod synonyms;
+
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
 use crate::protocol::coverage::CoveragePoint;
-use crate::scenario::diagnostics::synonyms::{nearest_by_words, synonyms};
 use crate::scenario::errors::{nearest, suggestion};
 use crate::scenario::input_error::InputError;
+use crate::scenario::metrics::synonyms::{nearest_by_words, synonyms};
 use crate::scenario::spec::{Expectation, OneOrMany, Scalar};
 use crate::scenario::values::numbers::parse_number;
 use crate::scenario::values::scalars::{self, duration_text};

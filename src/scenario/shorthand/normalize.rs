@@ -5,9 +5,9 @@
 
 use serde_json::Value as Json;
 
-use super::json::{Entry, Node, Origin, Value};
 use super::short_forms;
-use crate::scenario::json_schema::cursor::SchemaCursor;
+use crate::scenario::syntax::json::{Entry, Node, Origin, Value};
+use crate::scenario::syntax::schema_cursor::SchemaCursor;
 use crate::scenario::values::quantity::{self, ParseContext};
 
 /// Normalizes a whole scenario.

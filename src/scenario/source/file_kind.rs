@@ -1,6 +1,6 @@
 //! Distinguishes scenarios from other JSON files by their top-level fields.
 
-use super::json::Node;
+use crate::scenario::syntax::json::Node;
 
 /// Returns whether `tree` is a results summary or manifest.
 pub(crate) fn is_result_file(tree: &Node) -> bool {
@@ -12,9 +12,9 @@ pub(crate) fn is_result_file(tree: &Node) -> bool {
 /// incomplete. If the file has a syntax error, only its first field is considered.
 #[cfg(feature = "cli")]
 pub(crate) fn looks_like_scenario(path: &std::path::Path) -> bool {
-    use super::json::{self, Value};
     use crate::scenario::errors::Errors;
     use crate::scenario::source::{Disk, Source};
+    use crate::scenario::syntax::json::{self, Value};
 
     // Reading a pipe or a terminal would block.
     if !path.is_file() {

@@ -1,10 +1,10 @@
 //! Validates an axis of cases. Its points are not alternatives: every case must run, and a bound must hold in every
 //! case that it applies to.
 
-use super::{AxisValue, describe};
+use super::sweep::{AxisValue, describe};
 use crate::scenario::errors::Errors;
-use crate::scenario::expectations::metrics;
 use crate::scenario::expectations::{matches, numbered};
+use crate::scenario::metrics;
 use crate::scenario::spec::{Expectation, Spec, Step};
 use crate::scenario::syntax::json::Node;
 use crate::scenario::{Setting, Skipped, rules};

@@ -2,6 +2,8 @@
 //!
 //! A run never accesses the file system. The text is passed in, and data files are requested through [`Source`].
 
+pub(crate) mod file_kind;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

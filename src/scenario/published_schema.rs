@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 /// Returns the schema for editors and validators.
 pub(crate) fn published_schema() -> Json {
     let mut schema = crate::scenario::schema();
-    crate::scenario::syntax::short_forms::add_to_schema(&mut schema["$defs"]);
+    crate::scenario::shorthand::short_forms::add_to_schema(&mut schema["$defs"]);
     for (name, definition) in schema["$defs"].as_object_mut().into_iter().flatten() {
         // A list of selectors is one value, not a list of values.
         if name != "Selector" {

@@ -8,8 +8,8 @@ use jsonc_parser::parse_to_ast;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
-use super::syntax::json::{self, Entry, Node};
-use super::text::crlf_to_lf;
+use super::json::{self, Entry, Node};
+use crate::scenario::text::crlf_to_lf;
 
 /// Hashes the text of a data file.
 pub(crate) fn hash_data_file(text: &str) -> u128 {
@@ -18,7 +18,7 @@ pub(crate) fn hash_data_file(text: &str) -> u128 {
 
 /// The overrides of a scenario, serialized for hashing.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Overrides {
+pub(crate) struct Overrides {
     /// Each path with its value as compact JSON.
     compact: Vec<u8>,
     /// Each path with its value as it was typed, which versions before 0.14 hashed.
@@ -59,7 +59,7 @@ impl Overrides {
 
 /// A scenario as JSON without whitespace, comments, trailing commas and `show`.
 #[derive(Clone)]
-pub(super) struct CompactText(String);
+pub(crate) struct CompactText(String);
 
 impl CompactText {
     pub fn new(scenario: &Node) -> CompactText {

@@ -407,7 +407,7 @@ const RAW_ROW_ACCESSORS: &[&str] = &[
     ".differences.rows(",
     ".latency.rows(",
     ".histograms",
-    "setting.runs",
+    "setting.runs.iter()",
     "for_each_run(",
     "RunContribution",
     "buckets::Buckets",

@@ -89,8 +89,6 @@ pub struct Trace<'a> {
     /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
     /// connections.
     arrival_times: crate::kernel::map::Map<u32, SimTime>,
-    /// The step of the most recently started fault, which is assumed to be the cause when a node stops.
-    last_fault: Option<u32>,
     paused: Vec<bool>,
     /// Each node's view of the membership.
     views: Vec<View>,
@@ -178,7 +176,6 @@ impl<'a> Trace<'a> {
             queued_messages: BTreeSet::new(),
             active_cuts: 0,
             arrival_times: Default::default(),
-            last_fault: None,
             paused: vec![false; node_count as usize],
             views: (0..node_count)
                 .map(|node| if initial_members.contains(&NodeId(node)) { initial_view.clone() } else { View::empty() })
@@ -452,7 +449,7 @@ impl Observer for Trace<'_> {
             Observation::StepBegins { step } => self.on_step(now, *step),
             Observation::FaultBegins { step } => self.on_fault(now, *step, true),
             Observation::FaultEnds { step, .. } => self.on_fault(now, *step, false),
-            Observation::Down { node, .. } => self.on_down((now, *node)),
+            Observation::Down { node, crashed, .. } => self.on_down((now, *node), *crashed),
             Observation::Up { node, .. } => self.on_up((now, *node)),
             Observation::DataLost { node, nodes, .. } => self.on_data_lost((now, *node), *nodes),
             // These observations are not events of the run.

@@ -43,7 +43,6 @@ impl Trace<'_> {
         }
         let text = self.names.action(&self.names.config.steps[step as usize].action);
         let (event, text) = if is_start {
-            self.last_fault = Some(step);
             ("fault_begins", format!("begins: {text}"))
         } else {
             ("fault_ends", format!("ends: {text}"))
@@ -51,9 +50,8 @@ impl Trace<'_> {
         self.emit_step_line(now, &LineTags::new(Kind::Faults, event).global(), step, "fault", text);
     }
 
-    pub(super) fn on_down(&mut self, site: EventSite) {
-        let fault = self.last_fault.map(|step| &self.names.config.steps[step as usize].action);
-        let is_paused = matches!(fault, Some(Action::Fault(Fault::Pause { .. })));
+    pub(super) fn on_down(&mut self, site: EventSite, crashed: bool) {
+        let is_paused = !crashed;
         self.paused[site.1.index()] = is_paused;
         self.emit_node_line(site, LineTags::new(Kind::Faults, "down").global(), |_| {
             let (text, state) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };

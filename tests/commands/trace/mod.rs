@@ -315,3 +315,17 @@ fn lost_write_trace_shows_each_destroyed_copy_then_loss() {
     assert_eq!(losses, ["1000 n1", "2000 n2", "2000 n3", "2000 all"]);
     assert_eq!(dir.run_ok("trace s.json --lost").matches("LOST").count(), 1);
 }
+
+#[test]
+fn shutdown_after_disk_error_is_a_crash_even_while_another_node_is_paused() {
+    let scenario = r#"{ "version": 2, "keys": { "K": {} },
+      "cluster": { "nodes": ["A", "B", "C"], "storage": { "stops_on_error": true } },
+      "script": [ { "at": "1s", "for": "3s", "disk_error": { "nodes": "A", "on": "write" } },
+        { "at": "1500ms", "for": "3s", "pause": "B" },
+        { "at": "2s", "client": "ann", "put": { "key": "K", "value": "v", "via": "C" } } ] }"#;
+    let trace = crate::common::folder(&[("x.json", scenario)]).run_ok("trace x.json --kind faults --format json");
+    let events: Vec<Json> = trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let stops = events.iter().filter(|event| event["event"] == "down");
+    let stops: Vec<_> = stops.map(|event| (event["node"].as_str().unwrap(), event["how"].as_str().unwrap())).collect();
+    assert_eq!(stops, [("B", "paused"), ("A", "crashed")]);
+}

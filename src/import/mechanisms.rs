@@ -76,6 +76,11 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
     if writer.store == Store::Cassandra41 {
         write_admission_timeout(contents, writer);
     }
+    if let Some(found) = get("native_transport_timeout")
+        && writer.store == Store::Cassandra50
+    {
+        writer.set_unless_default("cluster.membership.drain_timeout", setting_json(found));
+    }
     if let Some(found) = get("hinted_handoff_throttle") {
         let rate = throughput_json(found);
         writer.report_taken("hint throttle", super::writer::format_value(&rate), &found.location);
@@ -139,11 +144,6 @@ fn write_workers(contents: &Contents, writer: &mut ScenarioWriter) {
 /// and a file with names from before 4.1 is most likely from a version without it.
 fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     const PATH: &str = "cluster.coordination.admission.timeout";
-    if let Some(found) = find_setting(contents, "native_transport_timeout")
-        && writer.store == Store::Cassandra50
-    {
-        writer.set_unless_default("cluster.membership.drain_timeout", setting_json(found));
-    }
     let mut all_settings = contents.settings.iter().flat_map(|settings| &settings.values);
     let old = if find_setting(contents, "native_transport_timeout").is_none() {
         all_settings.find(|(name, found)| found.key != **name)

@@ -28,3 +28,13 @@ fn only_ignore_disk_failure_policy_keeps_node_serving() {
     };
     assert_eq!(["stop", "die", "stop_paranoid", "best_effort", "ignore"].map(stops), [true, true, true, true, false]);
 }
+
+#[test]
+fn native_transport_timeout_limits_drain_only_in_cassandra_5() {
+    let drain_timeout = |yaml: &str| {
+        let import = import(&[&format!("num_tokens: 16\nnative_transport_timeout: 8s\n{yaml}")]);
+        scenario_tree(&import)["cluster"]["membership"]["drain_timeout"].take()
+    };
+    assert_eq!(drain_timeout("storage_compatibility_mode: CASSANDRA_4\n"), "8s");
+    assert_eq!(drain_timeout(""), json!(null));
+}

@@ -129,11 +129,17 @@ fn remove_from_action(
     remaining: &[Name],
     orphans: OrphanPolicy,
 ) -> bool {
-    if let Action::Get(Get { reaches, legs, .. })
-    | Action::Put(Put { reaches, legs, .. })
-    | Action::Delete(Delete { reaches, legs, .. }) = action
+    if let Action::Get(Get { reaches, .. })
+    | Action::Put(Put { reaches, .. })
+    | Action::Delete(Delete { reaches, .. }) = action
     {
         remove_from_list(reaches, removed);
+    }
+    if let Action::Get(Get { legs, .. })
+    | Action::Put(Put { legs, .. })
+    | Action::Delete(Delete { legs, .. })
+    | Action::Update(Update { legs, .. }) = action
+    {
         for (_, fates) in legs.iter_mut().flat_map(|legs| &mut legs.0) {
             if let LegFates::ByNode(nodes) = fates {
                 nodes.0.retain(|(node, _)| !removed.contains(node.as_str()));
@@ -216,5 +222,17 @@ mod tests {
         });
         assert_eq!(remaining.encode(), expected);
         assert_eq!(without_nodes(&spec, &removed, OrphanPolicy::Remove).script.len(), 1);
+    }
+
+    #[test]
+    fn removed_node_is_dropped_from_legs_of_update() {
+        let spec = |nodes: serde_json::Value, fates: serde_json::Value| -> Spec {
+            let update = json!({ "key": "K", "add": "x", "legs": { "write_request": fates } });
+            let script = json!([{ "at": "1s", "client": "z", "update": update }]);
+            decoded(&json!({ "version": 1, "cluster": { "nodes": nodes }, "script": script })).expect("it is valid")
+        };
+        let original = spec(json!(["a", "b", "c"]), json!({ "b": "lost", "c": "lost" }));
+        let remaining = without_nodes(&original, &BTreeSet::from([Name("c".into())]), OrphanPolicy::Remove);
+        assert_eq!(remaining.encode(), spec(json!(["a", "b"]), json!({ "b": "lost" })).encode());
     }
 }

@@ -102,3 +102,12 @@ fn errors(file: &Json) -> String {
 fn unknown_field_rf_suggests_n() {
     folder(&[]).assert_refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
 }
+
+#[test]
+fn misplaced_sibling_limit_points_to_its_section() {
+    let scenario = dynamo_sim::Scenario::from_text(r#"{ "version": 2, "cluster": { "nodes": 3, "max_siblings": 5 } }"#);
+    let Err(error) = scenario.and_then(|scenario| scenario.validate()) else { panic!("the field is misplaced") };
+    let [problem] = &error.problems()[..] else { panic!("{error}") };
+    assert_eq!(problem.path, "cluster.max_siblings");
+    assert!(problem.message.contains("coordination"), "{error}");
+}

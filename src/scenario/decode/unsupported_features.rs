@@ -7,7 +7,7 @@ const UNSUPPORTED_TERMS: [(&[&str], &str); 6] = [
     (&["batch", "batches"], "batches are"),
     (&["compaction", "gc"], "compaction and garbage collection are"),
     (&["tablets", "shards"], "tablets and shards are"),
-    (&["node_confirms", "max_siblings"], "Riak's `node_confirms` and sibling limit are"),
+    (&["node_confirms"], "Riak's `node_confirms` is"),
 ];
 
 /// Returns an error message if an unknown field or value names an unsupported feature.

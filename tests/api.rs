@@ -275,3 +275,22 @@ fn results_reject_access_after_directory_changes() {
     }
     assert!(!dir.join("copy").exists());
 }
+
+#[test]
+fn errors_expose_their_source() {
+    use std::error::Error as _;
+
+    let dir = folder(&[("file", "")]);
+    let below_a_file = dir.join("file/out.txt");
+    let error = dynamo_sim::write_file(&below_a_file, "text").unwrap_err();
+    let source = error.source().and_then(|source| source.downcast_ref::<dynamo_sim::OutputError>());
+    assert!(source.is_some_and(|source| source.path.starts_with(dir.join("file"))), "{error}");
+
+    let Err(error) = load_scenario().set("cluster.nodes", 0).and_then(|scenario| scenario.validate()) else {
+        panic!("a cluster needs nodes")
+    };
+    assert_eq!(error.source().map(ToString::to_string), Some(error.reason()));
+
+    let Err(error) = Scenario::load(dir.join("missing.json")) else { panic!("the file does not exist") };
+    assert!(error.source().is_none());
+}

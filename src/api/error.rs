@@ -191,7 +191,21 @@ impl fmt::Debug for Error {
     }
 }
 
-impl std::error::Error for Error {}
+impl std::error::Error for Error {
+    /// Returns the wrapped error of [`Error::Scenario`] and [`Error::Output`]. The other variants have only a message.
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            Error::Scenario(errors) => Some(errors.as_ref()),
+            Error::Output(error) => Some(error),
+            Error::Input { .. }
+            | Error::SeveralSettings { .. }
+            | Error::Memory { .. }
+            | Error::Stored { .. }
+            | Error::Interrupted(_)
+            | Error::Bug(_) => None,
+        }
+    }
+}
 
 impl From<Errors> for Error {
     fn from(errors: Errors) -> Error {

@@ -1,7 +1,8 @@
 //! Benchmarks gossip in large clusters: simulated seconds per CPU second, with and without membership changes.
 //!
-//! The nodes run unmodified, in a minimal event loop with one queue and a constant message delay. Targets, with one
-//! change per second: 500 simulated seconds for 1 000 nodes and 50 for 10 000, in under 200 MB.
+//! The nodes run unmodified, in a minimal event loop with one queue and a constant message delay. With one membership
+//! change per second, the targets are 500 simulated seconds per CPU second for 1 000 nodes and 50 for 10 000 nodes,
+//! using under 200 MB.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_macros)]
 
 use dynamo_sim::kernel::dist::Dist;

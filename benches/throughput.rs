@@ -1,8 +1,8 @@
 //! Benchmarks client operations per CPU second on the two reference cases.
 //!
-//! Each case runs the full protocol in three modes: with the checker, as users run it, with metrics only, and without
-//! observers. Each rate is also given as a fraction of the rate of a bare event loop that runs alternately with it.
-//! These fractions are comparable between machines.
+//! Each case runs the full protocol in three modes: with metrics and the checker (as users run it), with metrics only,
+//! and without observers. A bare event loop is timed after each run, and each rate is also given as a fraction of that
+//! loop's rate. Unlike the rates, these fractions are comparable between machines.
 //!
 //! `cargo bench --bench throughput` prints the median of five runs of each. `--once CASE SECONDS` simulates one case
 //! once for that many virtual seconds and prints its operation count; `scripts/bench.sh` counts the instructions of
@@ -70,8 +70,8 @@ fn bare_loop() -> u64 {
     let delays = Dist::Exponential { mean: 1e6 }.compile();
     let (mut agenda, mut digest, mut latencies) = (Agenda::new(), Digest::new(0), Histogram::<11>::default());
     let mut copies = vec![0; 3 * KEYS];
-    // Each session's operation, start time and response count. One more response ends operation 0 and starts the first
-    // real one.
+    // Each session's current operation, its start time and its response count. Sessions begin in a dummy operation 0
+    // that already has one response, so the response scheduled below completes it and starts the first real operation.
     let mut sessions = [(0, SimTime::ZERO, 1); 200];
     for session in 0..sessions.len() {
         agenda.schedule(SimTime::ZERO, BareMessage { session, op: 0, copy: 0, is_response: true });

@@ -179,7 +179,7 @@ impl From<ObjectBuilder> for Json {
     }
 }
 
-/// Rounds an estimate to the precision of result files.
+/// Rounds a value to six significant digits, the precision of estimates in result files.
 pub(crate) fn round_for_storage(value: f64) -> f64 {
     format!("{value:.5e}").parse().unwrap_or(value)
 }

@@ -97,7 +97,7 @@ impl History {
         Ok(History { name: name.into(), history })
     }
 
-    /// Returns the number of operations that a verdict depends on.
+    /// Returns the number of operations that the linearizability check has to consider.
     pub fn operation_count(&self) -> usize {
         self.history.operations.len()
     }

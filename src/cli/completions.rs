@@ -15,7 +15,8 @@ pub(super) fn print(shell: Shell, command: Command) -> Result<u8, CliError> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, PLACEHOLDER_NAME, &mut script);
     let script = String::from_utf8(script).expect("a script is text");
-    // Two colons make zsh forget the options once a file is named.
+    // clap writes repeated positional arguments as `'*::…` for zsh, which then stops completing options after the first
+    // file name. A single colon avoids that.
     let script = script.replace(PLACEHOLDER_NAME, "dynamo-sim").replace("\n'*::", "\n'*:");
     print_data(script.as_bytes())
 }
@@ -24,7 +25,7 @@ pub(super) fn print(shell: Shell, command: Command) -> Result<u8, CliError> {
 /// values too, or reject them with a better hint.
 fn with_completion_values(argument: Arg) -> Arg {
     let values: Vec<String> = match argument.get_id().as_str() {
-        // No space is appended to the completion, since a value follows directly.
+        // `ValueHint::Other` stops the shell from appending a space after `PATH=`, where the value follows directly.
         "set" => {
             let fields = field_paths().into_iter().map(|field| field + "=");
             return argument.value_parser(possible_values(fields)).value_hint(ValueHint::Other);

@@ -38,7 +38,8 @@ struct RunProgress {
     text: String,
     done: f64,
     total: f64,
-    /// The work done, in runs: those finished at the start, plus the fractions that all other runs have reported.
+    /// The work done so far, measured in runs: the number that had finished when counting began, plus the fractions
+    /// reported since. `None` while runs are not being counted.
     work_done: Option<f64>,
     /// The completed fraction of the current run on each thread.
     thread_fractions: Vec<(ThreadId, f64)>,

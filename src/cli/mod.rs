@@ -64,7 +64,7 @@ const EXIT_BAD_INPUT: u8 = 2;
 const EXIT_INCONCLUSIVE: u8 = Status::Inconclusive.exit_code();
 /// Results could not be written.
 const EXIT_OUTPUT_ERROR: u8 = 4;
-/// The program panicked, possibly in just one of several runs. This takes precedence over the results of the others.
+/// The program panicked. If only one of several runs panicked, this status overrides the verdicts of the other runs.
 const EXIT_INTERNAL_ERROR: u8 = Status::Failed.exit_code();
 /// The program was interrupted.
 const EXIT_INTERRUPTED: i32 = 130;

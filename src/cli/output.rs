@@ -163,7 +163,8 @@ pub(super) fn is_stderr_terminal() -> bool {
     std::io::stderr().is_terminal()
 }
 
-/// Prints a note for each omitted verdict. Used with formats that cannot represent omissions.
+/// Prints a note for each requested check that was not evaluated. Used with formats such as CSV, which have no place
+/// for this information.
 pub(super) fn print_omissions(results: &Results) {
     for sentence in &results.omissions() {
         print_message(&format!("note: {sentence}"));

@@ -101,8 +101,8 @@ fn replay_all(set: &ResultSet, arguments: &ReplayArguments) -> Result<u8, CliErr
     outcome.map(|()| replays.status().exit_code())
 }
 
-/// Returns `digest` in place of `expected` if both identify the same run and differ only in how large contexts are
-/// hashed.
+/// Returns the digest that the run should be compared with. This is `expected`, unless that is the same run's digest
+/// under the other hash of large causal contexts (changed in version 0.12.0). In that case, returns `digest`.
 fn translate_expected_digest(
     expected: Option<u128>,
     digest: u128,

@@ -15,7 +15,7 @@ const DEFER_SIGNAL: u8 = 1;
 /// A signal was received.
 const STOP_REQUESTED: u8 = 2;
 
-/// How long work with Python policies may take to stop.
+/// How long to wait after a signal before forcing an exit, if Python policies are in use. A policy may never return.
 const GRACE_PERIOD: std::time::Duration = std::time::Duration::from_secs(3);
 
 static STATE: AtomicU8 = AtomicU8::new(EXIT_ON_SIGNAL);
@@ -39,7 +39,8 @@ pub(super) fn install_handlers() {
         let _ = handle_unless_ignored();
         // Exceeding the file size limit should be a write error, like a full disk, instead of killing the program.
         let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &UNUSED_FLAG);
-        // If this signal stays ignored, as some supervisors leave it, the exit status of a child is lost.
+        // Some supervisors start programs with SIGCHLD ignored, which discards the exit status of child processes.
+        // Registering a handler undoes that.
         let _ = signal_hook::flag::register(signal_hook::consts::SIGCHLD, &UNUSED_FLAG);
     }
 }

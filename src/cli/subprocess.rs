@@ -41,7 +41,7 @@ pub(super) fn current_task() -> Option<String> {
 /// Returns a command that starts the current executable. On Linux this works even after a rebuild replaced the file.
 pub(super) fn current_exe_command() -> io::Result<Command> {
     let path = std::env::current_exe()?;
-    // The path gives the process its name, and also works under an emulator.
+    // Prefer the real path to `/proc/self/exe`: it gives the child the right process name, and works under an emulator.
     Ok(Command::new(if cfg!(target_os = "linux") && !path.exists() { "/proc/self/exe".into() } else { path }))
 }
 
@@ -62,8 +62,9 @@ pub(super) fn run(task: &str, stdout: Stdio) -> io::Result<Output> {
     result
 }
 
-/// Runs the command in a child process if the address space is limited. A failed allocation then aborts the process
-/// without warning, so the parent remains to explain the abort. Returns `None` if this process should do the work.
+/// Runs the command in a child process if `ulimit` restricts the address space. At that limit, a failed allocation
+/// aborts a process without warning, so a parent is needed to explain the abort. Returns `None` if this process should
+/// do the work itself.
 pub(super) fn run_in_child_if_limited() -> Option<Result<u8, CliError>> {
     if memory::address_space_limit().is_none() || current_task().is_some() {
         return None;

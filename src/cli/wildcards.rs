@@ -49,7 +49,8 @@ fn matching_paths(argument: &str) -> Vec<OsString> {
     for entry in entries {
         // Keep an unreadable directory, so that the command reports it.
         let path = entry.unwrap_or_else(|error| error.path().into());
-        // Each leading dot in the pattern matches one hidden name, so any further one was matched by a wildcard.
+        // Wildcards must not match hidden names. If the path has more components that start with a dot than the pattern
+        // does, a wildcard has matched one.
         if count_hidden_names(&path) > count_hidden_names(Path::new(&pattern)) {
             continue;
         }

@@ -137,7 +137,8 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
                 let known_versions = self.versions.len();
                 let write = self.version_id(version);
                 if self.versions.len() == known_versions {
-                    // Two versions that the store cannot distinguish count as one write.
+                    // An identical version has already been logged. The store cannot tell the two apart, so they count
+                    // as one write.
                     return;
                 }
                 self.write_event(

@@ -134,7 +134,7 @@ pub(super) fn write_network(
         let trip = Span(u64::try_from(given.unwrap_or(default_time).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
         let delay = json!({ "lognormal": { "median": to_json(&Span(trip.0 / 2)), "sigma": sigma } });
         let path = format!("network.{field}");
-        // A delay that is left at its default would count as assumed.
+        // Write the delay even if it equals the default, because an omitted delay would later be marked as assumed.
         writer.set(&path, if trip.0 < 2 { json!("0s") } else { delay });
         writer.report_given_or_assumed(given.is_some(), subject, &path, format_value(&to_json(&trip)), option);
     }

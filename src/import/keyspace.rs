@@ -63,8 +63,8 @@ fn is_internal(keyspace: &str) -> bool {
 fn non_application_keyspaces(contents: &Contents) -> BTreeSet<&str> {
     const NAMES: &str = "OpsCenter reaper_db HiveMetaStore solr_admin cfs cfs_archive dsefs data_endpoint_auth \
                          stargate_system keyspace1 scylla_bench";
-    // Match by table, since Reaper's keyspace may have any name, and an application's may be called `audit` like
-    // ScyllaDB's.
+    // Recognise these tools by their tables rather than by keyspace name. The keyspace of the repair tool Reaper may
+    // have any name, and an application's keyspace may be called `audit`, like that of ScyllaDB's audit log.
     let is_tool_table =
         |keyspace: &str, table: &str| table == "repair_run" || (keyspace, table) == ("audit", "audit_log");
     let is_special = |(key, class): &(String, String)| {
@@ -137,7 +137,8 @@ impl<'a> Schema<'a> {
                 }
             })
             .collect::<Vec<_>>();
-        // Latencies of a table that the schema does not have must not hide the schema.
+        // If there is a schema, ignore measured tables that it does not declare. Otherwise such a table would be
+        // chosen, and the schema would go unused.
         let known: BTreeSet<_> = declared.iter().map(|declaration| (declaration.keyspace, declaration.table)).collect();
         mentions.retain(|mention| known.is_empty() || known.contains(&(mention.keyspace, mention.table)));
         mentions.extend(declared);
@@ -393,7 +394,8 @@ fn parse_replication(
                 writer.report_not_simulated("replication_factor", text, location);
             }
             named.retain(|(_, count)| *count > 0);
-            // Output that names no data centre belongs to the keyspace's only data centre.
+            // If the `nodetool` output names no data centre and the keyspace has exactly one, assume that they are the
+            // same.
             if let ([""], [(_, count)]) = (&known[..], &named[..]) {
                 return Ok(Replication::PerDataCentre(*count));
             }

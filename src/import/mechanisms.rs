@@ -141,7 +141,7 @@ fn write_workers(contents: &Contents, writer: &mut ScenarioWriter) {
 }
 
 /// Disables the admission timeout for old configuration files. `native_transport_timeout` was added in Cassandra 4.1.6,
-/// and a file with names from before 4.1 is most likely from a version without it.
+/// so a file that uses setting names from before 4.1 most likely comes from a version without that timeout.
 fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     const PATH: &str = "cluster.coordination.admission.timeout";
     let mut all_settings = contents.settings.iter().flat_map(|settings| &settings.values);

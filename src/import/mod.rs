@@ -204,9 +204,11 @@ fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Fin
     let mut in_schema = schema_options.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
     let scylladb_clue = in_settings.or_else(|| in_schema.next().map(|(_, (location, _))| location));
-    // ScyllaDB's own file has settings that Cassandra's lacks, so a complete file without them is Cassandra's.
+    // `scylla.yaml` has settings that `cassandra.yaml` lacks, so a complete configuration file without them indicates
+    // Cassandra.
     let complete_settings = contents.settings.iter().find(|settings| settings.is_complete);
-    // ScyllaDB also has a release 5, but its manifests already identify the store as ScyllaDB.
+    // Version 5 can be taken to mean Cassandra 5. ScyllaDB also has a version 5, but its manifests yield a
+    // `scylladb_clue`, which takes precedence.
     let cassandra_5_clue = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
     let cassandra_5_clue = cassandra_5_clue
         .map(|(_, location)| location)

@@ -43,7 +43,8 @@ impl<'a> Ownership<'a> {
     /// # Errors
     /// Returns an error if no run can be built from the scenario.
     pub fn new(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Ownership<'a>>, InputError> {
-        // Allocated tokens would be indistinguishable from explicit ones.
+        // Build the ring with random tokens. Allocation would turn them into an explicit list, which `fit_tokens` could
+        // not tell from tokens that the files supply.
         let spec = &mut loaded.settings[0].spec.clone();
         spec.cluster.placement.tokens = TokenChoice::Random;
         let built = run_config(spec, 1, &loaded.files).map_err(|errors| InputError::new(errors.join("\n")))?;
@@ -57,7 +58,8 @@ impl<'a> Ownership<'a> {
     }
 
     fn build_ring(&self, config: Config) -> (Layout, Ring) {
-        // The first owner of a range may be in any region.
+        // If the printed shares count only the first owner of each range, ignore the per-region replica counts, because
+        // that owner may be in any region.
         let layout = Layout::new(config).with_copies_per_region(if self.replicas == 1 && self.config.replicas > 1 {
             &[]
         } else {

@@ -11,7 +11,8 @@ use crate::scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
 use crate::scenario::spec::ValueOrigin;
 use crate::scenario::values::scalars::Size;
 
-/// The measured maximum is assumed to occur once in this many accesses, since nodetool does not print their count.
+/// The assumed number of accesses among which the measured maximum was the slowest. `nodetool` does not print the real
+/// count.
 const ACCESSES_PER_MAX: f64 = 1e5;
 
 /// Writes the read and write service times, assuming typical values if none were measured.

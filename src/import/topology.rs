@@ -125,11 +125,11 @@ impl<'a> Topology<'a> {
         self.data_centres().into_iter().map(count).min()
     }
 
-    /// Infers the replication factor from effective ownership, which sums to it in each data centre, or across the
-    /// cluster under SimpleStrategy.
+    /// Infers the replication factor from the `Owns (effective)` column. Its values add up to 100 % per replica, so 300
+    /// % means a factor of 3. That holds in each data centre, or across the cluster under SimpleStrategy.
     pub fn infer_replication(&self) -> Option<(Replication, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
-        // Unless ownership is effective, it sums to one replica whatever the keyspace.
+        // A plain `Owns` column always adds up to 100 %, so trust a factor of 1 only if the header says `(effective)`.
         let total = self.infer_factor(None).filter(|factor| *factor > 1 || *factor == 1 && table.is_effective)?;
         let named =
             self.data_centres().into_iter().map(|name| Some((name.to_string(), self.infer_factor(Some(name))?)));
@@ -151,8 +151,8 @@ impl<'a> Topology<'a> {
         if (sum - 100.0 * factor).abs() <= ROUNDING_ERROR * shares.len() as f64 { Some(factor as u32) } else { None }
     }
 
-    /// Returns whether the ownership may be that of `system_traces`. If there is no user keyspace, nodetool shows that
-    /// keyspace, which has two replicas, and each node then holds a few hundred kilobytes.
+    /// Returns whether the printed shares may describe the keyspace `system_traces`, which `nodetool` shows if there is
+    /// no user keyspace. The signs are at most two replicas, and only a few hundred kilobytes on each node.
     pub fn may_show_system_shares(&self) -> bool {
         let shares: f64 = self.members().filter_map(|node| node.row.owns).sum();
         shares < 250.0 && self.members().all(|node| node.row.load.is_some_and(|bytes| bytes < 1e6))
@@ -412,7 +412,8 @@ impl<'a> Topology<'a> {
         }
     }
 
-    /// Writes the token allocation. Cassandra allocates tokens only if its settings ask for it, as the shipped ones do.
+    /// Writes whether tokens are allocated for balance or chosen at random. Cassandra allocates them only if
+    /// `cassandra.yaml` asks for it, as the default file does.
     fn write_allocation(contents: &Contents, writer: &mut ScenarioWriter) {
         match token_allocation(contents) {
             _ if writer.store_default(TOKEN_PLACEMENT_PATH) != "allocated" => {}

@@ -16,11 +16,13 @@ use crate::scenario::text::excerpt;
 use crate::scenario::values::quantity::parse_unambiguous_count;
 use crate::scenario::values::scalars::Size;
 
-/// More records would take gigabytes, and a run touches only a few of them.
+/// The maximum number of records to simulate as keys. More would take gigabytes of memory, and a run touches only a few
+/// of them.
 const MAX_RECORDS: u64 = 10_000_000;
 /// The maximum number of a file's unused properties that the report names.
 const MAX_LISTED: usize = 100;
-/// YCSB divides proportions by their sum, so percentages work too.
+/// The maximum value of a property such as `readproportion`. YCSB divides proportions by their sum, so they may be
+/// given as percentages.
 const MAX_PROPORTION: f64 = 100.0;
 const DISTRIBUTIONS: [&str; 5] = ["uniform", "zipfian", "latest", "hotspot", "sequential"];
 
@@ -171,7 +173,7 @@ impl<'a> WorkloadImporter<'a> {
                 &["recordcount", "insertcount"],
             );
         }
-        // Only an insert changes which record is the latest.
+        // Without inserts, the latest record never changes, so `latest` is a fixed Zipf distribution.
         let is_fixed = name == "latest" && self.get_number("insertproportion", 0.0, MAX_PROPORTION)? == 0.0;
         let keys = match name {
             _ if is_fixed || name == "zipfian" => json!({ "zipf": { "count": count } }),
@@ -233,8 +235,8 @@ impl<'a> WorkloadImporter<'a> {
         Ok(())
     }
 
-    /// Writes the sessions and the load. Threads and target are usually given on YCSB's command line. Without either,
-    /// the assumed rate is kept.
+    /// Writes the sessions and the load from the properties `threadcount` and `target`. These are usually given on
+    /// YCSB's command line instead; if the file has neither, the assumed rate is kept.
     fn write_load(&mut self) -> Result<(), InputError> {
         let threads = self.get_count("threadcount", 1..=MAX_SESSIONS.into())?;
         if let Some(threads) = threads {

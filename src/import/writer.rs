@@ -66,7 +66,8 @@ impl ScenarioWriter {
         self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
     }
 
-    /// Withdraws each assumption that names `--set` options, if all of them were given.
+    /// Removes the assumptions that `overrides` have replaced. An assumption may suggest `--set` options as its
+    /// `source`, and is removed if the user gave all of them.
     pub fn retract_overridden(&mut self, overrides: &[(String, String)]) {
         let is_given = |option: &str| overrides.iter().any(|(path, _)| option.starts_with(&format!("{path}=")));
         self.findings.assumed.retain(|finding| match finding.source.strip_prefix("--set ") {
@@ -124,7 +125,7 @@ fn skeleton(store: Store) -> Json {
     json!({
         "version": 1,
         "store": store.encode(),
-        // The speculative retry delay is first measured after 5 s.
+        // Coordinators first compute their speculative retry delay after 5 s, so measure only from then on.
         "warmup": "5s",
         "duration": "30s",
         // Hints are delivered up to 20 s after a node is back.
@@ -135,7 +136,8 @@ fn skeleton(store: Store) -> Json {
     })
 }
 
-/// Inserts a value at a path. A word such as `"off"` along the path is kept, since it overrides the fields below it.
+/// Inserts a value at a dotted path. Does nothing if a parent field is a keyword such as `"off"`, since that overrides
+/// the fields below it.
 fn insert(tree: &mut Json, path: &str, value: Json) {
     let mut node = tree;
     for segment in path.split('.') {

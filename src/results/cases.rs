@@ -26,7 +26,8 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Select, Selector, Spec};
 use crate::scenario::{Loaded, Setting};
 
-/// The minimum number of reads or hints for a meaningful rate or duration, at full load and in a sampled run.
+/// The minimum number of reads for a meaningful rate at full load. A sampled run, which simulates only some of the
+/// operations, needs `MIN_SAMPLED_EVENTS` reads for a rate, and as many hints for a recovery time.
 const MIN_READS: u64 = 100;
 const MIN_SAMPLED_EVENTS: u64 = 1_000;
 
@@ -49,7 +50,8 @@ record! {
     #[non_exhaustive]
     pub struct CaseRow {
         pub setting: usize,
-        /// The label up to its colon. The cases `rack-down` and `rack-down:r2` are one drill with two targets.
+        /// The part of the case's label before the colon. For example, the cases `rack-down` and `rack-down:r2` are one
+        /// drill with two targets, and both have the name `rack-down`.
         pub name: String,
         /// The node, rack or region targeted by the first fault.
         pub target: String,
@@ -92,7 +94,8 @@ record! {
         pub not_recovered: bool,
         /// Whether a sampled run has too few hints to measure the recovery time accurately.
         pub recovered_is_rough: bool,
-        /// How long the load continued after the last fault or recovery began; null unless it waits for recovery.
+        /// How long the load continued after the last fault or recovery began. Null unless the scenario keeps the load
+        /// running until the cluster has recovered.
         pub waited_s: Option<f64>,
         /// The number of keys whose replicas still differ at the end.
         pub divergent_keys: u64,
@@ -306,7 +309,8 @@ impl CaseRow {
                 "recovery" => &mut self.stale_in_recovery,
                 _ => continue,
             };
-            // A busy region with no stale reads must not hide the stale reads of a quiet region.
+            // Normally a region with too few reads is ignored. But if another region has enough reads for this window
+            // to be shown, its rate of zero must not hide the stale reads of a region with few reads.
             let is_shown = timeline.windows().any(|other| other.window == phase.window && other.reads >= min_reads);
             let is_relevant = phase.reads >= min_reads || (is_shown && phase.stale > 0);
             let reads = StaleReads { stale: phase.stale, reads: phase.reads };
@@ -316,7 +320,8 @@ impl CaseRow {
         }
     }
 
-    /// Records the unhinted writes, and how soon a repair must run to keep deletes among them from being undone.
+    /// Records the number of writes that got no hint. Some may be deletes, so this also records how soon a repair must
+    /// run: once their tombstones expire, the deleted data can reappear.
     fn add_repair_deadline(&mut self, spec: &Spec, unhinted: u64) {
         // If the node is replaced or leaves, the new owner receives the unhinted writes with the ranges.
         let has_new_owner = spec.script.iter().any(|step| matches!(step.action, Action::Replace(_) | Action::Leave(_)));

@@ -17,8 +17,8 @@ pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed:
     }
 }
 
-/// Returns the command that checks one seed. Unlike `run`, it shows every harm and cannot be blocked by existing
-/// results.
+/// Returns the `check` command for one seed. Unlike `run`, that command shows every harm, and never refuses to start
+/// because of existing results.
 pub(crate) fn check_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let as_is = if additions == Additions::Expectation { " --as-is" } else { "" };
     format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", scenario_argument(file), assignments(set))
@@ -30,7 +30,8 @@ pub(crate) fn shrink_command(file: &str, additions: Additions, set: &[(String, S
     format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", scenario_argument(file), assignments(set))
 }
 
-/// Returns the command that replays a stored run. The policy file is a placeholder, since results record only hashes.
+/// Returns the command that replays a stored run. If the run used policies, the command has the placeholder `FILE` for
+/// their path, since results record only their hashes.
 pub(crate) fn replay_command(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
     let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
     let setting = setting.map_or(String::new(), |setting| format!(" --setting {setting}"));
@@ -57,8 +58,8 @@ pub fn quoted(word: &str) -> String {
     if cfg!(windows) { quote_for_windows(word) } else { quote_for_unix(word) }
 }
 
-/// Uses double quotes, the only kind `cmd` supports. Text that a shell would expand inside them gets PowerShell's
-/// single quotes.
+/// Quotes `word` with double quotes, the only kind that `cmd` supports. If a shell would expand part of `word` inside
+/// double quotes, uses PowerShell's single quotes instead.
 fn quote_for_windows(word: &str) -> String {
     if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:+".contains(c)) {
         return word.to_string();

@@ -36,8 +36,8 @@ pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
 }
 
 fn is_stream(path: &Path) -> bool {
-    // `/dev/stdout` is a symlink, possibly to a regular file if redirected. `/dev/shm` is excluded because anyone can
-    // create links there.
+    // Follow a symlink only in these directories: `/dev/stdout` is a symlink, and points to a regular file if output is
+    // redirected. `/dev/shm` is not listed because anyone can create links there.
     let is_descriptor = ["/dev", "/dev/fd", "/proc/self/fd"].iter().any(|dir| path.parent() == Some(Path::new(dir)));
     path.symlink_metadata().is_ok_and(|meta| !meta.is_file() && !meta.is_dir() && (is_descriptor || !meta.is_symlink()))
 }
@@ -58,8 +58,8 @@ pub(crate) struct NewFile {
     pub bytes: Vec<u8>,
 }
 
-/// Writes a group of files. None is published until all are on disk, so a full disk leaves no file that would block
-/// the next attempt.
+/// Writes a group of files. None gets its final name until all are on disk. If the disk fills up, the next attempt
+/// therefore finds no existing file that it would refuse to overwrite.
 pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
     let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
     let staged: Result<Vec<_>, _> =
@@ -73,8 +73,8 @@ pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
     streams.iter().try_for_each(|stream| write_new(&stream.path, &stream.bytes))
 }
 
-/// Marks a file as the best result so far of an interrupted search, by storing a copy under a `.partial` name. The next
-/// write of the file removes the mark, and any edit invalidates it.
+/// Marks a file as the best result so far of an interrupted search. The mark is a copy named `FILE.best.partial`. The
+/// next write of the file removes the mark, and an edit invalidates it because the two then differ.
 pub(crate) fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
     if is_stream(&file.path) { Ok(()) } else { replace(&provisional_marker_path(&file.path), &file.bytes) }
 }

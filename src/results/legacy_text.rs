@@ -7,8 +7,8 @@ use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
 
-/// Returns the possible values of `--by`, most likely first, given the `order` of a recommendation before format 13.
-/// A metric includes its direction; an axis does not.
+/// Returns the possible values of `--by`, most likely first, given the `order` text of a recommendation from before
+/// format 13. For `lowest X`, this yields `lowest X` (right if X is a metric) and then `X` (right if X is an axis).
 pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &str> {
     let is_by_cost = order.starts_with("lowest N, then lowest R+W");
     let order = order.split(", then").next().filter(|order| !is_by_cost && !order.is_empty());
@@ -111,7 +111,8 @@ pub(crate) fn decision_from_legacy_text(verdict: Verdict, because: &str) -> Deci
     if verdict == Verdict::Held && because.starts_with("not tested: ") { Decision::NotTested } else { verdict.into() }
 }
 
-/// Extracts the ineffective faults from journals up to format 13. The last item of a truncated list is not a name.
+/// Extracts the names of the ineffective faults from the notices of journals up to format 13. If the notice truncated
+/// its list, the last item returned is the truncation text rather than a name.
 pub(crate) fn ineffective_faults_from_legacy_text(notices: &[String]) -> Vec<String> {
     let lists = notices.iter().filter_map(|text| text.strip_prefix("faults that had no effect: "));
     lists.flat_map(|names| names.split(", ")).map(String::from).collect()

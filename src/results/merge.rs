@@ -74,7 +74,7 @@ pub(crate) fn merge_journals(
     let build = common_build(&parts)?;
     provenance.header.program = build.program;
     provenance.mark = build.mark;
-    // Histograms are optional: without one, a metric still has its median over the runs.
+    // Don't require a histogram that some shard did not record: the metric still has its median over the runs.
     let optional = campaign.loaded.show_config.histogram_names();
     provenance
         .recorded
@@ -130,7 +130,8 @@ fn open_shard_journal(directory: &Path, coverage: Coverage) -> Result<ShardJourn
         (false, true, Coverage::Complete) => return Err(Cause::IncompleteShard.at(directory)),
         (false, false, _) => return Err(Cause::NoShard.at(directory)),
     };
-    // A journal's checksums pinpoint a damaged line, but a symlink may point to any file, so check its hash first.
+    // Normally the journal's own checksums are checked first, since they pinpoint a damaged line. But a symlink may
+    // point to any file, so verify its hash before parsing it.
     if is_complete && path.is_symlink() {
         StoredResults::read(directory)?.verify_file(journal::COMPLETE)?;
     }

@@ -113,7 +113,8 @@ impl SettingNotices {
                 }
             }
         })?;
-        // A case is never a control: its own fault must have an effect.
+        // In a sweep, a setting in which a fault has no effect may be a deliberate control. That does not apply to
+        // cases, such as drills: each one's fault must have an effect.
         collected.ineffective_only_in_controls = !campaign.loaded.base.has_cases()
             && ineffective_faults::have_effect_elsewhere(&campaign.loaded.settings, &ineffective);
         Ok(collected)
@@ -194,7 +195,8 @@ impl SettingNotices {
         match group.notice.kind {
             kind if group.is_from_chosen => kind,
             NoticeKind::IneffectiveFaults if self.ineffective_only_in_controls => NoticeKind::OfOtherSettings,
-            // Without the warning, identical rows would suggest that the mechanism makes no difference.
+            // Keep the warning that a swept field has no effect. Without it, identical rows would suggest that the
+            // mechanism was tested and makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
             kind if self.chosen.is_empty() || kind.severity() != NoticeSeverity::Warning => kind,

@@ -132,7 +132,8 @@ impl OpenSweep {
             return Ok(None);
         }
         let runs = Provenance::with_data(header.clone(), campaign);
-        // A matching journal proves that these runs were allowed here, and nothing is overwritten before it is checked.
+        // If the journal matches, these runs were already allowed to write here. It is safe to assume that for now,
+        // because nothing is overwritten until the journal has been checked below.
         let is_blank = journal::read_provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
         let permission = if is_blank { options.permission } else { Permission::OverwriteAll };
         let directory = RunDir::prepare_with_provenance(path, &runs, permission)?;

@@ -28,8 +28,8 @@ pub(crate) const ALL_CLIENTS: &str = "";
 
 /// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
 pub(crate) const OPERATIONS_MIN: u64 = 20;
-/// The minimum number of samples above a percentile. It is also the number of failures needed to report that failures
-/// reach a percentile, however few operations there were.
+/// The minimum number of samples above a percentile. Reporting that a percentile falls among the failed operations also
+/// takes this many failures, however few operations there were.
 pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
 
 record! {
@@ -38,7 +38,7 @@ record! {
     #[derive(Clone, PartialEq, Debug)]
     pub(crate) struct Outcome {
         pub setting: usize,
-        /// A run in which no random fault occurred counts as `before`.
+        /// The part of the runs that is covered. A run in which no random fault occurred counts entirely as `before`.
         pub window: Window,
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: String [Sparse],
@@ -68,7 +68,8 @@ record! {
         pub failed: u64,
         /// P50, P99 and P99.9 of the successes; null with too few samples. Missing if latencies were not measured.
         pub latencies_ms: Vec<Option<f64>> [Sparse],
-        /// In a sweep with failures, the percentiles with failures ranked last; also null where failures reach them.
+        /// In a sweep with failures, the percentiles when failed operations rank as slower than all successes. Null
+        /// with too few samples, or if the percentile falls among the failures.
         pub with_failures_ms: Vec<Option<f64>> [Sparse],
         /// For each percentile in `latencies_ms`, the lowest and highest per-seed value if the seeds are far apart, and
         /// otherwise an empty list. Missing if all lists would be empty.
@@ -125,8 +126,9 @@ impl Outcome {
         }
     }
 
-    /// Returns a percentile with failures ranked last. The median substitutes for a tail with too few samples, so
-    /// failures that reach P99 replace the median too.
+    /// Returns a percentile, ranking failed operations as the slowest. If P99 falls among the failures, returns the
+    /// failure rate for any `stat`. This includes the median, which views show in place of a tail percentile that has
+    /// too few samples.
     pub fn tail_latency(&self, class: OpClass, stat: Stat) -> Cell {
         let Some(operations) = self.operation(class) else { return gap_cell(MissingReason::NoEvent) };
         let failed = operations.failure_rate();
@@ -190,7 +192,8 @@ fn percentile_cell(by_percentile: &[Option<f64>], stat: Stat) -> Cell {
     }
 }
 
-/// Returns the bounds for `stat`. An upper bound that failures reach is stored as null and returned as infinity.
+/// Returns the bounds for `stat`. An upper bound that falls among the failed operations is stored as null, and returned
+/// as infinity.
 fn percentile_bounds(by_percentile: &[Vec<Option<f64>>], stat: Stat) -> Option<(f64, f64)> {
     let [Some(low), high] = percentile_entry(by_percentile, stat)?[..] else { return None };
     Some((low, high.unwrap_or(f64::INFINITY)))

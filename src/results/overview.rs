@@ -209,7 +209,7 @@ fn describe_fault_window(config: &RunConfig, measured: &Measured) -> String {
         (_, false) => "from first fault to end of last",
         _ => "from first fault or change of members to end of last",
     };
-    // Such a fault opens its windows early, so the phases add up to more than the total.
+    // A fault that begins during warm-up opens its windows then, so the phases add up to more than the total.
     let warm_up = if end.faults.iter().any(|fault| fault.from < config.warmup) { ", warm-up included" } else { "" };
     format!("{during}{warm_up}")
 }
@@ -221,7 +221,7 @@ fn operation_rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op
     let (Some(operations), Some(scope)) = (outcome.operation(op), scope(config, &narrow)) else { return Vec::new() };
     let started = operations.count;
     let ok = started - operations.failed;
-    // Only these rows count a failure with the time that it took.
+    // These rows count a failed operation with the time that it took, unlike the outcome table.
     let overall = STATS.map(|stat| measured.value(&op.latency_metric(stat), &scope));
     let successful = STATS
         .map(|stat| operations.success_latency(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));

@@ -50,7 +50,7 @@ record! {
         /// The bounds of the 95 % interval. The upper bound is missing if it is infinite.
         pub low: Option<f64> [Sparse, Rounded],
         pub high: Option<f64> [Sparse, Rounded],
-        /// The failure rate, which replaces a percentile that failed operations reach.
+        /// The failure rate, which is stored instead of `value` if the percentile falls among the failed operations.
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }

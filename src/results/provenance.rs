@@ -13,9 +13,9 @@ use crate::scenario::overrides::switches::LegacySwitchSource;
 use crate::scenario::policies::HASH_PREFIX;
 use crate::scenario::source::{Memory, Source};
 
-/// The build ID, which identifies what this source simulates and measures. It hashes the metric names and the files in
-/// `tests/golden` that pin runs, metrics and stores. A test in `tests/compat/stored.rs` prints the new value on a
-/// change.
+/// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
+/// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in
+/// `tests/compat/stored.rs` prints the new value.
 pub const BUILD: &str = "9ea157139a5c";
 
 /// The 0.1.0 releases stored no build ID. They are distinguished by format and identified by commit.
@@ -50,7 +50,7 @@ impl Build {
         self.program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect()
     }
 
-    /// Returns whether `on` resets a mechanism's settings in this build, as it did before version 0.14.
+    /// Returns whether setting a mechanism to `on` resets its options in this build, as it did before version 0.14.
     pub(crate) fn resets_switched_mechanisms(&self) -> bool {
         self.version()[..] < [0, 14][..]
     }
@@ -65,7 +65,7 @@ impl Build {
         }
     }
 
-    /// Returns how this build hashes large contexts into digests.
+    /// Returns how this build hashes large causal contexts when it computes a run's digest.
     pub(crate) fn context_hash(&self) -> ContextHash {
         let minor = self.program.split_once(" 0.").and_then(|(_, rest)| rest.split('.').next()?.parse::<u32>().ok());
         let is_earlier = minor.is_some_and(|minor| minor < 12) || self.mark == PREVIEW_OF_0_12;

@@ -173,7 +173,7 @@ pub struct SweepFiles {
     /// The decoded manifest. `values` is the decoded summary, upgraded with this program's advice and guarantees.
     pub origin: ManifestFile,
     pub values: SweepSummary,
-    /// The window that `windows` and the harms were narrowed to, for figures.
+    /// For figures: the time window to which the `windows` table and the harms were restricted, if any.
     pub window: Option<String>,
     pub(crate) store: Store,
 }

@@ -13,7 +13,8 @@ use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::backfill::{Backfill, MissingData};
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts};
 
-/// A marker telling `replay` that the runs were recorded for other bounds, so a new sweep may store different data.
+/// An entry in the manifest's `recorded` list, which marks runs that were simulated for a sweep with different bounds.
+/// It tells `replay` not to expect identical files, since a new sweep may store different data.
 pub(crate) const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
 
 pub(crate) enum LoadError {

@@ -97,7 +97,8 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
     for ((setting, _), region) in regions {
         for (index, start) in region.starts.iter().enumerate() {
             let bucket = by_setting.entry(setting).or_default().entry(*start).or_default();
-            // Closed-loop clients start few operations while they wait for failures, so don't pool repeated failures.
+            // Pool a bucket with its neighbours only if it has at most one failure. Closed-loop clients start few
+            // operations while they wait for failing ones, so a sparse bucket with several failures is a real outage.
             let failures = region.failed[index];
             let failed = if failures.events > 1.0 { failures.rate() } else { pooled_rate(&region.failed, index) };
             bucket.failed = bucket.failed.max(failed);

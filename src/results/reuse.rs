@@ -78,7 +78,8 @@ impl ReusableRuns {
         self.offsets.contains_key(&(setting, seed))
     }
 
-    /// Returns a run as [`Codec::text`] encodes it, or `None` if it is missing or no longer readable.
+    /// Returns a run as the text of its journal line without the checksum, or `None` if it is missing or no longer
+    /// readable.
     pub fn text(&self, setting: u32, seed: u64) -> Option<String> {
         self.reader.text(*self.offsets.get(&(setting, seed))?).ok()
     }

@@ -55,8 +55,8 @@ record! {
         pub limit: Option<f64> [Sparse],
         /// Whether `show` or `--show` requested the column.
         pub asked: bool [Sparse],
-        /// Counts exclude `settle`. If the excluded part is large, this is its maximum over all settings. Since
-        /// format 10.
+        /// A count omits the events during `settle`. If some setting omits a large part, this is the highest number
+        /// omitted per run in any setting. Since format 10.
         pub in_settle: Option<f64> [Sparse],
         /// The window and clients where settings or groups differ most, if that is why the column was added. Since
         /// format 9.
@@ -79,14 +79,15 @@ record! {
         pub value: Option<f64> [Sparse],
         /// Whether the value is a duration that had not ended when the runs did.
         pub never: bool [Sparse],
-        /// The failure rate, which replaces a percentile that failed operations reach.
+        /// The failure rate, which is stored instead of `value` if a percentile falls among the failed operations.
         pub failed: Option<f64> [Sparse, Rounded],
-        /// With `precise`, the 95 % margin of error relative to the value; missing if it is infinite.
+        /// If the column's `average` is `precise`, the 95 % margin of error relative to the value; missing if it is
+        /// infinite.
         pub reach: Option<f64> [Sparse, Rounded],
         /// Whether the measured mechanism is off. This and the fields below exist since format 11.
         pub off: bool [Sparse],
-        /// The lowest and highest per-seed values, if far from a pooled value. The highest is missing if failures reach
-        /// it.
+        /// The lowest and highest per-seed values, if they are far from the pooled value. The highest is missing if
+        /// that seed's percentile falls among its failed operations.
         pub lowest_seed: Option<f64> [Sparse],
         pub highest_seed: Option<f64> [Sparse],
         /// The failure rate, if the value includes failed operations with the time that they took.
@@ -114,7 +115,7 @@ record! {
 pub enum Average {
     Median,
     Mean,
-    /// The value behind the recommendation's verdict, for a metric that the runs do not have.
+    /// The value that the recommendation checked against a bound, used if the runs did not measure the metric.
     Verdict,
     /// A pooled percentile with the relative width of its interval.
     Precise,
@@ -147,7 +148,7 @@ impl Column {
         matches!(Metric::from_path(&self.of), Some(Metric::SyncTime | Metric::RecoveryTime))
     }
 
-    /// Returns whether this is one of the columns added for any fault.
+    /// Returns whether this is one of the recovery columns, which are added whenever the script has a fault.
     pub(crate) fn is_about_recovery(&self) -> bool {
         self.is_recovery_time() || Metric::from_path(&self.of) == Some(Metric::SyncKeysBehind)
     }
@@ -263,7 +264,8 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
         builder.columns.extend(subset_columns::latency_columns(results)?);
     }
     builder.columns.extend(subset_columns::group_columns(results)?);
-    // The pauses in a fitted scenario's script are normal operation, so use whole runs.
+    // In a scenario written by `fit`, the scripted pauses model normal operation rather than faults, so show latencies
+    // over whole runs.
     if loaded.base.sweep.axes.iter().any(is_fit_axis) {
         for stat in [Stat::P99, Stat::P50] {
             builder.add_latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
@@ -272,7 +274,8 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
     if latencies.window != ALL && !loaded.base.has_cases() {
         builder.add_fault_tail_latencies(latencies.window)?;
     }
-    // Next to a bound on a window, the same metric over whole runs would mostly be a near-duplicate.
+    // If a latency already has a column, such as for a bound on one window, don't add it again for whole runs. That
+    // would mostly be a near-duplicate.
     let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !builder.has_metric(metric));
     builder.add_latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
     builder
@@ -281,7 +284,8 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
         let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
         builder.add_metrics(&Vec::from_iter(shares), ALL)?;
     }
-    // Cases differ in length, and so in every count. The runs of a `nines` scenario have only a ring.
+    // Don't look for varying metrics among cases, which differ in length and therefore in every count. Nor in a
+    // scenario for `nines`, whose runs only build a ring.
     let is_for_nines = loaded.base.failures.is_some() && loaded.base.duration.is_none();
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines {
         builder.prioritize_varying_metrics(fixed)?;
@@ -397,7 +401,8 @@ impl ColumnsBuilder<'_> {
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
         for ((query, (index, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.build_columns(&queries)?)
         {
-            // No run measures nines, and a sampled run knows only its failures.
+            // The runs may have no value for the metric: nines are calculated rather than measured, and a sampled run
+            // has failure rates but no latencies. Use the values that the recommendation checked instead.
             let is_empty =
                 bound_column.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
             if is_empty {
@@ -459,7 +464,8 @@ impl ColumnsBuilder<'_> {
             if !self.shown.contains(&query) {
                 let count = self.columns.len();
                 self.add_metrics(&[if is_known { success_metric } else { metric.clone() }], window)?;
-                // Failures have a column of their own.
+                // Drop a column without any latency value. It could show only failure rates, which have their own
+                // column.
                 if self.columns.get(count).is_some_and(|new| new.cells.iter().all(|cell| cell.value.is_none())) {
                     self.columns.pop();
                 }

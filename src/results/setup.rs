@@ -163,7 +163,7 @@ fn clients_inherit_delay(spec: &Spec) -> bool {
         return false;
     }
     match &network.within_region {
-        // A per-leg delay has separate legs for clients.
+        // A `ByLeg` delay specifies the hops to and from clients separately, so they inherit nothing.
         DistSpec::ByLeg(_) => false,
         DistSpec::Constant(delay) => delay.0 > 0,
         delay => *delay != defaults::<Network>().within_region,
@@ -207,7 +207,8 @@ fn describe_load(spec: &Spec) -> String {
     parts.join(" and ") + &describe_fan_out(spec)
 }
 
-/// Describes the keys per read, because a rate counts a multi-get once while the table counts each of its gets.
+/// Describes the number of keys per read. It explains why the numbers differ: the stated rate counts a multi-get once,
+/// but the table of operations counts each of its gets.
 fn describe_fan_out(spec: &Spec) -> String {
     let widths = || spec.clients.iter().map(|group| group.fan_out.unwrap_or(1));
     match widths().max() {

@@ -424,7 +424,8 @@ pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
     loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.expect.is_some())
 }
 
-/// If a guarantee satisfies a bound, appends that guarantee's caveat to the recommendation.
+/// If a recommended setting meets a bound because its configuration rules the harm out, appends any caveat about that
+/// guarantee to the recommendation.
 fn add_caveat(SweepSummary { answer, settings, .. }: &mut SweepSummary) {
     let Some(answer) = answer else { return };
     let metrics = answer.bounds.iter().filter_map(|bound| Metric::from_path(bound.metric.as_ref()?));
@@ -476,7 +477,8 @@ fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let mut totals: Vec<(String, Value)> = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
         let Some(sum) = numbers.into_iter().flatten().flatten().reduce(|sum, count| sum + count) else { return };
-        // Store this zero, or all resurrected items would count as lasting, as in earlier formats.
+        // Store `resurrected.lasting` even if it is zero. If it were missing, readers would assume an earlier format
+        // and count all resurrected items as lasting.
         let has_resurrections = totals.iter().any(|(name, _)| *name == Metric::ResurrectedItems.column());
         if sum > 0.0 || *metric == Metric::ResurrectedLasting && has_resurrections {
             totals.push((metric.column(), Value::new(Some(sum), Unit::Count)));

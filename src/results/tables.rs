@@ -38,8 +38,8 @@ pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
 /// The times after an acknowledgement at which freshness is reported: 0, 1, 2, 5 … 10 000 ms.
 const AFTER_MS: [u64; 14] = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000];
 
-/// The times within each decade at which freshness is reported for write-read pairs, which can be evaluated at any
-/// time.
+/// The steps within each power of ten at which freshness is reported for write-read pairs: 1, 1.2, 1.5, 2 … 7 ms, then
+/// 10, 12, 15 ms, and so on. This is finer than `AFTER_MS`, because such pairs can be evaluated at any time.
 const DECADE_STEPS: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
 
 /// Returns the times after an acknowledgement that `staleness.csv` reports.
@@ -117,7 +117,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 /// intended start.
 fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, DurationStats>)> {
     let tally = measured.tally(0, None);
-    // Kinds have the same order in the vocabulary and in the tally.
+    // `tally` indexes its latencies by position in `OpClass::ALL`.
     let kinds = OpClass::ALL.iter().enumerate();
     let combinations =
         kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.as_str(), outcome)));

@@ -395,7 +395,8 @@ impl AdviceInputs {
         })
     }
 
-    /// Uses only the axes, which unlike the bounds are known without the scenario's data files.
+    /// Builds the inputs from the axes alone, for a scenario whose data files are missing. The bounds cannot be loaded
+    /// without those files.
     fn from_axes(draft: &Draft, settings: &[SettingSummary]) -> Option<AdviceInputs> {
         let axes = AxisInfo::from_axes(&draft.decode_base()?.sweep.axes);
         Some(AdviceInputs {

@@ -1,5 +1,5 @@
-//! Validates an axis of cases. Its points are not alternatives: every case must run, and a bound must hold in every
-//! case that it applies to.
+//! Validates a sweep axis with `"cases": true`. The points of such an axis are test cases, not alternatives to choose
+//! from: every case must run, and a bound must hold in every case that it applies to.
 
 use super::sweep::{AxisValue, describe};
 use crate::scenario::errors::Errors;
@@ -9,7 +9,8 @@ use crate::scenario::spec::{Expectation, Spec, Step};
 use crate::scenario::syntax::json::Node;
 use crate::scenario::{Setting, Skipped, rules};
 
-/// Returns the offending field and the reason if `expectation` does not apply to `case`.
+/// Checks whether `case` lacks something that `expectation` needs, such as its window or a fault to measure. If so,
+/// returns the field of the expectation that needs it, and the error to report if every case lacks it.
 pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
     if !case.has_cases() {
         return None;
@@ -47,7 +48,8 @@ fn has_step(case: &Spec, predicate: fn(&Step) -> bool, name: &str) -> bool {
     case.script.iter().any(|step| predicate(step) && step.name.as_deref() == Some(name))
 }
 
-/// Reports skipped cases and bounds that apply to no case, which would otherwise pass silently.
+/// Reports two errors that would otherwise pass silently: a case that was skipped as invalid, and a bound that applies
+/// to no case.
 pub(crate) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
     let Some(axis) = base.sweep.axes.iter().find(|axis| axis.cases) else { return };
     let is_same_choice = |left: &[AxisValue], right: &[AxisValue]| {

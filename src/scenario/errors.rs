@@ -37,7 +37,7 @@ pub struct Problem {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum DecodeErrorKind {
     UnknownField,
-    /// The object lacks this field, or every field of the group that starts with it.
+    /// The object lacks this field. If it needs one of several alternative fields, this is the first of them.
     MissingField(String),
     /// The value has the wrong JSON type, or is not a variant of its choice.
     Shape,
@@ -61,8 +61,8 @@ pub struct Errors {
     problems: Vec<Problem>,
     dropped_count: usize,
     details: Box<ErrorDetails>,
-    /// The segments of the current path, concatenated, and their start offsets. One buffer is used because every
-    /// decoded field pushes a segment.
+    /// The current path, as its concatenated segments and their start offsets: `cluster.r` is `("clusterr", [0, 7])`.
+    /// Every decoded field pushes a segment, so one buffer avoids many allocations.
     path: (String, Vec<usize>),
 }
 
@@ -73,7 +73,8 @@ pub struct SourceMap {
     pub(super) files: Vec<(String, String)>,
     /// Maps the start offset of a value or field name in the merged text to its file index and original location.
     pub(super) locations: BTreeMap<u32, (usize, Origin)>,
-    /// The `clients` and `chaos` of the nearest base that has clients, as overrides.
+    /// The `clients` and `chaos` sections of the nearest base file that has clients. Each is a path and its JSON text,
+    /// as for `--set`.
     pub(crate) workload: Vec<(String, String)>,
     /// Warnings from merging the files.
     pub(super) notices: Vec<String>,
@@ -173,7 +174,8 @@ impl Errors {
         }));
     }
 
-    /// Returns all errors with their kinds. Those recorded with an explicit path and no kind count as value errors.
+    /// Returns all errors with their kinds. An error that was recorded without a kind, as by `error_at`, gets
+    /// `DecodeErrorKind::Value`.
     pub(super) fn decode_errors(&self) -> Vec<DecodeError> {
         let mut classified = self.details.decode_errors.iter().peekable();
         let classify = |problem: &Problem| {
@@ -295,7 +297,8 @@ impl Errors {
             let is_repeated_origin = previous_origin.replace(&problem.origin) == Some(&problem.origin);
             let (file, text, origin) = self.locate(&problem.origin);
             match origin {
-                // All errors of a data file point to the same spot in the scenario, whose excerpt is shown only once.
+                // Don't repeat the previous excerpt. For example, all errors in a data file point to the place where
+                // the scenario names that file.
                 Origin::File { .. } if is_repeated_origin => out.push_str(&format!("error: {title}")),
                 Origin::File { start, end, .. } if (*end as usize) <= text.len() && !text.is_empty() => {
                     // Highlight only the first line, because quoting a whole object would bury the message.

@@ -78,7 +78,8 @@ pub fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
     CATEGORIES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| example_name(stem)).collect()))
 }
 
-/// If `source` is a built-in example and an earlier release shipped `text` for it, returns the example with that text.
+/// Returns the earlier version of the built-in example `source` whose content is `text`. Returns `None` if `source` is
+/// not an example, or if no release shipped that text for it.
 pub(crate) fn find_earlier_version(source: &dyn super::Source, text: String) -> Option<Memory> {
     let hash = super::syntax::hashing::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;

@@ -19,7 +19,8 @@ use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
 
-/// A bound with either one value, or one value per point of the `along` axis (`None` skips the point).
+/// A bound on a metric. It has one value, or a list with a value for each point of the sweep axis that the expectation
+/// names in `along`. A `None` leaves its point unchecked.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedBound {
     /// The comparison operator.
@@ -128,8 +129,8 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
     if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Within::Absolute(value)) }
 }
 
-/// Replaces each value in a `where` with the axis point that it matches. This is done up front because a setting does
-/// not know the other points of its axes.
+/// Rewrites each value in a `where` to the spelling that its axis uses, such as `0.01s` to `10ms`. This is done up
+/// front because a setting knows only its own point on each axis.
 pub(super) fn normalize_where_values(base: &mut Spec) {
     for Expectation { where_, versus, .. } in &mut base.expect {
         let conditions = where_.iter_mut().chain(versus.iter_mut().flat_map(|versus| &mut versus.where_));
@@ -146,8 +147,8 @@ pub(super) fn normalize_where_values(base: &mut Spec) {
     }
 }
 
-/// Returns the first point that equals `selector` as a quantity, or `selector` itself if it matches a point exactly or
-/// matches none.
+/// Returns the first point that denotes the same quantity as `selector`, as `10ms` does for `0.01s`. Returns `selector`
+/// itself if a point matches it exactly, or if no point is equal to it.
 fn matching_point<'a>(selector: &'a Scalar, points: &'a [Scalar]) -> &'a Scalar {
     if points.iter().any(|point| matches_point(selector, point)) {
         return selector;
@@ -165,7 +166,7 @@ pub fn matches(values: &[AxisValue], condition: Option<&Where>) -> bool {
 
 /// Returns whether a value in a `where` matches an axis point, by value or by label.
 fn matches_point(selector: &Scalar, point: &Scalar) -> bool {
-    // An override turns the label "3" into a number.
+    // Compare labels too, because a label such as "3" is parsed as a number when it is given in an override.
     selector.same_as(point) || selector.label() == point.label()
 }
 
@@ -228,7 +229,7 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
     }
 }
 
-/// Warns about a percentile below 1, which was probably intended as a fraction.
+/// Warns about a percentile below 1, such as `p0.99`, where the user probably meant `p99`.
 fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let name = metric.to_string();
     let Some((family, digits)) = name.split_once(".p0.") else { return };
@@ -241,7 +242,7 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
 fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Resolved) {
-    // Data can move several times, and a link can be offered more than its capacity.
+    // Two fractions can exceed 1: data can move several times, and a link can be offered more than its capacity.
     let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
     if resolved.metric.unit() == Unit::Fraction && !may_exceed_one {
         for bound in &resolved.bounds {
@@ -284,7 +285,8 @@ fn check_checker_not_required(checker: &mut ExpectationValidator<'_>, expectatio
     }
 }
 
-/// Rejects a bound on a risk in a scenario without failure rates, where the risk would be 0 and meet any bound.
+/// Rejects a bound on a risk metric, such as the probability of data loss, if the `failures` section has no failure
+/// that could cause it. The risk would be 0, and so meet any bound.
 fn check_failure_rates(checker: &mut ExpectationValidator<'_>, expectation: &Expectation, settings: &[Setting]) {
     let versus = expectation.versus.as_ref().and_then(|versus| versus.metric.as_deref());
     for (field, path) in [("metric", expectation.metric.as_deref()), ("versus.metric", versus)] {
@@ -321,7 +323,8 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
         ),
     ];
     for (field, is_set, scope, allowed_metrics) in filters {
-        // A node filter also applies to the metrics of that node's background work.
+        // Each metric supports at most one kind of filter. Metrics of background work, such as repairs, are filtered by
+        // node.
         if is_set && metric.narrowing() != scope {
             checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {allowed_metrics})"));
         }
@@ -408,7 +411,7 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     } else if let Some(reason) = reasons.first() {
         let text =
             format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
-        // Reports list the affected settings.
+        // This kind lets reports that already list the affected settings leave the notice out.
         checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
     }
 }

@@ -1,8 +1,8 @@
 //! Loads scenario files. No other module knows their format.
 //!
-//! The text is parsed into a tree with source locations (`json`), the tree is decoded into typed values (`decode`,
-//! `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does not know
-//! how a run works.
+//! The text is parsed into a tree with source locations (`syntax::json`), the tree is decoded into typed values
+//! (`decode`, `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does
+//! not know how a run works.
 
 pub mod analysis;
 pub mod build;
@@ -83,7 +83,8 @@ pub struct Loaded {
     pub(crate) dropped_points: Vec<String>,
     /// The source text.
     pub text: String,
-    /// Whether requests queue for a single storage worker only because that is the default.
+    /// Whether requests queue for one storage worker per node without the scenario asking for that: storage takes time,
+    /// and `workers` is left at its default.
     pub(crate) assumes_one_worker: bool,
     pub(crate) show_config: show::ShowConfig,
     overrides: Overrides,
@@ -427,8 +428,8 @@ impl<'a> Draft<'a> {
         Some(loaded)
     }
 
-    /// Resolves `show` and `series`. An override may remove something that an entry refers to. Such an entry is dropped
-    /// with a notice instead of an error, so that `--set sweep=null` works for any file.
+    /// Resolves the `show` and `series` sections. An entry may refer to something that an override has removed, such as
+    /// an axis. It is then dropped with a notice instead of an error, so that `--set sweep=null` works for any file.
     fn resolve_show(&self, base: &Spec, settings: &[Setting], cx: &mut Errors) -> show::ShowConfig {
         let (shown, errors) = show::ShowConfig::from_spec(base, settings, self.source);
         let is_overridden = self.overrides != Overrides::default();
@@ -573,7 +574,8 @@ fn expand_sweep(
         skipped.push(Skipped { values: combination.values, because: description });
     }
     if settings.is_empty() {
-        // Prefer the errors common to all combinations: an error that affects only some points would merely skip them.
+        // No combination is valid. Prefer the errors that all of them have, because any other error would on its own
+        // only cause some combinations to be skipped.
         let reasons = common_violations
             .filter(|common_violations| !common_violations.is_empty())
             .unwrap_or_else(|| all_violations.take_problems());
@@ -601,7 +603,7 @@ fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &m
         spec.measure.bucket = memory_estimate::default_bucket(spec);
     }
     files.read(spec, tree, source, cx);
-    // Traces add their own clients.
+    // Sessions can be checked only after reading the files, because a trace adds its own clients.
     rules::check_sessions(spec, tree, cx);
     if cx.is_empty() {
         spec.derive_peer_timeout(files);
@@ -637,8 +639,9 @@ pub fn schema() -> Json {
     let mut defs = Definitions::default();
     let root = Spec::schema(&mut defs);
     let mut defs = defs.into_json();
-    // Listing these names lets editors complete and check fields that are plain strings in the Rust types. Metrics with
-    // parentheses have unboundedly many names, and coverage points are too numerous.
+    // Metric and property names are plain strings in the Rust types. List them here, so that editors can complete and
+    // check them. Two kinds of metrics are matched by a pattern instead: those with an argument, such as
+    // `fresh_at(10ms)`, and the many coverage points (`marks.*`).
     let metrics: Vec<String> = metrics::all_names().into_iter().filter(|name| !name.contains('(')).collect();
     for definition in ["Expectation", "Versus"] {
         defs[definition]["properties"]["metric"]["anyOf"] =

@@ -75,7 +75,7 @@ impl NameTable {
         }
         let region_count = name_table.regions.len().max(1);
         let rack_count = cluster.racks.map_or(region_count, |racks| racks.min(MAX_NODES as u32) as usize);
-        // Racks that nodes name explicitly keep their names. Other racks get the next free name.
+        // Racks are named `r1`, `r2` and so on. Skip a name if some node explicitly places that rack in another region.
         let mut rack_regions: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (_, node) in &entries {
             if let (Some(rack), Some(region)) = (&node.rack, &node.region) {
@@ -169,8 +169,8 @@ impl NameTable {
         }
     }
 
-    /// Returns the scenario with its nodes listed explicitly under their current names. Racks and regions are written
-    /// only if there are several.
+    /// Returns a copy of `spec` whose `cluster.nodes` lists every node of this table by name, spares included. A node's
+    /// rack or region is written only if the cluster has more than one.
     pub fn listed(&self, spec: &Spec) -> Spec {
         let nodes = self.nodes.iter().map(|node| {
             NodeEntry(NodeSpec {

@@ -9,7 +9,7 @@ pub(crate) fn published_schema() -> Json {
     let mut schema = crate::scenario::schema();
     crate::scenario::shorthand::short_forms::add_to_schema(&mut schema["$defs"]);
     for (name, definition) in schema["$defs"].as_object_mut().into_iter().flatten() {
-        // A list of selectors is one value, not a list of values.
+        // A selector written as a list is decoded as one value, so its items cannot be `null`.
         if name != "Selector" {
             allow_nulls(definition, &[]);
         }
@@ -22,8 +22,8 @@ pub(crate) fn published_schema() -> Json {
     schema
 }
 
-/// Recursively allows `null` for optional values. `bare` lists the variants of the enclosing choice whose fields are
-/// all optional.
+/// Recursively allows `null` for optional values. If `schema` is a variant of a choice, `bare` lists the variants that
+/// can be written as just their name. These may also be written as `{ "name": null }`.
 fn allow_nulls(schema: &mut Json, bare: &[Json]) {
     let Json::Object(keywords) = schema else { return };
     let required = keywords.get("required").and_then(Json::as_array).cloned().unwrap_or_default();

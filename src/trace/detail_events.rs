@@ -1,4 +1,5 @@
-//! Trace lines about work that metrics count but no message reveals. They are shown only with `all`.
+//! Trace lines about internal work of a node that metrics count but that sends no message of its own, such as a skipped
+//! anti-entropy round. They are shown only if the filter's `all` is set.
 
 use serde_json::json;
 

@@ -77,7 +77,7 @@ impl Line {
                     ("kind", json!(self.kind.name())),
                     ("event", json!(self.event)),
                 ];
-                // The operation column of a fault holds its step, which has its own field in JSON.
+                // For a fault, `self.op` holds the step's name. JSON already has that in the `step` field.
                 let op = if self.kind == Kind::Faults { None } else { self.op.map(|op| ("op", json!(op))) };
                 let trailing_fields = op.into_iter().chain([("text", json!(self.text))]);
                 leading_fields.into_iter().chain(self.fields).chain(trailing_fields).collect::<Json>().to_string()

@@ -91,7 +91,8 @@ impl Trace<'_> {
             }
             None => (LineTags::new(Kind::Operations, "write_lost"), "run".into(), format!("{write} is LOST")),
         };
-        // The operation was selected, but may be too old for the filter to recognise it.
+        // Mark the line as global so that it passes the filter. Its operation was selected, but may already have been
+        // evicted from the table of recent operations.
         self.emit_line(loss.at, &tags.global(), actor, Some(loss.operation), (text, fields));
     }
 }

@@ -62,9 +62,11 @@ use recent_ops::RecentOps;
 pub struct Trace<'a> {
     names: TraceFormatter<'a>,
     filter: ResolvedFilter,
-    /// The keys of the selected operations, if a search for highlights chose them. Only these keys need to be observed.
+    /// If the trace shows highlights, such as stale reads, the keys of those operations. Only these keys need to be
+    /// observed.
     pub(crate) highlight_keys: Option<BTreeSet<KeyId>>,
-    /// Losses that a search found and that have not been emitted yet, in chronological order.
+    /// The lost writes and copies that an earlier recording of this run found, in chronological order. Each is removed
+    /// when its line is emitted.
     pub(crate) losses: VecDeque<Loss>,
     style: Style,
     /// Whether related events are merged into one line. With `all` or JSON output, each event gets its own line.
@@ -77,7 +79,8 @@ pub struct Trace<'a> {
     recent: RecentOps,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
-    /// The start line of a get, put or delete, deferred because the line of its request, if shown, makes it redundant.
+    /// The "begins" line of a get, put or delete, held back for now. It is dropped if the line for the client's request
+    /// follows, since that says the same.
     deferred_line: Option<(OpId, Line)>,
     /// Consecutive changes of one node's failure detector, which are merged into one line.
     suspicion_batch: Option<SuspicionBatch>,

@@ -91,7 +91,8 @@ impl TraceFilter {
     }
 
     /// Narrows the filter to the requested highlights and their related operations, or returns `None` if there are
-    /// none. The filter's keys and time range select among the highlights, but do not truncate them.
+    /// none. The filter's keys and time range decide which highlights are chosen. The time range is then cleared, so
+    /// that the chosen operations are shown in full.
     ///
     /// # Errors
     /// Fails if the filter names a key, node or operation that does not exist in the run.

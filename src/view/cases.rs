@@ -61,7 +61,8 @@ impl CaseSheet {
                 shown.push(NamedRow { name: escape_control_chars(&name).into(), row });
             }
         }
-        // Losses are collected from all cases, since a case that is not shown as the worst may still lose writes.
+        // Collect lost writes from all cases, not only from those shown: a case that is not the worst of its name may
+        // still lose writes.
         let losses =
             notes::lost_writes_note(&tables, &super::harm_text::describe_loss_causes(|metric| sweep.total(metric)));
         let more = shown.split_off(shown.len().min(max_rows)).len();
@@ -96,7 +97,8 @@ fn row_cells(NamedRow { name, row }: &NamedRow<'_>, selection: CaseSelection, as
     [name.clone(), target, format_failures(row, as_counts), during, in_recovery, read, write, format_recovery(row)]
 }
 
-/// Formats the failures of a row. The caller picks `as_count`, so that a column never mixes counts and rates.
+/// Formats the failures of a row, as a count if `as_count` is set and otherwise as a rate. The caller decides once for
+/// all rows, so that the column never mixes the two.
 fn format_failures(row: &CaseRow, as_count: bool) -> String {
     match (row.total_failures(), row.sample) {
         (0, 1) => "0".into(),
@@ -135,7 +137,8 @@ fn format_recovery(row: &CaseRow) -> String {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
         (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => unfinished_text,
         (Some(duration), None) => format_transfer(duration),
-        // Next to a longer transfer, a hint time of less than a minute is not worth the column width.
+        // Omit the time spent delivering hints if it is under a second, or both under a minute and shorter than the
+        // transfer. It is not worth the column width.
         (Some(duration), Some(hint_time)) if hint_time < duration.clamp(1.0, 60.0) => format_transfer(duration),
         (Some(duration), Some(_)) if row.recovered_is_rough => format!("{}, then hints", format_transfer(duration)),
         (Some(duration), Some(f64::INFINITY)) => format!("{}, hints {unfinished_text}", format_transfer(duration)),

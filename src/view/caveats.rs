@@ -23,8 +23,8 @@ pub(super) struct Caveats {
     pub critical: Vec<String>,
     /// Warnings about the recommendation or a passing verdict.
     pub warnings: Vec<String>,
-    /// Notices that weaken the conclusions. Gaps in the model come last, since they are long and common to many
-    /// scenarios.
+    /// Notices that weaken the conclusions. Those about behaviour that the simulator does not model come last, since
+    /// they are long and common to many scenarios.
     pub limitations: Vec<String>,
     /// Assumptions that the setup line mentions only briefly.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
@@ -83,8 +83,9 @@ impl Caveats {
     fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
         let (gaps, others): (Vec<Notice>, Vec<Notice>) = notices.partition(|notice| notice.kind == NoticeKind::Gap);
         let mut caveats = Caveats::default();
-        // A single offered-load notice already explains the busy disks. If there are several, the notice about
-        // saturated disks summarizes them.
+        // Notices about the offered load and about busy disks describe the same overload, so redundant ones become mere
+        // info. If there is exactly one load notice, it is kept. Otherwise, the notice that the disks are saturated is
+        // kept as a summary of the others.
         let load_notice_count = others.iter().filter(|notice| is_about_offered_load(notice)).count();
         let summary = others.iter().find(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
         let has_summary = summary.is_some();
@@ -124,8 +125,9 @@ fn is_about_offered_load(notice: &Notice) -> bool {
     notice.subject == Some(NoticeSubject::OfferedLoad)
 }
 
-/// Returns whether the notice is redundant because the harm count is already printed with "at least". Expectations and
-/// requested metrics have no such qualifier, so the notice is still needed if `has_queries` is true.
+/// Returns whether the notice only says that a harm was undercounted, because the checker discarded session state. That
+/// is redundant where the count is printed with "at least". Expectations and requested metrics are printed without that
+/// qualifier, so the notice is still needed if there are any (`has_queries`).
 fn is_implied_by_harm_count(notice: &Notice, has_queries: bool) -> bool {
     notice.kind == NoticeKind::ForgottenSessions && !has_queries
 }
@@ -137,8 +139,8 @@ fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {
         .collect()
 }
 
-/// Describes the losses that a bound on lost writes does not count. Looks at the recommended setting or, without a
-/// recommendation, at settings that passed with a value of zero.
+/// Returns a warning if a bound on lost writes was met, although writes were lost in ways that its metric does not
+/// count. Looks at the recommended setting or, without a recommendation, at settings that passed with a value of zero.
 fn sweep_uncounted_losses(sweep: &SweepSummary) -> Option<String> {
     let chosen = sweep.answer.iter().flat_map(|answer| {
         answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
@@ -169,7 +171,8 @@ fn is_irrelevant_to_case_table(sweep: &SweepSummary, notice: &Notice) -> bool {
         && (notice.subject == Some(NoticeSubject::SampleSize) || notice.kind == NoticeKind::ForgottenSessions)
 }
 
-/// Describes the losses that a metric does not count, if an expectation passed because that metric is zero.
+/// Returns a warning if an expectation passed because a loss metric is zero, although writes were lost in ways that
+/// this metric does not count.
 fn run_uncounted_losses(run: &SingleRunSummary) -> Option<String> {
     let passed = run.expect.iter().filter(|verdict| verdict.held == Verdict::Held);
     let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.as_f64()) == Some(0.0));

@@ -5,7 +5,8 @@ use crate::measure::humanize::{UNFINISHED, pluralize, precise_percent};
 use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
 
 pub(super) const NO_DATA: &str = "–";
-/// The labels of the two kinds of zero, and their indices. A logarithmic axis draws each kind at a level of its own.
+/// The labels of the two kinds of zero: a harm that merely did not occur (index `UNSEEN`), and one that the
+/// configuration rules out (index `GUARANTEED`). A logarithmic axis draws each kind at a level of its own.
 pub(super) const ZERO_LABELS: [&str; 2] = ["none seen", "never"];
 pub(super) const UNSEEN: usize = 0;
 pub(super) const GUARANTEED: usize = 1;
@@ -79,7 +80,8 @@ pub(super) fn outlier_seed_range(cell: &Cell, format_number: &dyn Fn(f64) -> Str
     ))
 }
 
-/// Describes the upper confidence limit of the unguaranteed zeros among `cells`, based on the one with fewest runs.
+/// Returns a note that a harm that was not seen may still occur, with an upper confidence limit for the fraction of
+/// runs that have it. Of the zeros in `cells` that are not guaranteed, the one with the fewest runs sets the limit.
 pub(super) fn unseen_zeros_note<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> Option<String> {
     let runs =
         |cell: &Cell| if let ZeroMeaning::NotObserved { runs } = cell.zero_meaning()? { Some(runs) } else { None };

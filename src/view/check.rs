@@ -37,7 +37,7 @@ const NON_HARM_PROPERTIES: [Property; 6] = [
     Property::RecreatedKeysSurvive,
 ];
 
-/// Returns a shell command for one violation of a failing run, if there is one.
+/// A function that builds a shell command for one violation of a failing run, or returns `None` if no command applies.
 pub(crate) type ViolationCommand<'a> = &'a dyn Fn(&Failure, &Violation) -> Option<String>;
 
 /// The input to all report formats of a check.
@@ -168,7 +168,7 @@ impl Report<'_> {
         lines
     }
 
-    /// Returns a note if the simulator audited itself in only some of the runs.
+    /// Returns a note if the simulator ran its internal consistency checks (audits) in only some of the runs.
     fn audit_line(&self) -> Option<String> {
         let Seeds { audited_runs, runs, .. } = *self.seeds;
         if audited_runs < runs && self.outcome.verdict != Status::Failed {
@@ -274,8 +274,8 @@ impl Report<'_> {
         lines
     }
 
-    /// Returns the names of the expectations that passed everywhere they apply. `is_unresolved` identifies those that
-    /// were violated or inconclusive.
+    /// Returns the names of the expectations that passed everywhere they apply. `is_unresolved` takes the name of an
+    /// expectation, and returns whether it was violated or inconclusive.
     fn passed_expectations(&self, is_unresolved: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
         let mut passed = BTreeSet::<String>::new();
         // A run in which the simulator panicked has checked nothing, so no expectation counts as passed.
@@ -296,7 +296,7 @@ impl Report<'_> {
         }
         passed.retain(|name| !is_unresolved(name));
 
-        // Several verdicts may have the same text, which passes only if all of them do.
+        // One expectation text may have several verdicts. It counts as passed only if all of them passed.
         let rulings = &self.outcome.decisions;
         passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
         for ruling in rulings.iter().filter(|ruling| !has_passed(ruling)) {
@@ -305,8 +305,9 @@ impl Report<'_> {
         passed
     }
 
-    /// Reports the properties that only a bug can violate. Returns a line for each that was violated without being
-    /// asserted, and the number that passed.
+    /// Reports on the properties that the configuration guarantees, which only a simulator bug can violate. Returns a
+    /// line for each one that was violated although no expectation asserts it, and the number of properties that
+    /// passed.
     fn self_check_lines(&self, is_unresolved: &dyn Fn(&str) -> bool) -> (Vec<String>, usize) {
         let guaranteed: BTreeMap<Property, Option<u64>> = match &self.seeds.survey {
             Some(survey) => survey.guaranteed(),

@@ -22,7 +22,8 @@ pub(super) fn comparison_verdict(changes: &Changes) -> String {
     }
 }
 
-/// Describes a guarantee that was lost. A harm observed in the runs takes precedence over one that is only possible.
+/// Describes a guarantee that the old configuration gave and the new one does not. A harm that occurred in the new runs
+/// is mentioned in preference to one that has only become possible.
 fn lost_guarantee(changes: &Changes) -> Option<String> {
     let mut observed = changes.rows.iter().filter(|row| has_observed_harm_increase(row));
     if let Some(loss) = observed.find_map(|row| row.lost_guarantee.clone()) {

@@ -50,7 +50,8 @@ pub struct StoryFinding {
     /// The shell command that replays the counterexample, once it has been written to a file.
     pub command: Option<String>,
     pub(crate) file_name: String,
-    /// `story` with control steps added, if it fails the check.
+    /// `story`, preceded by control operations on another key, which keep testing the property even if a fix makes the
+    /// counterexample's own operations fail. Set only if the violation fails the check.
     pub(crate) with_control: Option<String>,
     /// The group of each client in `story`.
     pub(crate) client_groups: BTreeMap<String, String>,
@@ -88,7 +89,8 @@ pub(crate) struct Report {
     has_one_setting: bool,
     /// How each expectation is handled, by setting number.
     handlings: BTreeMap<u32, Vec<Handling>>,
-    /// The enabled `chaos` classes of the settings in which the search covers none of them.
+    /// The fault classes that `chaos` enables, collected from each setting in which the search can try none of its
+    /// classes.
     untried_classes: BTreeSet<&'static str>,
     checklist: Checklist,
 }
@@ -146,7 +148,8 @@ impl Report {
                     self.unfinished.push(finding.property.clone());
                 }
             }
-            // A scenario that writes nothing has not passed, although it names no property.
+            // The search explores no execution if the scenario writes nothing. That is not a pass, even if no
+            // expectation names a property.
             if search.executions == 0 {
                 finding.status = Status::Inconclusive;
             }
@@ -247,7 +250,8 @@ impl Report {
         self.allowed_kinds.iter().copied().filter(|kind| self.tried_kinds.contains(*kind))
     }
 
-    /// Returns the faults that no execution had. Slow nodes are covered only to the extent of late messages.
+    /// Returns labels for the faults that no execution had. Slow nodes are always listed in some form, because the
+    /// search models them only as late messages, and never as delays beyond a timeout.
     fn untried_faults(&self) -> Vec<&'static str> {
         let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried_faults().all(|tried| tried != *kind));
         let labels = kinds.map(|kind| match kind {

@@ -79,7 +79,7 @@ impl AffectedRuns {
         (1..total).contains(&affected).then_some(AffectedRuns { affected, total })
     }
 
-    /// Looks up the affected runs for one of the rarer harms of a setting.
+    /// Looks up how many of a setting's runs had a harm other than lost writes, stale reads and failed operations.
     pub fn from_harm(setting: &SettingSummary, kind: CheckHarmKind) -> Option<AffectedRuns> {
         AffectedRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
     }

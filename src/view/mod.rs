@@ -46,6 +46,7 @@ fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> 
     Some(format!("Latencies rest on assumed delays: {list}"))
 }
 
-/// The notice for results with `assumes_one_worker`. That default can change the stale read rate tenfold.
+/// The notice for results of a scenario that leaves `cluster.storage.workers` at its default of 1. That default can
+/// change the stale read rate tenfold.
 const ONE_WORKER_NOTICE: &str =
     "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";

@@ -55,7 +55,7 @@ pub(crate) fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omi
 }
 
 /// Formats the qualifier appended to a passing verdict, as in `; 2 expectations not judged`.
-pub(in crate::view) fn pass_qualifier(omissions: &[Omission]) -> String {
+pub(in crate::view) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
     let unexcused = omissions.iter().filter(|omission| omission.excuse <= OmissionKind::Unsupported);
     let (complete, partial): (Vec<_>, Vec<_>) = unexcused.partition(|omission| omission.settings.is_empty());
     let partial = std::collections::BTreeSet::from_iter(partial.iter().map(|omission| &omission.what));

@@ -64,7 +64,8 @@ pub(super) struct Percentile<'a> {
 }
 
 impl<'a> Percentile<'a> {
-    /// Parses a metric path as a percentile of one run, or pooled as for bounds. Returns `None` for other metrics.
+    /// Parses a metric path such as `get.latency.p99`. The percentile is taken to be that of one run or of all runs
+    /// pooled, as in a bound, and never a median of runs. Returns `None` for other metrics.
     pub fn from_metric_path(path: &'a str) -> Option<Percentile<'a>> {
         let [op, kind @ ("latency" | "latency_ok"), stat] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return None;

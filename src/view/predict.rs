@@ -1,5 +1,5 @@
-//! Formats a prediction beside the simulated values, as text, JSON and CSV. The "ladder" adds the mechanisms that the
-//! model omits, one by one.
+//! Formats a prediction beside the simulated values, as text, JSON and CSV. The "ladder" is a series of simulations,
+//! each of which adds one more of the mechanisms that the model omits.
 
 use std::fmt::Write;
 
@@ -184,7 +184,7 @@ fn write_quorum_table(out: &mut String, row: &Row, options: &PredictionOptions) 
 }
 
 /// Returns the display name of a step of the ladder. JSON and CSV keep the raw names, which programs rely on.
-fn rung_name(mechanism: &str) -> &str {
+fn mechanism_label(mechanism: &str) -> &str {
     match mechanism {
         "its conditions" => "model, simulated",
         "+ loss, order, pipes" => "+ loss, order, bandwidth",
@@ -214,7 +214,7 @@ fn write_ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     add_row("model", model, None);
     let mut previous = model;
     for (mechanism, numbers) in &row.ladder {
-        add_row(rung_name(mechanism), numbers, Some(previous));
+        add_row(mechanism_label(mechanism), numbers, Some(previous));
         previous = numbers;
     }
     add_row("total", &last_step.1, Some(model));

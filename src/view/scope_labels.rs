@@ -39,7 +39,7 @@ pub(super) fn describe_filters(filter: &Narrow) -> Vec<String> {
     parts.into_iter().flatten().collect()
 }
 
-/// Returns a note if a count excludes many events that occurred in the `settle` period.
+/// Counts stop when the load ends. Returns a note if many more events occurred afterwards, in the `settle` period.
 pub(super) fn settle_note(column: &Column) -> Option<String> {
     let mut query = column.query()?;
     let amount = with_unit(column.in_settle?, query.metric.unit());

@@ -1,4 +1,5 @@
-//! Band selection and labels shared by the tables and the figure of the latency breakdown.
+//! Helpers shared by the tables and the figure of the latency breakdown. A band is a fraction of the successful
+//! operations, such as the slowest 1 %.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,8 @@ pub(super) fn common_band(breakdowns: &[&LatencyBreakdown]) -> usize {
     shared.or(max).unwrap_or(0).saturating_sub(1)
 }
 
-/// Returns the components of the bands, ordered by the sum of their fractions of each band's latency.
+/// Returns the latency components of the bands, most important first. A component's weight is its fraction of a band's
+/// mean latency, summed over the bands.
 pub(super) fn ranked_components<'a>(bands: impl IntoIterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
     let mut weights: BTreeMap<LatencyComponent, f64> = BTreeMap::new();
     for band in bands {
@@ -57,7 +59,8 @@ pub(super) fn window_suffix(window: &str) -> String {
     if window == "all" { String::new() } else { format!(" {}", describe_window(window)) }
 }
 
-/// Returns the lowest of the usual percentiles that falls among the failed operations.
+/// Returns the lowest of P50, P99 and P99.9 that would be a failed operation, if failures count as slowest. For
+/// example, it is P99 if 2 % failed.
 pub(super) fn failing_percentile(breakdown: &LatencyBreakdown) -> Option<&'static str> {
     let percentiles = [("P50", 0.5), ("P99", 0.01), ("P99.9", 0.001)];
     let (name, _) = percentiles.into_iter().find(|(_, above)| breakdown.failure_rate() > *above)?;

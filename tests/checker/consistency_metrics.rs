@@ -85,7 +85,8 @@ fn shipped_scenario(name: &str) -> String {
 
 #[test]
 fn replica_counts_and_convergence_times_are_exact() {
-    // On A at 1 ms, on B at 20 ms, acknowledged at 22 ms, on C at 41 ms: 40 ms divergent, 19 ms vulnerable.
+    // The write is on A at 1 ms and on B at 20 ms, is acknowledged at 22 ms, and is on C at 41 ms. So the replicas
+    // differ for 41 − 1 = 40 ms, and the write is vulnerable for 41 − 22 = 19 ms.
     let slow = scenario_with_steps(
         r#"{ "name": "w", "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A",
                "legs": { "write_request": { "B": "19ms", "C": "40ms" } } }, "expect": { "latency": "22ms" } }"#,
@@ -124,18 +125,20 @@ fn replica_counts_and_convergence_times_are_exact() {
 fn write_is_vulnerable_until_on_three_disks() {
     let put = r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A",
       "legs": { "write_request": { "C": "30ms" } } }, "expect": { "latency": "4ms" } }"#;
-    // The unflushed tails survive a crash at 100 ms.
+    // The put is acknowledged at 4 ms but never flushed. It counts as on disk once it survives the crash at 100 ms,
+    // which is 96 ms later.
     let crash = r#"{ "at": "100ms", "for": "10ms", "crash": { "nodes": "all", "disk": "kept" } }"#;
     assert_metrics(
         &scenario_with_steps(&format!("{put}, {crash}")),
         &[("cluster.storage.flush", "1000s")],
         &[("vulnerability.max", 96.0)],
     );
-    // C has it in its buffer at 31 ms, and writes it out by 81 ms.
+    // C buffers the write at 31 ms and has it on disk at 81 ms, which is 77 ms after the acknowledgement.
     let buffered =
         [("cluster.storage", r#"{ "write": "50ms", "workers": 2, "buffer": "on" }"#), ("cluster.read_repair", "on")];
     assert_metrics(&scenario_with_steps(put), &buffered, &[("vulnerability.max", 77.0)]);
-    // A read repair reaches C at 14 ms and is on its disk at 64 ms, although by then C already knows the version.
+    // A read repair reaches C at 14 ms and is on its disk at 64 ms, 60 ms after the acknowledgement. That counts even
+    // though the original write has reached C's buffer in the meantime.
     let get = r#"{ "at": "10ms", "client": "bob", "get": { "key": "K", "via": "A" } }"#;
     assert_metrics(&scenario_with_steps(&format!("{put}, {get}")), &buffered, &[("vulnerability.max", 60.0)]);
 }
@@ -162,7 +165,7 @@ fn write_below_w_replicas_is_counted_but_not_lost() {
         ],
     );
     assert!(is_violated(&run, Property::Convergence));
-    // From the ack, at 4 ms, to the end.
+    // The write is vulnerable from its acknowledgement at 4 ms until the end of the run.
     let exposed = run_with_queries(&scenario_with_steps(ONE_REPLICA_LEFT), &[], &["vulnerability.max"]).answers
         [&parse_query("vulnerability.max")];
     assert_eq!(exposed, dynamo_sim::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
@@ -176,7 +179,7 @@ fn each_lost_write_is_attributed_to_its_cause() {
     let collision = shipped_scenario("ce-6-same-coordinator");
     assert_metrics(&collision, &[], &one_loss("lost.clock_collision"));
     assert_metrics(&collision, &[], &[("siblings.false_dominance", 1.0), ("lost.fraction", 0.5)]);
-    // A later write that has seen the winning version hides nothing itself.
+    // A later write that has seen the winning version does not count as another collision.
     let after = r#"{ "name": "p3", "at": "30ms", "client": "c2", "put": { "key": "K", "value": "v4", "via": "A" } },
     { "name": "final""#;
     let longer = collision.replacen(r#"{ "name": "final""#, after, 1);
@@ -211,7 +214,8 @@ fn each_lost_write_is_attributed_to_its_cause() {
     let crash = only(r#"{ "at": "1s", "for": "1s", "crash": { "nodes": "A", "disk": "lost" } }"#);
     assert_metrics(&crash, &[], &one_loss("lost.disk_loss"));
 
-    // A delete through the same coordinator, from a context without the write.
+    // c2 deletes the key through the coordinator of c1's put, without having seen that put. With vector clocks, the
+    // tombstone wrongly supersedes the put.
     let tombstone = scenario_with_steps(
         r#"{ "name": "g1", "at": "0ms", "client": "c1", "get": { "key": "K", "via": "A" } },
            { "name": "g2", "at": "0ms", "client": "c2", "get": { "key": "K", "via": "A" } },
@@ -307,7 +311,8 @@ fn delayed_put_losing_to_concurrent_put_is_no_violation() {
     assert_metrics(&lww_scenario(steps), &[], &none);
 }
 
-/// In each script, ann's session has two opportunities to violate the guarantee and does so once. Others have none.
+/// In each script, ann's session has two opportunities to violate the guarantee and does so once, which is 500,000 per
+/// million. Other sessions have no opportunity.
 #[test]
 fn session_guarantees_report_violation_count_and_rate() {
     let guarantees = ["read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads"];

@@ -13,7 +13,7 @@ fn in_flight_write_makes_convergence_inconclusive_until_settled() {
     }
 }
 
-/// With constant delays of a microsecond, no request is in flight at the end.
+/// Messages take only a microsecond, so none is in flight at the end to make the verdict inconclusive.
 #[test]
 fn unrepairable_divergence_violates_convergence_immediately() {
     let folder = gate_scenarios();

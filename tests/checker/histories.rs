@@ -3,13 +3,13 @@
 //! The third-party corpora are not part of the project, so the tests that read them are ignored by default:
 //! `HISTORIES_DIR=… cargo test --test suite histories:: -- --ignored`.
 //!
-//! Each of these bugs was injected by changing one line:
+//! To validate these tests, each of the following bugs was injected by changing one line:
 //!
 //! | bug | caught by |
 //! |---|---|
 //! | an operation may be linearized after its return (`search`) | etcd logs, failed compare-and-set, a retried put |
 //! | operations with an unknown outcome are dropped (`builder`) | etcd logs, reading a failed write |
-//! | they return at once instead of staying open to the end | etcd logs |
+//! | operations with an unknown outcome return at once instead of staying open to the end | etcd logs |
 //! | the state is not part of a search configuration (`search`) | etcd logs, key-value logs, small histories |
 //! | a failed compare-and-set is ignored (`etcd::outcome`) | failed compare-and-set only: the etcd logs miss it |
 //! | a failed operation may have taken effect (`jepsen`) | reading a failed write |

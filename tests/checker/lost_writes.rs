@@ -77,7 +77,8 @@ fn shadowed_fraction(folder: &Folder, options: &str) -> f64 {
 #[ignore = "slow"]
 fn shadowed_fraction_is_independent_of_run_length() {
     let (folder, expected) = (copy_fixtures(&["judge"]), 0.393_469);
-    // A write of `ahead` shadows two of `exact` on average, so the sampling error is that of its 10 writes a second.
+    // A write of the client group `ahead` shadows two writes of the group `exact` on average, so these are not
+    // independent. The sampling error therefore depends on the 10 writes a second of `ahead`.
     for (seconds, error) in [(50, 0.022), (500, 0.006_3)] {
         let fraction = shadowed_fraction(&folder, &format!("--set duration={seconds}s"));
         assert!((fraction - expected).abs() < 3.0 * error, "{fraction} in {seconds} s");
@@ -101,7 +102,8 @@ fn shadowed_writes_are_reported_after_being_replaced() {
     assert!(!output.contains(LOST_WRITES), "{output}");
 }
 
-/// Ann's clock is ahead, so Bob's first three writes lose to hers. His last replaces those to `a`, but not that to `b`.
+/// Ann's clock is ahead, so Bob's first three writes (two to `a`, one to `b`) lose to hers and count as shadowed. His
+/// last write supersedes the two to `a`, so only the one to `b` also counts as lost.
 const TWO_CLOCKS: &str = r#"{ "version": 1, "cluster": { "nodes": 3, "versioning": { "last_write_wins": { "clock": "client" } } },
   "script": [ { "at": "0s", "skew": { "nodes": "client:ann", "by": "5s" } },
     { "at": "1s", "client": "ann", "put": { "key": "a", "value": "1" } }, { "at": "1s", "client": "ann", "put": { "key": "b", "value": "1" } },

@@ -79,7 +79,8 @@ struct FullHistoryOracle {
     done: BTreeMap<KeyId, BTreeSet<OpId>>,
     /// All writes, in the order in which they began.
     started: Vec<OpId>,
-    /// Length of `started` when a write was acknowledged or first read, and when its tombstone was last discarded.
+    /// For each write, the length of `started` when it was acknowledged or first read. `discarded` has that length for
+    /// each delete, taken when its tombstone was last discarded.
     settled_at: BTreeMap<OpId, usize>,
     discarded: BTreeMap<(KeyId, OpId), usize>,
     /// For each update, the write whose version it read.
@@ -87,7 +88,8 @@ struct FullHistoryOracle {
     /// The tombstones that nodes hold.
     tombstones: BTreeMap<(NodeId, KeyId), OpId>,
     lost: u64,
-    /// Counts of lost deletes that another tombstone may have made redundant, and of those whose key ends with one.
+    /// The number of lost deletes, and how many of them are of keys that end with only tombstones. Another tombstone
+    /// may make a lost delete redundant, so the checker may omit all of the former and must omit the latter.
     redundant: [u64; 2],
     overwritten: u64,
 }
@@ -111,8 +113,9 @@ impl FullHistoryOracle {
         seen
     }
 
-    /// Returns the writes that a version of `op` accounts for under last write wins. `unsettled` replaces the entry in
-    /// `settled_at` for a write that was neither acknowledged nor read.
+    /// Returns the writes that do not count as lost under last write wins if a version of `op` survives. For a blind
+    /// write, these are all writes that began before it was acknowledged or read, or the first `unsettled` writes if it
+    /// was neither. For an update, they are `op` itself and those covered by the write that it read.
     fn covered_writes(&self, op: OpId, unsettled: usize) -> BTreeSet<OpId> {
         if self.blind.contains_key(&op) {
             return self.started[..self.settled_at.get(&op).copied().unwrap_or(unsettled)].iter().copied().collect();

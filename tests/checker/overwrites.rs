@@ -11,7 +11,7 @@ fn lost_and_overwritten(run: &Invocation) -> [f64; 2] {
     ["lost.writes", "overwritten.writes"].map(|metric| run.metric(metric))
 }
 
-/// At ONE ann's put is acknowledged before bob's begins; at ALL they overlap.
+/// With W = ONE, ann's put is acknowledged before bob's begins. With W = ALL, the two puts overlap.
 #[test]
 fn overlapping_put_is_overwritten_not_lost() {
     for (w, overwritten) in [("cluster.replication.w=one", 0.0), ("cluster.replication.w=all", 1.0)] {
@@ -31,7 +31,8 @@ fn healthy_cluster_loses_no_put_to_hot_key() {
     assert!(lost == 0.0 && overwritten > 0.0, "{lost} {overwritten}");
 }
 
-/// Ann's put is on A at 1 ms, and is acknowledged at 502 ms. A's clock is ahead, so it beats bob's, which begins at 100 ms.
+/// Ann's put is on A at 1 ms, and is acknowledged at 502 ms. Bob's put begins at 100 ms, but loses to Ann's because A's
+/// clock is ahead.
 const SLOW_ACK: &str = r#"{ "at": "0s", "skew": { "nodes": "A", "by": "1s" } },
   { "at": "0s", "client": "ann", "put": { "key": "K", "value": "a", "via": "A", "legs": { "write_ack": "499ms" } } },
   { "at": "100ms", "client": "bob", "put": { "key": "K", "value": "b", "via": "B" } }"#;
@@ -94,7 +95,7 @@ fn write_is_overwritten_by_delete_only_if_delete_takes_effect() {
 
 #[test]
 #[ignore = "slow"]
-fn no_loss_guarantee_excludes_updates_skew_ties_lamport_and_retries() {
+fn lww_durability_is_not_guaranteed_with_updates_skew_ties_lamport_or_retries() {
     let scenario = r#"{ "version": 1, "duration": "100ms", "cluster": { "nodes": 3, "versioning": { "last_write_wins": {} } },
       "clients": [ { "name": "u", "count": 5, "arrival": "closed", "keys": { "uniform": { "count": 1 } },
         "mix": { "get": 1, "put": 1, "delete": 1 } } ], "expect": [ { "property": "no_lost_acknowledged_writes" } ] }"#;

@@ -1,8 +1,8 @@
 //! Checks the verdict on lost writes by reading the data back.
 //!
-//! Each random scenario runs twice. The first run ends after the cluster has healed, and gives the verdict. The second
-//! goes on to read every key from all its owners, so that read repair cannot influence the verdict. The oracle uses only
-//! the requests and responses that clients see.
+//! Each random scenario runs twice. The first run ends after the cluster has healed, and gives the checker's verdict.
+//! The second repeats it and then reads every key from all its owners. The runs are separate so that the read repairs
+//! of these reads cannot influence the verdict. The oracle uses only the requests and responses that clients see.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,7 +44,8 @@ fn random_fault(rng: &mut TestRng, may_stop_nodes: bool) -> Json {
     step
 }
 
-/// The low four bits of the seed switch the three repair mechanisms and the store, so 16 seeds cover all combinations.
+/// Bits 0 to 3 of the seed turn on hints, read repair, anti-entropy and a `store` preset. So 16 consecutive seeds cover
+/// all combinations.
 fn random_scenario(seed: u64) -> Json {
     let rng = &mut TestRng::new(seed);
     let switch = |bit: u64, settings: Json| if seed >> bit & 1 == 1 { settings } else { json!("off") };

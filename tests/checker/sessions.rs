@@ -5,7 +5,8 @@ use crate::common::{copy_fixtures, folder_with_scenario, run_file};
 #[test]
 fn monotonic_writes_does_not_order_overlapping_writes() {
     run_file("judge/overlapping-writes-of-a-session", &[]).assert_status(0);
-    // Sent at the instant of the other's acknowledgement, and just before it.
+    // The put `fast` is acknowledged at 5 ms. Send `slow` at that instant but just before the acknowledgement, so that
+    // the two puts still overlap.
     let tied = run_file("judge/overlapping-writes-of-a-session", &["script.slow.at=5ms"]);
     assert_eq!(tied.assert_status(0).summary["steps"][0]["latency_ms"], 4.0);
 }

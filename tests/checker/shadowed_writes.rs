@@ -5,7 +5,8 @@ use crate::common::{copy_fixtures, run_text, scenario_text, three_owner_scenario
 /// The output uses this plural only to report that no writes were lost.
 pub(super) const LOST_WRITES: &str = "lost writes";
 
-/// Runs operations on K, 100 ms apart, and returns the harm metrics. A's clock is a minute ahead.
+/// Runs operations on K, 100 ms apart. `"put A"` is a put through node A, whose clock is a minute ahead. Returns the
+/// numbers of lost, shadowed and masked writes, stale reads and resurrected items, in that order.
 fn harm_counts(operations: &[&str]) -> [f64; 5] {
     let step = |(index, text): (usize, &&str)| {
         let action = match text.split_once(' ').unwrap() {

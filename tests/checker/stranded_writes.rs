@@ -16,7 +16,8 @@ fn is_guaranteed(run: &Invocation) -> bool {
     let summary = run.summary();
     let mut guarantees = summary["guarantees"].as_array().unwrap().iter();
     let guarantee = guarantees.find(|guarantee| guarantee["property"] == "no_lost_acknowledged_writes").unwrap();
-    // A guarantee that was withdrawn only because of the run was still wrongly claimed.
+    // A reason with the origin "runs" means that the rules claimed the guarantee, and that it was withdrawn only after
+    // the run violated it. That still counts as claimed.
     guarantee["reasons"].as_array().into_iter().flatten().all(|reason| reason["origin"] == "runs")
 }
 

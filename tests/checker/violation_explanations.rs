@@ -92,7 +92,8 @@ fn shrinking_stored_results_uses_failed_seed() {
     assert!(code == 0 && text.contains(&format!("-{first}-read_your_writes.json")), "{text}");
 }
 
-/// n1 forwards the put at 1 ms, and again after the peer timeout of 100 ms. Each forward takes 150 ms.
+/// n1 forwards the put at 1 ms, and again after the peer timeout of 100 ms. Each forward takes 150 ms, so the put is
+/// coordinated at 151 ms and again at 251 ms.
 #[test]
 fn explanation_names_put_coordinated_twice() {
     let scenario = r#"{ "version": 2, "expect": ["linearizable"], "network": { "within_region": "1ms" },
@@ -109,7 +110,8 @@ fn explanation_names_put_coordinated_twice() {
     assert_terms(&text, &["coordinated twice"]);
 }
 
-/// n1 stamps a put with 2.1 s. Its clock is correct again at 1 s, but its timestamp for Ann's next put cannot be lower.
+/// While its clock is 2 s ahead, n1 gives a put the timestamp 2.1 s. The clock is correct again at 1 s, but n1's
+/// timestamps never decrease, so Ann's next put still beats Bob's later one.
 #[test]
 fn explanation_names_ended_skew_as_timestamp_cause() {
     let scenario = r#"{ "version": 2, "expect": ["read_your_writes"],

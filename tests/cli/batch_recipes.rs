@@ -16,7 +16,7 @@ const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
 /// Runs a script with `examples/RECIPE` as its `$0`. Returns its exit status and output.
 fn run_shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
     let mut bash = Command::new("bash");
-    // Within a git hook, such variables would point git to this repository.
+    // Unset the `GIT_*` variables. If the tests run in a git hook, they would point git to this repository.
     let script = format!("PATH=$PROGRAMS:$PATH; unset ${{!GIT_*}}\n{script}");
     bash.args(["-ec", &script]).arg(root().join("examples").join(recipe)).current_dir(folder.path());
     let output = bash.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap()).output().expect("bash starts");
@@ -157,7 +157,7 @@ fn run_recipe(recipe: &str, script: &str) -> Folder {
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn slurm_retry_merge_gets_options_and_job_dependencies() {
+fn slurm_resubmission_passes_options_and_dependencies_to_merge_job() {
     let script = r#"
         squeue() { echo 7; }
         sbatch() {

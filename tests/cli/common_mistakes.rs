@@ -30,7 +30,7 @@ fn fraction_written_as_percentage_gets_notice() {
 
 #[test]
 #[ignore = "slow"]
-fn lost_writes_pass_warns_when_no_disk_was_lost() {
+fn passing_check_for_lost_writes_warns_if_no_disk_was_lost() {
     let folder = copy_fixtures(&["first"]);
     let check =
         r#"check no-lost-writes.json --set cluster.versioning=dotted --set cluster.replication={"n":1,"r":1,"w":1}"#;

@@ -21,7 +21,7 @@ const REDUCED_TRIALS: usize = 100_000;
 /// The `(R, W)` pairs that allow stale reads with N = 3.
 const PARTIAL_QUORUMS: [(usize, usize); 3] = [(1, 1), (1, 2), (2, 1)];
 
-/// Delay distributions of the legs W, A, R and S.
+/// Delay distributions of the four messages in the WARS model: write (W), ack (A), read (R) and response (S).
 type LegDelays = [Dist; 4];
 
 fn leg_delays(write: Dist, other: Dist) -> LegDelays {
@@ -50,7 +50,9 @@ fn three_replicas(delays: &LegDelays) -> Deployment {
     Deployment::of(vec![legs(delays); 3])
 }
 
-/// Statistics by name: `1,1 p0`, `1,1 t99` (ms), `r1 p50`, `w2 p999`.
+/// Statistics by name. `1,2 p0` is the probability that a read right after a write is fresh with R = 1 and W = 2, and
+/// `1,2 t99` is the time until 99 % of reads are fresh. `r1 p50` is the median read latency with R = 1, and `w2 p999`
+/// is the P99.9 of write latency with W = 2. Times are in milliseconds.
 type Statistics = BTreeMap<String, f64>;
 
 fn statistics(outcome: &Prediction) -> Statistics {
@@ -253,7 +255,8 @@ fn closed_forms(rate: f64) -> [(usize, usize, f64, f64); 3] {
 #[test]
 #[ignore = "slow"]
 fn exponential_delays_agree_with_their_closed_forms() {
-    // P(fresh at 0) for 1,1; then 1,2; then 2,1, and t99.9 for the same.
+    // Each row has the rate of the write delay, P(fresh at 0), and the milliseconds until 99.9 % of reads are fresh.
+    // The arrays are for (R, W) = (1, 1), (1, 2) and (2, 1).
     let table = [
         (4.0, [0.942947, 0.991034, 0.997554], [1.0110, 0.5483, 0.1118]),
         (2.0, [0.866548, 0.966637, 0.988720], [2.4469, 1.7537, 0.6058]),
@@ -277,7 +280,8 @@ fn exponential_delays_agree_with_their_closed_forms() {
             }
             for q in [0.99, 0.999] {
                 let expected = (ln(stale / (1.0 - q)) / decay).max(0.0);
-                // The density there is decay · (1 - q).
+                // Allow four standard errors of a quantile. The probability density at this quantile is decay · (1 -
+                // q).
                 let limit = 4.0 * sqrt(q / (1.0 - q) / REDUCED_TRIALS as f64) / decay + 1e-5;
                 let found = waits.quantile(q).value / 1e6;
                 assert!((found - expected).abs() < limit, "{name}: {found} ms at {q}, not {expected} ± {limit}");
@@ -360,7 +364,8 @@ fn one_region(fit: &str) -> Memory {
 
 #[test]
 fn both_yammer_fit_exponents_match_their_expected_values() {
-    // P(fresh at 0) and write P99.9 at R = W = 1, for the exponent 3.5 used in the computation and the printed 3.35.
+    // P(fresh at 0) and write P99.9 at R = W = 1, for two versions of the Yammer fit. Bailis et al. computed their
+    // results with the exponent 3.5, but printed 3.35.
     for (fit, fresh, write) in [("ymmr", 0.8930, 10.77), ("ymmr_as_printed", 0.8872, 11.12)] {
         let deployment = scenario_deployment(&one_region(fit), &[]);
         assert_eq!(deployment.legs.len(), 1, "racks without a delay of their own make no difference");
@@ -504,7 +509,7 @@ fn output_depends_on_seed_but_not_on_jobs() {
 
 #[test]
 #[ignore = "slow"]
-fn ladder_steps_from_model_to_full_simulation() {
+fn ladder_option_adds_one_effect_at_a_time_to_the_model() {
     let output =
         predict(SMALL, &["--trials", "20000", "--ladder", "--all", "--format", "json"]).expect("it can be predicted");
     let output: Json = serde_json::from_str(&output).expect("it is JSON");
@@ -532,7 +537,7 @@ fn ladder_steps_from_model_to_full_simulation() {
         );
         assert_eq!(rungs.last().expect("a top")["simulated"], row["simulated"], "the top is the scenario");
         let number = |metrics: &Json, metric: &str| metrics[metric]["value"].as_f64().expect("a number");
-        // Under the model's assumptions the simulator must match the model: 2 · 2 000 trials.
+        // The first rung keeps all the model's assumptions, so it must match the model. It has 2 seeds × 2,000 trials.
         let (model, bottom_rung) = (&row["predicted"], &rungs[0]["simulated"]);
         for metric in ["fresh_at(0s)", "get.latency.p50_ms", "put.latency.p50_ms"] {
             let (model, bottom_rung) = (number(model, metric), number(bottom_rung, metric));

@@ -75,7 +75,8 @@ fn all_runs_replay_regardless_of_original_options() {
     }
 }
 
-/// The edit leaves the run digests intact, and the file hashes are updated to match.
+/// Each edit leaves the run digests intact and updates the file's hash in the manifest. So `replay` can detect it only
+/// by recomputing the file.
 #[test]
 fn edited_number_in_any_file_fails_replay() {
     let dir = standalone_results(project(), &format!("{SWEEP} --long"));
@@ -180,7 +181,7 @@ fn large_data_file_may_share_name_with_result_file() {
 }
 
 #[test]
-fn run_shrinks_and_traces_after_source_files_are_deleted() {
+fn results_can_be_shrunk_and_traced_after_source_files_are_deleted() {
     // Only the slowest delay of the file is above the bound, so the counterexample needs the file.
     let (project, dir) = (project(), folder(&[]));
     project.assert_exit(

@@ -6,7 +6,8 @@ use serde_json::Value as Json;
 
 use super::assert_command_refused;
 
-/// Introduces a suggested name or value. Tests that expect no suggestion share it with tests that expect one.
+/// The phrase that introduces a suggested name or value. Tests that expect a suggestion and tests that expect none
+/// share this constant, so that the latter cannot pass merely because the wording changed.
 pub const DID_YOU_MEAN: &str = "did you mean";
 
 /// Returns whether `term` occurs in `message` as a whole word or number: `3` is not in `n3` or `3.5`.
@@ -23,7 +24,8 @@ fn is_boundary(message: &str, offset: usize) -> bool {
     !continues_token(&before, &after) && !continues_token(&after, &before)
 }
 
-/// Returns whether `rest` continues the word or number in `token`. Both list characters outwards from the same offset.
+/// Returns whether `rest` continues the word or number in `token`. The two slices hold the characters on either side of
+/// one offset, nearest first. For `13.5` split after the `3`, they are `['3', '1']` and `['.', '5']`.
 fn continues_token(token: &[char], rest: &[char]) -> bool {
     let is_word = |character: &char| character.is_alphanumeric() || *character == '_';
     match (token, rest) {

@@ -22,7 +22,7 @@ pub fn tested_program() -> PathBuf {
 
 /// Builds a command with no standard input and with captured output.
 pub fn program(arguments: &[&str], directory: &Path) -> Command {
-    // Release builds contain no mutants.
+    // `--mutant` enables a deliberate bug that release builds lack, and `DYNAMO_SIM` usually names a release build.
     let executable = if arguments.contains(&"--mutant") { PROGRAM.into() } else { tested_program() };
     let mut command = Command::new(executable);
     command.args(arguments).current_dir(directory).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -146,7 +146,8 @@ pub fn assert_line(output: &str, parts: &[&str]) {
     assert!(has_line(output, parts), "no line has all of {parts:?}:\n{output}");
 }
 
-/// Joins each indented line to the previous one if its first word would not have fitted there.
+/// Undoes the program's line wrapping. An indented line is joined to the previous one if its first word would not have
+/// fitted there.
 fn unwrapped_lines(output: &str) -> Vec<String> {
     // The program wraps at 100 columns, and keeps a unit such as ` min` with its number.
     const WIDTH: usize = 100 - " min".len();

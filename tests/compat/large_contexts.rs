@@ -1,5 +1,5 @@
-//! Tests that `replay` accepts old digests of runs whose contexts have more than 1,000 scattered dots. The digests of
-//! such runs changed in 0.12.0.
+//! Tests that `replay` accepts digests from before 0.12.0. That version changed the digests of runs whose contexts have
+//! more than 1,000 scattered dots (past writes that a clock cannot express because an earlier counter is missing).
 
 use dynamo_sim::{Policies, Results};
 

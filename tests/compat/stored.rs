@@ -232,7 +232,9 @@ fn opening_old_sweep_recomputes_pareto_front() {
         let earlier = open();
         assert!(current.frontier().is_some_and(|frontier| frontier.dominated.len() == 1), "{:?}", current.frontier());
         assert_eq!((earlier.frontier(), earlier.harms()), (current.frontier(), current.harms()));
-        // The bounds are unknown without the data file, and `runs.csv` has no latencies to pool.
+        // The old sweep of `data.json` has no recommendation, because its bounds cannot be loaded without the data
+        // file. That of `plain.json` has one, but it names no best setting, because `runs.csv` has no latencies to
+        // pool.
         let lacks = |answer: dynamo_sim::Answer| {
             answer.best.is_empty() && answer.settings[0].text.contains("lack its latencies")
         };
@@ -318,7 +320,7 @@ fn assert_shards_merge(releases: &[&str]) {
         let (merged, original) = (folder.json("merged/manifest.json"), folder.json("sweep/manifest.json"));
         assert_eq!([&merged["program"], &merged["digests"]], [&original["program"], &original["digests"]]);
         assert_eq!(merged["build"], original["build"].as_str().unwrap_or(release));
-        // be0eea6 reported the upper end of a histogram bucket, which is 0.1 % wide.
+        // Allow a difference of 0.1 %, the width of a histogram bucket, because release be0eea6 reported its upper end.
         for (file, column) in [("latency", "latency_ms"), ("staleness", "fresh"), ("windows", "get.latency.p50_ms")] {
             let [actual, expected] = ["merged", "sweep"].map(|directory| {
                 let rows = folder.table(&format!("{directory}/{file}.csv"));
@@ -349,7 +351,8 @@ fn released_shards_keep_verdicts_with_any_line_endings() {
     }
 }
 
-/// Formats 1 and 5 store the measured values for expectations by metric order, without names.
+/// Journal formats 1 and 5 store the values measured for expectations without names, sorted by `Metric`. Reordering the
+/// metrics would therefore assign old values to the wrong ones.
 #[test]
 fn released_metrics_keep_their_order() {
     let paths = include_str!("../../src/results/journal/released/5-columns.txt").split_whitespace();

@@ -73,7 +73,7 @@ impl Dialect {
             Cell::Missing => self.missing.into(),
             Cell::Microseconds(us) => {
                 let amount = f64::from(*us) / self.unit.1;
-                // With exactly three decimals, a comma would be ambiguous.
+                // Avoid exactly three decimals, because the comma in `1,500` could also be a thousands separator.
                 let number = if self.has_exponents { format!("{amount:.18e}") } else { format!("{amount:.6}") };
                 let number = if self.has_decimal_comma { number.replace('.', ",") } else { number };
                 if self.heading.is_some() { number } else { format!("{number} {}", self.unit.0) }

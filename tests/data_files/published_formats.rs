@@ -94,7 +94,8 @@ fn rows_waiting_for_their_client_get_notice_unless_overlapping() {
         let rows: String = (0..200).map(|row| format!("{row},get,a,{}\n", row % clients)).collect();
         format!("at_ms,op,key,client\n{rows}")
     };
-    // A get takes over 10 ms. Each of 2 clients has a row every 2 ms, each of 50 every 50 ms.
+    // A get takes over 10 ms. With 2 clients, each has a row every 2 ms, so rows must wait. With 50 clients, each has a
+    // row only every 50 ms.
     let sequential =
         TRACE.replace(r#""cluster""#, r#""network": { "client": "5ms", "within_region": "1ms" }, "cluster""#);
     let overlapping = sequential.replace(r#""arrival""#, r#""trace_overlaps": true, "arrival""#);

@@ -8,8 +8,8 @@ use crate::common::{Folder, assert_has_all, assert_line, folder};
 
 /// Creates a scenario with 1,000 gets per run, of which the last 20% are refused immediately.
 ///
-/// The others have a uniform latency of 1 to 11 ms, so the median with failures ranked last is
-/// 1 + 10 · 0.5/0.8 = 7.25 ms. The stored metric ranks them as fast, which gives 1 + 10 · 0.3/0.8 = 4.75 ms.
+/// The others have a uniform latency of 1 to 11 ms. A bound counts the failures as slowest, which gives a median of 1 +
+/// 10 · 0.5/0.8 = 7.25 ms. The stored metric counts them as fastest, which gives 1 + 10 · 0.3/0.8 = 4.75 ms.
 fn fast_failure_fixture(expectation: &str) -> Folder {
     let scenario = r#"{ "version": 1, "duration": "1s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
@@ -107,7 +107,7 @@ fn pooled_percentile_reached_by_failures_is_infinite() {
     assert_eq!(setting.pooled("get.latency.p99"), Some(f64::INFINITY));
     let failed: f64 = place.table("out/summary.csv")[0]["pooled.get.failed.fraction"].parse().expect("a number");
     assert!((failed - 0.5).abs() < 0.02 && precision.latencies[1].failed == Some(failed), "{precision:?}");
-    // Before the crash, get latency is exponential with a mean of 2 ms, so its P99 is 2 ms · ln 100.
+    // Before the crash, get latency is exponential with a mean of 2 ms, so its P99 is 2 ms · ln 100 = 9.21 ms.
     let before = place.table("out/windows.csv").into_iter().find(|row| row["window"] == "before").expect("it was open");
     let [low, high] = ["low", "high"].map(|end| before[&format!("pooled.get.latency.p99_ms.{end}")].parse::<f64>());
     assert!(low.is_ok_and(|low| low < 9.21) && high.is_ok_and(|high| 9.21 < high), "{before:?}");

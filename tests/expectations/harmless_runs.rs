@@ -6,7 +6,7 @@ const STALE_AGE: &str = r#"plain.json --seeds 20 --set r=1 --set w=1 --set expec
 const RECOVERY: &str = r#"plain.json --set expect=["recovery.time<5min"]"#;
 
 #[test]
-fn no_stale_reads_meets_upper_limit_on_stale_age() {
+fn run_without_stale_reads_meets_upper_limit_on_stale_age() {
     let place = gate_scenarios();
     place.run_ok(&format!("run {STALE_AGE} -o some"));
     place.run_ok("replay some");

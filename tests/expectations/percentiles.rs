@@ -11,7 +11,8 @@ fn rare_bad_runs_are_not_averaged_away() {
     for (name, bound) in [
         // The P99 of M/M/1 is ln 100 / (2000 − 1600) s = 11.51 ms.
         ("busy-queue", "get.latency.p99<10.5ms"),
-        // 1 − 8 (1 − e^(−1/8)) = 6 % of gets fail.
+        // The only node fails for good after 16 s on average, and a run lasts 2 s. So 1 − 8 (1 − e^(−1/8)) = 6 % of the
+        // gets fail.
         ("rare-crash", "get.latency.p99<20ms"),
         ("rare-storm", "get.latency.p99 in late<100ms"),
         ("crash-in-noise", "ops.success>=99%"),
@@ -37,9 +38,9 @@ fn percentile_bound_pools_runs_and_reports_detection_limit() {
     let answer = choose_from_seed(bound_scenario("no-queue"), "get.latency.p999<17ms", 1);
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
     assert_eq!((setting.fit, setting.seeds), (Fit::Meets, 80));
-    // 2 ms · ln 1000
+    // Latency is exponential with a mean of 2 ms, so the true P99.9 is 2 ms · ln 1000 = 13.816 ms.
     assert!(bound.low < Some(13.816) && Some(13.816) < bound.high && bound.high <= Some(17.0), "{bound:?}");
-    // 1 − 0.025^(1/80)
+    // 80 runs could miss a problem that affects a fraction 1 − 0.025^(1/80) of all runs, which is 1 run of 22.
     assert_has_all(&bound.note, &["80 runs", "of 22"]);
 }
 

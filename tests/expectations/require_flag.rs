@@ -16,7 +16,7 @@ fn required_percentile_passes_if_pooled_runs_meet_it() {
 }
 
 #[test]
-fn row_counts_runs_violating_bound_met_when_pooled() {
+fn bound_met_when_pooled_still_shows_number_of_violating_runs() {
     let place = gate_scenarios();
     let screen = place.assert_exit(&format!("{SWEEP} --require get.latency.p50<6.4ms -o out"), 1, &["met when pooled"]);
     let runs = place.table("out/runs.csv");

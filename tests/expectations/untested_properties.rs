@@ -52,7 +52,8 @@ fn short_settle_note_names_one_range_option() {
     let riak = r#"{ "version": 2, "store": "riak-3", "duration": "10s", "clients": [{ "rate": "10/s" }],
       "cluster": { "nodes": 6, "anti_entropy": { "every": "10s" } }, "expect": ["convergence"] }"#;
     let folder = crate::common::folder(&[("riak.json", riak)]);
-    // Three passes over 64 partitions, each with two other owners, take 384 rounds.
+    // Anti-entropy needs three passes over 64 partitions, each with two other owners. That is 384 rounds of 10 s, or
+    // 3,840 s.
     folder.assert_exit("validate riak.json --set settle=3830s", 0, &["`settle` is too short", "`one_range`"]);
     assert!(!folder.assert_exit("validate riak.json --set settle=3840s", 0, &[]).contains("`settle` is too short"));
 }

@@ -105,7 +105,7 @@ fn page_key_numbers_match_terminal_output() {
     assert!(pages.iter().all(|page| page["text"].as_str().is_some_and(|text| text.contains(&note))));
 }
 
-/// The expected lines are those that this release printed.
+/// The expected lines are those that release 46b460d printed when it wrote these results.
 #[test]
 fn results_without_stored_tables_are_still_shown() {
     let folder = folder(&[]);

@@ -229,7 +229,7 @@ fn stale_read_rate_matches_model() {
     let share = |read: &Json| read["stale"].as_f64().expect("a count") / read["ok"].as_f64().expect("a count");
     let partial_quorum = &seen["1"];
     let (reads, predicted) = (&partial_quorum["asked"]["reads"], &partial_quorum["asked"]["predicted"]);
-    // Exact: `results/reference/pbs.md` has 0.43683 as the chance that the first read is fresh.
+    // The exact probability that the first read is stale is 1 − 0.43683 = 0.56317; see `results/reference/pbs.md`.
     for (read, exact) in [(0, 0.56317), (4, predicted[4].as_f64().expect("a number"))] {
         let (share, error) = (share(&reads[read]), (exact * (1.0 - exact) / 2_000.0_f64).sqrt());
         assert!((share - exact).abs() < 4.0 * error, "read {read}: {share}, expected {exact} ± {error}");
@@ -279,7 +279,7 @@ fn model_predicts_nothing_if_a_step_moves_replicas() {
 }
 
 /// A small cluster with a partition and a crash, whose replicas differ most of the time. Its first step is deliberately
-/// named like a column encoding.
+/// named "plain", which is also the name of a column encoding in the page's data. The page must not confuse the two.
 const BUSY: &str = r#"{
   "version": 1, "name": "busy", "duration": "2s", "settle": "1s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "count": 5, "arrival": { "open": { "rate": "150/s" } }, "keys": { "uniform": { "count": 5 } }, "mix": { "get": 0.5, "put": 0.5 } } ],

@@ -180,7 +180,7 @@ fn io_error_is_reported_and_leaves_no_partial_file() {
         let path = folder.path().join("results/choice/sweep").join(file);
         let original = read(&path);
         assert!(original.contains(from), "{file} has `{from}`");
-        // A table is parsed only if the manifest has its hash.
+        // Update the manifest's hash of a damaged CSV file, or else it would be rejected before it is parsed.
         let store = |text: &str| {
             if file.ends_with(".csv") {
                 common::replace_result_file(path.parent().unwrap(), file, text)
@@ -212,7 +212,7 @@ const PICKER_SCRIPT: &str = r##"
   const all = [];
   const first = Number(document.getElementById("chosen").value);
   for (const setting of JSON.parse(document.getElementById("data").textContent).summary.settings) {
-    // By way of what every N has.
+    // Go through R = W = 1, which is valid for every N.
     pick("w", 1); pick("r", 1);
     pick("n", setting.n); pick("r", setting.r); pick("w", setting.w);
     const rows = [...document.querySelectorAll(".meets tr[data-metric]")].map((row) => {
@@ -325,7 +325,8 @@ fn setting_picker_matches_csv_results() {
         }
         differences += usize::from(!shown["rows"]["get.latency.p50_ms"]["difference"].is_null());
     }
-    // The page opens on a frontier setting, which has no previous one to compare with until another is selected.
+    // The page shows each selected setting's difference from the previous selection. If the first setting is already
+    // selected when the page opens, it has no previous selection and shows no difference.
     let is_open = value(&seen["first"]) == number(cell(&rows[0], "setting"));
     assert_eq!(differences, rows.len() - usize::from(is_open), "each setting is compared with the one before");
     let differences = read_table(sweep_dir.join("differences.csv"));

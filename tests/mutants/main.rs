@@ -50,8 +50,8 @@ fn overrides_for(mutant: Mutant) -> Overrides {
         Mutant::STRICT_QUORUM_COUNTS_STAND_INS | Mutant::READ_RETURNS_FIRST_VALUE => &[STRICT],
         Mutant::MISSING_ACTOR_IS_EQUAL => &[
             ("cluster.versioning", r#""vector_clock""#),
-            // After a stale read, the single writer would write from an old context, which loses writes with plain
-            // clocks.
+            // A strict quorum prevents stale reads. After one, the single writer would write from an old context, which
+            // loses writes with plain vector clocks even without the mutant.
             STRICT,
             ("clients.users.count", "1"),
         ],
@@ -243,7 +243,7 @@ each! {
     m38_forgetting_membership_in_a_crash_is_caught = M38;
     m39_gossip_that_takes_the_longer_view_is_caught = M39;
     m40_believing_an_outdated_rumour_is_caught = M40;
-    m41_resetting_denials_in_a_crash_is_caught = M41;
+    m41_resetting_the_incarnation_after_a_crash_is_caught = M41;
     m42_being_ready_after_the_first_range_is_caught = M42;
     m43_a_replacement_that_ignores_racks_is_caught = M43;
     m44_a_leave_that_ignores_capacity_is_caught = M44;
@@ -259,7 +259,7 @@ each! {
     m54_a_blocking_read_that_ends_early_is_caught = M54;
     m55_counting_a_former_owner_is_caught = M55;
     m56_latency_without_failed_attempts_is_caught = M56;
-    m57_staleness_by_the_time_of_the_answer_is_caught = M57;
+    m57_measuring_staleness_from_the_end_of_a_read_is_caught = M57;
     m58_untallied_operations_is_caught = M58;
     m59_repeating_racks_is_caught = M59;
     m60_a_remote_answer_in_a_local_quorum_is_caught = M60;
@@ -277,7 +277,7 @@ each! {
     m72_delivery_at_the_first_scan_is_caught = M72;
     m73_an_incomplete_relay_is_caught = M73;
     m74_long_intervals_in_phi_is_caught = M74;
-    m75_stamps_of_the_coordinator_is_caught = M75;
+    m75_using_the_coordinator_clock_for_timestamps_is_caught = M75;
     m76_ignoring_a_shutdown_is_caught = M76;
     m77_leaving_without_a_transfer_is_caught = M77;
     m78_cleaning_up_owned_keys_is_caught = M78;
@@ -319,7 +319,7 @@ fn exhaustive_check_catches_false_ack_and_unmerged_read() {
     }
 }
 
-/// Three settings with twelve seeds each. The bug triggers in two runs of the first setting.
+/// A sweep of three valid settings with twelve seeds each. The mutant `P01` panics in two runs of the first setting.
 const SWEEP_SCENARIO: &str = r#"{
   "version": 1, "duration": "500ms", "settle": "1s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "count": 4, "arrival": { "open": { "rate": "400/s" } },

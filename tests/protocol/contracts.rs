@@ -55,8 +55,8 @@ fn concurrent_join_and_leave_both_take_effect() {
 
 #[test]
 fn stand_in_gets_full_peer_timeout() {
-    // After B fails, D is queried at 3 ms. D does not respond, so E is queried at 103 ms. The client gets its response
-    // at 106 ms.
+    // B's disk error reaches A at 3 ms, so A tries the stand-in D. D is paused, so after the 100 ms peer timeout A
+    // tries E, at 103 ms. The client gets its response at 106 ms.
     let steps = r#"{ "at": "0s", "disk_error": { "nodes": "B", "on": "write" } }, { "at": "0s", "pause": { "nodes": "D" } },
       { "at": "0s", "client": "c", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 },
         "expect": { "outcome": "ok", "latency": { "at_least": "106ms", "at_most": "106ms" } } }"#;

@@ -66,7 +66,7 @@ const RUNS: &[RunCase] = &[
     ),
     // The driver avoids slow replicas.
     ("tests/data/cassandra/scenarios/link-43.json", 0, 1, &[("clients.quorum", "null"), ("clients.all.stop", "25s")]),
-    // Contexts grow beyond 1,000 scattered dots.
+    // Write contexts grow beyond 1,000 scattered dots (past writes that a clock cannot express because of a gap).
     (
         "benches/hot-key.json",
         0,
@@ -163,7 +163,8 @@ fn digests_match_golden_file() {
     assert_golden("tests/golden/digests.txt", &actual, "UPDATE_GOLDEN=1 cargo test determinism::");
 }
 
-/// Fixing a metric changes no digest, but must still change the build ID.
+/// The build ID is a hash of the golden files. A fix to a metric changes no run digest, so this file makes sure that it
+/// still changes the build ID.
 #[test]
 fn metrics_match_golden_file() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {

@@ -64,7 +64,8 @@ fn wiping_one_tombstone_replica_loses_no_write() {
     assert_eq!(run_text(&three_owner_scenario(steps), &set).metric("lost.writes"), 0.0);
 }
 
-/// The coordinator is one of the replicas. The client and each other replica account for two messages each.
+/// The read queries two replicas, one of which is the coordinator. So there are four messages: a request and a response
+/// each for the client and for the other replica.
 #[test]
 fn read_queries_configured_number_of_replicas() {
     let get = three_owner_scenario(r#"{ "at": "0s", "client": "c", "get": { "key": "K", "via": "A", "r": 1 } }"#);

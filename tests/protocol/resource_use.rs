@@ -153,7 +153,8 @@ fn until_settled_ends_run_when_background_work_finishes() {
     assert_eq!(ended_at(&[]), 25.0);
     assert_eq!(ended_at(&[("measure.until_settled", "false")]), 620.0);
     assert_eq!(ended_at(&[("script", r#"[{ "at": "1s", "crash": { "nodes": "n2" } }]"#)]), 620.0);
-    // The run checks at 5, 10, 15, 20, 25, 31.25, 39.06 and 48.83 s after the load ends. The tombstone expires at 61 s.
+    // The load ends at 20 s, and the run checks for pending work 5, 10, 15, 20, 25, 31.25, 39.06 and 48.83 s later. The
+    // tombstone expires at 61 s, so the run ends with the check at 68.83 s.
     let delete = ("script", r#"[{ "at": "1s", "client": "a", "delete": { "key": "k1" } }]"#);
     let end_secs = ended_at(&[delete, ("cluster.deletes", r#"{ "tombstone": { "keep": "60s" } }"#)]);
     assert!((end_secs - 68.83).abs() < 0.01, "{end_secs}");
@@ -254,7 +255,8 @@ impl Host for InterruptingHost {
     }
 }
 
-/// 100,000 operations take more than 500 slices of events, and the host is polled after each slice.
+/// A run processes its events in slices, and polls the host after each. These 100,000 operations need more than 500
+/// slices, so fewer than 250 polls after the stop show that the run was aborted.
 #[test]
 #[ignore = "slow"]
 fn interrupted_shrink_aborts_long_run_and_writes_failing_scenario() {

@@ -106,7 +106,7 @@ fn crash_clears_cpu_queue() {
     assert_eq!(latency(&[&get("0ms"), crash, &get("30ms")]), latency(&[&get("30ms")]));
 }
 
-/// No scan runs between the hint's expiry and the owner's restart.
+/// No scan runs between the hint's expiry and the owner's restart, so the delivery itself must check the hint's age.
 #[test]
 fn hint_older_than_tombstone_ttl_is_not_delivered() {
     let steps = r#"{ "at": "0s", "for": "3s", "crash": "C" }, { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A" } }"#;

@@ -11,8 +11,8 @@ use crate::common::{build_run_config, load_text};
 const SEEDS: u64 = 32;
 const OPERATIONS: usize = 4096;
 
-/// Four nodes, N = 4 and one operation at a time, so that permuting the message IDs leaves the set of latencies almost
-/// unchanged.
+/// Four nodes, N = 4 and one operation at a time. If a seed merely shuffled the same random delays among the messages,
+/// all seeds would give almost the same set of latencies here, which the test detects.
 const SCENARIO: &str = r#"{
   "version": 1, "about": "Four replicas, four copies, one session: delays are all that seeds differ in.", "duration": "1000s",
   "cluster": { "nodes": ["A", "B", "C", "D", { "name": "proxy", "capacity": 0 }],
@@ -75,8 +75,8 @@ fn runs_of_different_seeds_are_statistically_independent() {
     let (mut worst, mut squares, mut pairs) = (0.0f64, 0.0, 0.0);
     for i in 0..runs.len() {
         for j in 0..i {
-            // Compare operations with equal indices, and with indices that differ in the low bits: with a weak RNG key,
-            // one run would be the other with such operations swapped.
+            // Correlate operation `op` of one run with operation `op ^ bits` of the other. If the RNG mixed the seed
+            // and the operation's index poorly, one run would equal the other with such operations swapped.
             for bits in 0..16 {
                 let product = |op: usize| scaled[i][op] * scaled[j][op ^ bits];
                 let correlation = (0..OPERATIONS).map(product).sum::<f64>() / (OPERATIONS as f64).sqrt();

@@ -80,7 +80,8 @@ fn import_graph(prefix: &[String]) -> Imports {
         let path = file.strip_prefix(root().join("src")).unwrap().with_extension("");
         let mut module = Module::from_iter(path.iter().map(|segment| segment.display().to_string()));
         module.retain(|segment| !["mod", "lib"].contains(&segment.as_str()));
-        // The adapter is above all other layers, and `layers` checks who may use it.
+        // Skip tests and `released`. Its adapter may import every other layer, and `layers.rs` checks who may import
+        // it.
         if !module.iter().any(|segment| ["tests", "released"].contains(&segment.as_str())) {
             texts.insert(module, read(&file));
         }

@@ -238,8 +238,9 @@ fn only_listed_modules_handle_json() {
     }
 }
 
-/// Scenario fields that are only one of several ways to express something, each with the modules that may read it:
-/// those that declare, check, build, edit or resolve it. Analyses use `scenario::analysis::effects` instead.
+/// Scenario fields that analyses must not read directly, because a scenario can express the same thing in other ways.
+/// Analyses use `scenario::analysis::effects` instead. Each field is listed with the modules that may read it: those
+/// that declare, check, build, edit or resolve it.
 const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
     (
         ".mix",
@@ -435,7 +436,7 @@ fn views_and_rankings_read_cells_and_distributions() {
         find_uses(Path::new("src/results/lookup/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
         "the test finds them where they belong"
     );
-    // To choose a statistic itself, a script would need these columns of the result files.
+    // The pages' scripts must not choose a statistic themselves. To do so, they would need these result file columns.
     for script in ["page.js", "chooser.js", "numbers.js"] {
         let columns = ["pooled.", "latency_ok", "DATA.tables", ".average"];
         assert_eq!(find_uses(&Path::new("src/view/page").join(script), &columns), [""; 0]);
@@ -470,7 +471,8 @@ fn every_test_file_is_part_of_suite() {
     }
 }
 
-/// With the source that `source()` returns to callers, every leg of every run would copy and sort its delay samples.
+/// `Scenario::source` is for callers of the API, and does not share parsed data files between runs. If a command used
+/// it, every run would copy and sort the delay samples once for each message type.
 #[test]
 fn api_commands_use_source_that_shares_delay_samples() {
     for path in crate::common::rust_files_below("src/api") {

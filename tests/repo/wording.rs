@@ -60,7 +60,8 @@ fn trim_punctuation(word: &str) -> &str {
 
 /// Returns the wording errors in `text`. Names in backticks are exempt, because users type them.
 fn find_wording_errors(text: &str) -> Vec<String> {
-    // A seeded bug "returns the first value", which is plain English.
+    // "first value" is banned as a term for a key's initial value. One seeded bug's description uses it in its ordinary
+    // sense, so exempt that.
     let prose = text.replace("```", "").replace("returns the first value", "");
     let prose: Vec<&str> = prose.split('`').step_by(2).collect();
     let prose = prose.join("CODE");

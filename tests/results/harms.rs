@@ -140,7 +140,8 @@ fn run_and_sweep_print_final_divergent_key_count() {
 #[test]
 #[ignore = "slow"]
 fn keys_behind_storage_backlog_are_not_permanently_divergent() {
-    // Without anti-entropy `all` does not assert convergence.
+    // Without anti-entropy, the property `all` does not include convergence, so `check` passes (exit 0) instead of
+    // being inconclusive (exit 3).
     for (repair, status, expected) in
         [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
     {
@@ -164,7 +165,8 @@ fn merge_loses_each_item_of_other_sibling_once() {
       { "at": "2s", "client": "joe", "update": { "key": "K", "add": "hat", "merge": "newest" } },
       { "at": "2s", "client": "sue", "update": { "key": "K", "add": "map", "merge": "union" } },
       { "at": "3s", "client": "kim", "get": { "key": "K" } } ] }"#;
-    // Kim sees the book and the pen in Sue's sibling. Nobody removed them, so they do not count as resurrected.
+    // The two `newest` merges drop the book and the pen, which makes two lost items. Kim still sees both, because Sue's
+    // `union` merge kept them. Nobody removed them, so they do not count as resurrected.
     assert_eq!(agreed_counts(&folder(&[("a.json", scenario)])), Counts::from([("lost_items", 2)]));
 }
 
@@ -177,7 +179,8 @@ fn lockstep_sessions_lose_all_but_one_increment_per_round() {
     let lost = |merge| {
         Scenario::from_text(&text.replace("newest", merge)).unwrap().run().unwrap().metric("lost.items").unwrap()
     };
-    // Each of ten rounds leaves three siblings, and those of the last are not merged.
+    // Each of the ten rounds leaves three siblings. The next round merges them, and `newest` loses two of the three
+    // increments. The last round's siblings are never merged, so only nine rounds lose any.
     assert_eq!([lost("newest"), lost("sum")], [9.0 * 2.0, 0.0]);
 }
 
@@ -198,7 +201,7 @@ fn compare_and_check_report_items_lost_by_newest_merge() {
 
 #[test]
 #[ignore = "slow"]
-fn no_stale_reads_guarantee_warns_about_lost_writes() {
+fn guarantee_of_fresh_reads_comes_with_warning_about_lost_writes() {
     const CAVEAT: &str = "count as stale";
     guarantees_fixture("never-script").assert_exit(
         "run a.json",

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::common::{combined_output, copy_fixtures, folder};
 
 #[test]
-fn guessed_scenarios_get_one_error_per_mistake() {
+fn scenarios_with_guessed_field_names_get_one_error_per_mistake() {
     let folder = copy_fixtures(&["first"]);
     let files: [(&str, &[&str]); 8] = [
         (

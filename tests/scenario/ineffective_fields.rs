@@ -82,7 +82,8 @@ fn version_1_axis_replaces_whole_object() {
     assert_line(&folder.run_expecting("run restart.json -o out", 0), &parts);
     assert_exit(&folder, "replay out", 0, &["Reproduced"]);
     assert_line(&folder.run_expecting("run restart.json --axis w=1 --where fault=restart", 0), &parts);
-    // The only replica keeps `"disk": "lost"`, so its writes are lost.
+    // In each of these variants, the override changes only the crashed nodes and `"disk": "lost"` stays in effect. With
+    // N = 1, writes are then lost, so the run exits with 1.
     let one = "run restart.json --set sweep=null --set expect.0.where=null";
     for command in [
         "run restart.json --set version=2".to_string(),

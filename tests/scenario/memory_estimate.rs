@@ -18,7 +18,7 @@ fn oversized_multi_gets_are_rejected() {
 fn estimate_allows_for_single_client_touching_few_keys() {
     let folder = folder(&[("threads.properties", "recordcount=2000000\nthreadcount=1\n")]);
     folder.run_ok("import threads.properties -o a.json");
-    // Its peak is 171 MB.
+    // The run's measured peak is 171 MB, so the estimate must fit into twice that.
     folder.run_ok("validate a.json --max-memory 342MB");
 }
 
@@ -86,7 +86,8 @@ mod drawn {
         assert_estimates_near_peaks(100..140);
     }
 
-    /// An estimate of at most four times the peak rejects no run that needs under 1 GiB.
+    /// Asserts that each estimate is 0.5 to 4 times the measured peak. The default limit is 4 GiB, so this ensures that
+    /// no run that needs under 1 GiB is rejected.
     #[allow(clippy::disallowed_macros, reason = "the manual quotes the extremes that it prints")]
     fn assert_estimates_near_peaks(seeds: impl IntoIterator<Item = u64>) {
         let is_off = |seed: &u64| {

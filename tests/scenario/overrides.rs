@@ -54,7 +54,7 @@ fn short_form_action_override_keeps_other_fields() {
 }
 
 #[test]
-fn released_results_with_keys_override_replay() {
+fn released_results_that_override_keys_can_be_replayed() {
     let folder = folder(&[]);
     copy(&crate::common::released_path("a26844c/keys"), &folder.join("old"));
     for results in ["set", "axis"] {
@@ -246,7 +246,7 @@ fn contacted_node_coordinates_by_default_only_for_local_writes() {
 }
 
 #[test]
-fn released_sweep_that_skipped_local_level_replays() {
+fn released_sweep_that_skipped_local_level_can_be_replayed() {
     let folder = folder(&[]);
     copy(&crate::common::released_path("a26844c/local"), &folder.join("old"));
     folder.assert_exit("replay old", 0, &["Reproduced"]);

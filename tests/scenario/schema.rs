@@ -149,7 +149,7 @@ fn schema_lists_names_used_by_shipped_scenarios() {
             }
         }
     }
-    // Along an axis `null` skips a point.
+    // An expectation may list one bound per point of an axis, and `null` in that list skips the point.
     assert_eq!(fields["equals"]["oneOf"][1]["items"]["oneOf"][1]["type"], "null");
 }
 

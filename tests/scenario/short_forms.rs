@@ -124,6 +124,6 @@ fn spare_resolves_to_first_unused_spare_per_setting() {
     assert_eq!(digests("--set script.1.join=n4"), digests("--set script.1.join=n4 --set script.0.join=n5"));
     folder.assert_exit("validate a.json --set cluster.spares=1", 2, &["script.1.join", r#""spares": 2"#]);
     folder.assert_exit("validate a.json --set script.0.join=spares", 2, &["`spare`"]);
-    // A member with that name cannot join.
+    // If a member is itself named "spare", the step refers to that node, which cannot join again.
     folder.assert_exit(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
 }

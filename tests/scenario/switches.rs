@@ -1,11 +1,12 @@
-//! Tests that `on` keeps the settings of a mechanism, except in version 1 files and in results of earlier releases.
+//! Tests that setting an already configured mechanism to `"on"` keeps its fields, such as `every`. In version 1 files
+//! and in results of earlier releases, `"on"` resets them to their defaults.
 
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, copy, folder, load_text, released_path};
 
-/// Returns a folder with `switch.json`, which runs anti-entropy every 100 ms and has an axis `on`, `off` for it, and
-/// `child.json`, which extends that file with `on`. The other entries are results of version 0.13.
+/// Returns a folder with two scenarios, and results of version 0.13. `switch.json` runs anti-entropy every 100 ms, and
+/// has an axis that sets it to `"on"` and `"off"`. `child.json` extends that file and sets anti-entropy to `"on"`.
 fn samples() -> Folder {
     let folder = folder(&[]);
     copy(&released_path("0.13-repair"), folder.path());
@@ -18,7 +19,7 @@ fn digest(folder: &Folder, arguments: &str) -> Json {
 }
 
 #[test]
-fn on_keeps_settings_in_overrides_axes_and_extends() {
+fn switching_on_keeps_settings_in_overrides_axes_and_extends() {
     let folder = samples();
     let unchanged = digest(&folder, "switch.json --set sweep=null");
     assert_ne!(unchanged, folder.json("set/summary.json")["digest"]);
@@ -41,7 +42,7 @@ fn new_results_replay_with_kept_settings() {
 }
 
 #[test]
-fn on_keeps_settings_of_every_kind_of_switch() {
+fn switching_on_keeps_settings_of_every_kind_of_switch() {
     let text = json!({ "version": 2, "duration": "10s",
         "cluster": { "nodes": 3, "hints": { "scan_every": "1s" }, "read_repair": { "chance": 0.5 } },
         "network": { "connections": { "give_up_after": "5s" } },
@@ -62,7 +63,7 @@ fn on_keeps_settings_of_every_kind_of_switch() {
 }
 
 #[test]
-fn on_drops_settings_equivalent_to_off() {
+fn switching_on_drops_settings_equivalent_to_off() {
     let text = r#"{ "version": 2, "duration": "10s", "chaos": "off",
         "cluster": { "nodes": 3, "anti_entropy": { "every": "never", "depth": 4 } } }"#;
     for (path, expected) in [("chaos", "{}"), ("cluster.anti_entropy", r#"{ "depth": 4 }"#)] {
@@ -71,7 +72,7 @@ fn on_drops_settings_equivalent_to_off() {
 }
 
 #[test]
-fn on_resets_settings_in_version_1_files_but_not_overrides() {
+fn switching_on_resets_settings_in_version_1_files_but_not_overrides() {
     let folder = samples();
     folder.write("switch.json", folder.read("switch.json").replace(r#""version": 2"#, r#""version": 1"#));
     let reset = digest(&folder, "switch.json --set sweep=null --set cluster.anti_entropy={}");

@@ -64,7 +64,7 @@ fn peer_timeout_is_four_times_slowest_p99_clamped() {
         (&[], Some(100.0)),
         (&[("network.between_regions", "76ms")], Some(350.0)),
         (&[("network.between_regions", r#"{"lognormal":{"median":"7ms","p99":"50ms"}}"#)], Some(200.0)),
-        // 4 × 20 ms × ln 100 = 368 ms.
+        // The P99 is 20 ms × ln 100. Four times that is 368 ms, which is rounded up to a multiple of 50 ms.
         (&[("network.within_region", r#"{"exponential":{"mean":"20ms"}}"#)], Some(400.0)),
         (&[("network.client", "90ms")], Some(100.0)),
         (&[("network", chain)], Some(300.0)),

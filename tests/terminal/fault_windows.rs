@@ -80,7 +80,8 @@ fn phases_cover_all_operations_except_those_between_them() {
             let phase_harms = phase(&summary, whole["setting"].as_u64().unwrap(), kind)["harms"].as_array().unwrap();
             phase_harms.iter().find(|harm| harm["kind"] == whole["kind"]).unwrap()[field].as_u64().unwrap()
         };
-        // No successful operation takes 0.6 s of the 12 s, so `before` ends less than 0.6 s before the fault.
+        // `before` ends early enough to exclude operations in flight when the fault begins, so a few belong to neither
+        // phase. No successful operation takes 0.6 s, so the gap is under 5% of the 12 s run.
         let (both, total) = (part("before") + part("from_fault"), whole[field].as_u64().unwrap());
         assert!(both <= total && both as f64 >= 0.95 * total as f64, "{both}: {whole}");
     }
@@ -99,7 +100,7 @@ fn fault_axis_gives_one_figure_with_row_per_value() {
     assert!(svg(&place, "trade-off-fault-ap-cut --percentile 99").contains("or share that fails"));
 }
 
-/// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
+/// The quorum is sloppy, so reads can be stale even if R + W > N.
 #[test]
 #[ignore = "slow"]
 fn stale_reads_despite_quorum_overlap_are_explained() {

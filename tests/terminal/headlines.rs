@@ -7,7 +7,8 @@ use dynamo_sim::kernel::rng::{Purpose, Stream};
 use super::scorecard;
 use crate::common::{SHOP, assert_line, copy_fixtures, folder, status, text};
 
-/// A read takes two messages of 1 ms at R=1, and otherwise four. At R=3 one of them always takes 80 ms more.
+/// A read takes two messages of 1 ms at R=1, and otherwise four. During the fault, messages from n3 take 80 ms longer,
+/// which delays every read at R=3.
 #[test]
 fn fault_window_is_shown_whether_or_not_settings_differ() {
     let place = copy_fixtures(&["headlines"]);
@@ -28,7 +29,8 @@ fn small_client_group_is_shown_if_settings_differ_for_it() {
     folder(&[("x.json", scenario)]).assert_exit("sweep x.json", 0, &["few 2 –", "few 82 –"]);
 }
 
-/// Under a strict quorum, exactly one side can serve a key. The partition lasts for half of the run.
+/// Under a strict quorum, exactly one side of the partition can serve each key, so the two sides' failure rates add up
+/// to 1. The partition lasts for half of the run, so over the whole run they add up to 0.5.
 #[test]
 #[ignore = "slow"]
 fn failures_on_both_sides_of_partition_are_shown() {

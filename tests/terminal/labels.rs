@@ -82,7 +82,8 @@ fn only_lasting_resurrections_are_reported() {
     place.assert_exit("run carts.json --set clients.0.data.set.merge=union", 0, &["removed items came back"]);
 }
 
-/// Write-then-read pairs measure 24 to 26 ms. One run has 20 reads in each millisecond after a write.
+/// Measured with write-then-read pairs, `visibility.p999` is 24 to 26 ms. Without such pairs, one run has only 20 reads
+/// per millisecond of delay after a write, which is too few to estimate it.
 #[test]
 #[ignore = "slow"]
 fn visibility_time_needs_reads_near_that_time() {
@@ -129,7 +130,7 @@ fn multi_seed_values_are_per_run_with_affected_run_count() {
     }
 }
 
-/// A recount from the history gives both numbers.
+/// The expected 96.7% of stale reads and 7 failed operations agree with a recount from the history.
 #[test]
 #[ignore = "slow"]
 fn drill_counts_all_regions_and_distinguishes_remote_writes() {
@@ -209,7 +210,8 @@ fn suggested_seed_count_gives_p999_in_every_phase() {
     assert!(!screen.contains("needs") && !screen.contains("get P50") && screen.contains("put P99.9"), "{screen}");
 }
 
-/// The fault ends 15 s before the load, and a minute of `settle` follows. The tombstones that n2 lacks are gone.
+/// n2 comes back 15 s before the load ends, and a minute of `settle` follows, which makes 75 s. The tombstones that n2
+/// missed have expired, so more time may not help.
 #[test]
 fn longer_settle_is_not_advised_if_sync_may_never_finish() {
     let screen = inputs().assert_exit("run grace.json", 1, &["still not in sync 75 s after n2 came back"]);

@@ -7,7 +7,8 @@ use super::inputs;
 use super::table_parser::cell;
 use crate::common::{combined_output, folder, one_line, root};
 
-/// A key fails its quorum if both nodes that are down own it: 5 of the 35 sets of three owners.
+/// Two of the seven nodes are down, and a key loses its quorum if both own it. That is true for 5 of the 35 possible
+/// sets of three owners.
 #[test]
 #[ignore = "slow"]
 fn sweep_leads_with_fault_failures_and_omits_idle_counters() {

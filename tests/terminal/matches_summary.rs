@@ -39,7 +39,8 @@ fn stored_value(outcome: &Json, heading: &str, is_fraction: bool) -> Option<Opti
     })
 }
 
-/// Returns a percentile that includes failures. It is infinite if they reach the tail.
+/// Returns a percentile in which failed operations count as slowest. It is infinite if the percentile falls among the
+/// failures, or if over 1% of the operations (and at least ten) failed.
 fn percentile_with_failures(outcome: &Json, op: &str, stat: &str) -> Option<f64> {
     let stats = operations(outcome, op);
     let index = PERCENTILES.iter().position(|name| *name == stat)?;
@@ -76,7 +77,7 @@ fn find_setting(summary: &Json, label: &str) -> Option<usize> {
     matching.max_by_key(|(_, values)| values.len()).map(|(setting, _)| setting)
 }
 
-/// Checks the minimum and maximum of a collapsed cell, and returns the number of values that it represents.
+/// Checks a cell that gives one range for all settings, such as `4–4.18`. Returns the number of values that it covers.
 fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
     let unit = if cell.text.contains('%') { "%" } else { "" };
     let settings = 0..summary["settings"].as_array().unwrap().len();

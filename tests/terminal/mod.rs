@@ -49,7 +49,7 @@ pub fn assert_concise_output(place: &Folder, command: &str, answer: &str, lines:
     screen
 }
 
-/// Counts the output lines other than mechanism lines and suggested commands, each of which may wrap twice.
+/// Counts the output lines, except for mechanism lines, suggested commands, and up to two continuation lines of each.
 fn count_non_topic_lines(screen: &str) -> usize {
     let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
     let mut count = 0;
@@ -126,7 +126,8 @@ fn default_storage_worker_count_is_mentioned_where_relevant() {
     }
 }
 
-/// Of the ten sets of three owners, three have a majority on the side of two nodes, and seven on the other.
+/// Five nodes are split into two and three. Of the ten possible sets of three owners, three have their majority on the
+/// small side and seven on the large side. So 70% of the minority's operations fail, and 30% of the majority's.
 #[test]
 fn each_client_group_has_row_in_each_phase() {
     let place = inputs();
@@ -160,7 +161,7 @@ fn sweep_with_only_step_expectations_prints_verdict() {
     );
 }
 
-/// Without a third of the nodes, the others' disks are 87 % busy instead of 58 %.
+/// `rack-down` stops a third of the nodes, which makes the other nodes' disks 87 % busy instead of 58 %.
 #[test]
 #[ignore = "slow"]
 fn drill_output_begins_with_worst_drill() {

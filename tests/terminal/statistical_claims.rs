@@ -53,8 +53,8 @@ impl Trial {
         }
     }
 
-    /// Checks omitted latency columns. Omitting one for a phase claims that the latency is unchanged, unless most of
-    /// those operations fail.
+    /// Checks the phases for which the table has no latency column. By omitting the column, the output implies that
+    /// latency is the same as before the fault, unless most of those operations fail.
     fn check_latencies(&mut self, row: &[&Entry], larger_sweep: &Json, setting: usize) {
         for phase in ["during", "after"] {
             for (index, op) in ["get ", "put "].into_iter().enumerate() {

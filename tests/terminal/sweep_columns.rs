@@ -91,7 +91,7 @@ fn repair_token_and_load_sweeps_show_relevant_metrics() {
     assert!(screen.contains("throughput"), "{screen}");
 }
 
-/// Of about 4,000 acknowledged writes, 28 are lost and 765 more are shadowed.
+/// Of about 4,000 acknowledged writes, 28 are lost (0.698%). These and 765 more are shadowed (19.8%).
 #[test]
 fn shadowed_writes_get_column_next_to_lost_writes() {
     let screen = one_line(&inputs().run_ok("sweep skew.json"));

@@ -92,7 +92,7 @@ fn sync_time_moves_to_details_if_fault_outlasts_load() {
     assert!(folder.run_ok("report out --text --details").contains("time to sync"));
 }
 
-/// The whole run has 12,000 gets, and each phase 4,000.
+/// P99.9 needs 10,000 gets. The whole run has 12,000, but each phase has only 4,000 and so would need three seeds.
 #[test]
 fn p999_advice_moves_to_details_once_p999_is_shown() {
     let folder = inputs();

@@ -5,7 +5,8 @@ use serde_json::Value as Json;
 /// A table cell with its row labels and column headings.
 #[derive(Debug)]
 pub struct Entry {
-    /// The label of the cell's row, and that of the nearest row at or above it that is not a client group.
+    /// The label of the cell's own row, and that of its parent row. A client group's parent is the setting or phase
+    /// above it. Any other row is its own parent.
     pub row: [String; 2],
     pub phase: String,
     /// Column heading. A short one such as `P99` gets the subject of its left neighbour: `get P99`.

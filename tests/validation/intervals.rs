@@ -58,8 +58,8 @@ fn run(loaded: &Loaded, seed: u64) -> [f64; 3] {
     })
 }
 
-/// Returns the mean and κ3/κ2 (third central moment over variance) of a sum of exponentials with these rates, which
-/// are the spacings of order statistics (Rényi 1953).
+/// Returns the mean and κ3/κ2 (third central moment over variance) of a sum of exponentials with these rates. The W-th
+/// smallest of N exponential delays is such a sum, with rates N, N − 1, …, N − W + 1 (Rényi 1953).
 fn moments(rates: impl Iterator<Item = u32> + Clone) -> (f64, f64) {
     let sum = |power: f64| rates.clone().map(|rate| pow(f64::from(rate), -power)).sum::<f64>();
     (sum(1.0), 2.0 * sum(3.0) / sum(2.0))
@@ -135,7 +135,7 @@ fn measure_coverage(groups: usize) -> Vec<Row> {
         row("mean", median_of_mean(moments(n - w + 1..=n)), &interval_for(0));
         row("p50", median_of_quantile(n, w, 0.5), &interval_for(1));
         row("p99", median_of_quantile(n, w, 0.99), &interval_for(2));
-        // All spacings except the first, which W = 1 also waits for.
+        // The difference is the time from the first acknowledgement to the W-th, so the term with rate N drops out.
         row("difference of means", median_of_mean(moments(n - w + 1..=n - 1)), &difference);
     }
     rows

@@ -216,7 +216,7 @@ fn exponential_delays_match_closed_forms() {
             let simulated = simulate(&exponential_delays(rate), r, w, 1, 1);
             let label = format!("rate {rate}, R,W={quorum}");
             assert_near(&label, &compare_exponential(quorum, rate, exact, &simulated));
-            // Each read's staleness verdict agrees with its pair's freshness threshold.
+            // The number of reads judged stale must equal the number of write-read pairs that were not fresh at time 0.
             assert_eq!(
                 simulated.stale as f64,
                 simulated.pairs() - (simulated.fresh_at(0.0) * simulated.pairs()).round()
@@ -225,7 +225,8 @@ fn exponential_delays_match_closed_forms() {
     }
 }
 
-/// P(fresh at 0) for R,W = 1,1; 1,2; 2,1 in incorrect simulators, from 5 million trials each.
+/// Results that a wrongly built simulator would give: the environment, the mistake, and P(fresh at 0) for (R, W) = (1,
+/// 1), (1, 2) and (2, 1), from 5 million trials each.
 const FAULTY_MODELS: [(&str, &str, [f64; 3]); 5] = [
     ("LNKD-SSD", "the coordinator is a replica whose own legs cost nothing", [0.3332, 0.9739, 0.7973]),
     ("LNKD-DISK", "the coordinator is a replica whose own legs cost nothing", [0.3333, 0.6956, 0.6759]),
@@ -319,8 +320,9 @@ fn render_page() -> String {
                         }
                     }
                 }
-                // The three settings of the other quorum share their random samples, so together they carry no more
-                // information than one.
+                // Three settings were pooled, such as W = 1, 2 and 3 for reads. They share their random samples, so
+                // they carry no more information than one, and the standard error is √3 times larger than the count
+                // suggests.
                 let mut compared = compare_quantiles(&exact[kind][waits_for.to_string()], &latencies);
                 compared.iter_mut().for_each(|comparison| comparison.error *= 3f64.sqrt());
                 assert_near(&format!("{environment}, {kind}s that wait for {waits_for}"), &compared);

@@ -150,8 +150,8 @@ fn striped_partitions_have_no_spread_violations() {
 #[test]
 #[ignore = "slow"]
 fn partitioning_strategies_reproduce_dynamo_figure_8() {
-    // Digitised from the image (±0.005), T = 2, 4 … 1024; a curve hidden by another takes its values
-    // from a recomputation over many rings.
+    // Load balancing efficiency for 2, 4, …, 1024 tokens or partitions per node, read off the figure (±0.005). Where
+    // one curve hides another, the hidden values were recomputed as a mean over many rings.
     let strategy_1 = [0.52, 0.610, 0.692, 0.762, 0.82, 0.87, 0.91, 0.93, 0.95, 0.96];
     let strategy_2 = [0.53, 0.61, 0.70, 0.76, 0.82, 0.85, 0.88, 0.87, 0.85, 0.84];
     let strategy_3 = [0.86, 0.87, 0.90, 0.92, 0.94, 0.96, 0.97, 0.98, 0.98, 0.99];
@@ -364,7 +364,8 @@ fn equal_partitions_move_only_replicas_of_changed_node() {
                 too_much += u32::from(m.losers[..] != [NodeId(3)] || m.gainers.len() > 1);
             }
         }
-        // The remaining nodes take fixed shares of the partitions, so occasionally a list gains a second replica.
+        // Each remaining node must end up with a fixed number of partitions, so a leave occasionally changes two
+        // replicas of a preference list instead of one.
         assert!(
             too_much * 50 < lists,
             "{racks} racks: {too_much} of {lists} lists change by more than the one copy lost"

@@ -128,8 +128,8 @@ fn startup_data() -> Json {
     })
 }
 
-/// Returns the summary and recording of one run, for the live cluster. It builds no HTML report, because a click is
-/// waiting for the response.
+/// Returns the summary and recording of one run, for the playground's interactive cluster view. Skips the HTML report,
+/// because the user has just clicked and is waiting for the response.
 fn record(scenario: &Scenario, recording: fn(&Scenario) -> Result<String, Error>) -> Result<Json, Error> {
     let results = scenario.run()?;
     Ok(json!({ "summary": String::from_utf8_lossy(&results.file("summary.json")?), "recording": recording(scenario)? }))

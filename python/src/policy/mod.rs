@@ -74,13 +74,15 @@ struct PolicyModule {
     _guard: PolicyLockGuard,
 }
 
-/// Holds `policy_lock` until dropped. In Python code, the asynchronous exception that stops a thread could arrive
-/// between two statements and leak the lock.
+/// Holds the Python lock that lets only one run use policies at a time, and releases it when dropped. This is done in
+/// Rust because a thread is stopped by an asynchronous exception, which in Python code could arrive between two
+/// statements and leave the lock held.
 struct PolicyLockGuard(Py<PyAny>);
 
 impl PolicyLockGuard {
     fn acquire(helpers: &Bound<'_, PyModule>) -> PyResult<PolicyLockGuard> {
-        // Polling lets that exception be delivered, and picks up a lock that has been replaced.
+        // Wait only 0.1 s at a time, so that the exception that stops a thread can be delivered. Fetch the lock again
+        // each time, because Python replaces it after abandoning a thread that may still hold it.
         loop {
             let lock = helpers.call_method0("policy_lock")?;
             if lock.call_method1("acquire", (true, 0.1))?.is_truthy()? {

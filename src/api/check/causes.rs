@@ -37,7 +37,8 @@ pub(in crate::api) fn explain_first_violation(
     tracker.explain(property, &site)
 }
 
-/// Records the most common cause of reads that miss a write. Uses the first affected run of the worst setting.
+/// Finds the most common reason why reads missed a write, and stores it in the harm's `cause`. For each kind of harm,
+/// this repeats the first affected run of the setting where that harm is worst.
 pub(in crate::api) fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
     let mut tracked = None;
     for same_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {

@@ -72,8 +72,8 @@ impl Scenario {
         })
     }
 
-    /// Starts a check, calls `action`, and abandons the check. A worker thereby evaluates seeds with the same code as a
-    /// local check.
+    /// Sets up a check, passes its `SeedWork` to `action`, and then aborts the check. This detour lets a worker
+    /// evaluate seeds with the same code as a local check.
     fn with_seed_work<T>(&self, options: &CheckOptions, action: impl Fn(SeedWork<'_>) -> T) -> Result<T, Error> {
         let mut result = None;
         let abandoned = self.run_check(options, &mut |work| {

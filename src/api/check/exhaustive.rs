@@ -87,7 +87,8 @@ impl Scenario {
         Ok(check)
     }
 
-    /// Runs the search. If the host cancels it, the result covers the fault counts and settings that were completed.
+    /// Runs the search. If the host cancels it, returns the findings for the settings and numbers of faults that had
+    /// been fully searched.
     pub(crate) fn check_exhaustively_until_stopped(
         &self,
         options: &ExhaustiveOptions,
@@ -123,7 +124,7 @@ impl Scenario {
             report.add(setting, &scope, outcome).map_err(|reason| self.input_error(reason.into()))?;
         }
 
-        // The properties that `check` adds form one expectation, which follows those of the file.
+        // If the file expects no property, `check` has appended the expectation `all`. Leave that one out here.
         let file_expectation_count = campaign.expectations.len() - usize::from(swarm.has_added_properties());
         report.finish(&campaign.loaded, &campaign.expectations[..file_expectation_count]);
         Ok(ExhaustiveCheck { scenario: self.clone(), report })

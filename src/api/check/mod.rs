@@ -278,8 +278,8 @@ impl Check {
         &self.harms
     }
 
-    /// Returns the coverage points (rare states) that no run reached, although the built-in profile must reach them
-    /// within the number of seeds checked.
+    /// Returns the coverage points (rare states) that should have been reached, but were not. The built-in profile is
+    /// required to reach each point within a certain number of seeds.
     pub fn missed_coverage_points(&self) -> Vec<Listing> {
         let points = self.outcome.coverage_broken().iter();
         points.map(|point| Listing { name: point.name().into(), about: point.about().into() }).collect()

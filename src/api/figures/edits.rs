@@ -20,7 +20,8 @@ const MAX_MARKERS: usize = 100;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FigureEdits {
-    /// `OLD=NEW` for each label, or part of one, to replace. The name of a metric stands for its label.
+    /// Rules of the form `OLD=NEW`, each of which replaces a label or part of one. `OLD` may also be the name of a
+    /// metric, which selects that metric's label.
     pub rename: Vec<String>,
     /// `LABEL=STYLE` for each label whose lines get another colour, marker or dash pattern, such as
     /// `hedged=green,square,dashed`.

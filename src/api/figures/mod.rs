@@ -52,7 +52,8 @@ pub struct Figure {
     pub(super) format: Option<String>,
     /// The drawings in this figure's group, each with its layout from `show`. If one needs a legend, all get one.
     pub(super) group: Arc<[(Drawing, Layout)]>,
-    /// The labels of unnamed faults. Before 0.14 they were labelled like `step-0`, which rename rules may still use.
+    /// Maps the old label of each unnamed fault, such as `step-0`, to its current label. Rename rules written before
+    /// version 0.14 may still use the old one.
     pub(super) step_labels: BTreeMap<String, String>,
 }
 
@@ -66,8 +67,8 @@ pub struct FigureScope {
     pub percentile: Option<String>,
     /// Restricts figures to measurements in this window. Built-in figures that cannot be restricted are omitted.
     pub window: Option<String>,
-    /// Whether values are medians over the runs, whatever the kind of their metric. Harms and percentiles in the
-    /// standard figures stay pooled.
+    /// Whether to plot the median over the runs for every metric, instead of a mean or a value pooled from all runs.
+    /// The standard figures still pool harms and percentiles.
     pub medians: bool,
     /// Whether a distribution is drawn as its tail rather than as its CDF.
     pub tail: bool,
@@ -76,8 +77,8 @@ pub struct FigureScope {
     /// How custom figures show their values: as `bars`, a `heatmap` or a `table`; by default as markers and lines. A
     /// table without selected metrics has those of the text summary.
     pub kind: Option<String>,
-    /// The baseline, as (axis, value) pairs. Each value in a custom figure is divided by that of the setting which has
-    /// these values, and equal values on all other axes.
+    /// The baseline for normalising custom figures, as (axis, value) pairs. With `("r", "1")`, each setting's value is
+    /// divided by the value of the setting that differs from it only in having `r = 1`.
     pub baseline: Vec<(String, String)>,
 }
 
@@ -256,7 +257,8 @@ impl Figure {
     }
 }
 
-/// Groups `figures` with `others`, so that all label their lines in the same way.
+/// Puts `figures` in one group with `others`. If any figure in the group needs a legend instead of labels at the ends
+/// of its lines, all get a legend.
 pub(super) fn group_figures(figures: &mut [Figure], others: &[Figure]) {
     let drawings = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
     let group: Arc<[(Drawing, Layout)]> = drawings.collect();

@@ -48,7 +48,8 @@ fn default_prefix(results: &Results) -> String {
     file_prefix(results.path().unwrap_or(Path::new("")), seed)
 }
 
-/// Returns the file name prefix that distinguishes a run with this seed, a choice and a sweep of the same scenario.
+/// Returns the prefix for the file names of figures: `run-SEED-` for a single run, `choose-` for the results of
+/// `choose`, and none for a sweep. `seed` is given only for a single run.
 fn file_prefix(path: &Path, seed: Option<u64>) -> String {
     match seed {
         Some(seed) => format!("run-{seed}-"),

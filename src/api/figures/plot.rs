@@ -95,8 +95,8 @@ pub struct PlotOptions {
 }
 
 impl PlotOptions {
-    /// Makes LaTeX and Markdown output imply a table. `file_format` is the format given by the extension of a single
-    /// output file.
+    /// Returns these options with the kind defaulting to `table` if the output is LaTeX or Markdown. If `out` names a
+    /// single file, `file_format` is the format that its extension implies.
     fn with_implied_table(&self, file_format: Option<ImageFormat>) -> PlotOptions {
         let mut options = self.clone();
         if file_format.unwrap_or(self.format).is_table_only() && !matches!(self.figures, FigureChoice::Named(_)) {
@@ -105,7 +105,7 @@ impl PlotOptions {
         options
     }
 
-    /// Returns the file that `out` names with its format, or `None` if `out` is a directory.
+    /// Returns the path and format of the single output file, or `None` if `out` does not name a file.
     fn single_file(&self) -> Result<Option<(&Path, ImageFormat)>, Error> {
         let is_directory = |path: &Path| path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator);
         let Some(path) = self.out.as_deref().filter(|path| !is_directory(path)) else { return Ok(None) };
@@ -238,12 +238,13 @@ fn figures_to_plot<'a>(
     let mut selected = Vec::new();
     let mut deferred_errors = Vec::new();
     let mut all_results = Vec::from_iter(results);
-    // The card of a sweep makes those of single runs beside it redundant, and `--out FILE` takes only one figure.
+    // A topic, such as `hints`, is drawn as one scorecard per result. Skip single runs if there is a sweep: its
+    // scorecard makes theirs redundant, and `--out FILE` takes only one figure.
     if choice.has_only_topic_cards(scope) && all_results.iter().any(|results| results.is_sweep()) {
         all_results.retain(|results| results.is_sweep());
     }
     for results in all_results {
-        // Scripts rely on the files, so even a figure with little data is written.
+        // Users' scripts expect the files to exist, so pass `true` to include figures that have little data.
         match results.select_figures(choice, scope, true) {
             Ok(built) => {
                 notes.extend(

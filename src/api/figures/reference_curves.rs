@@ -125,8 +125,8 @@ fn labels_match(labels: [String; 2]) -> bool {
 /// Joins points with the same series name and the same values on `axes` into curves. A series that returns to its first
 /// x starts a new curve.
 fn group_into_curves<'a>(points: &[PlacedPoint<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, f64)>)> {
-    // A sweep axis that changes at every point runs along the curve, as R does in the trade-off, and does not separate
-    // curves.
+    // An axis does not split a series into curves if its value is different at every point of the series. For example,
+    // each point of a trade-off curve has its own R.
     let divides = |axis: &usize| {
         let values: BTreeSet<_> = points.iter().map(|(point, _)| (&point.series, &point.extra_cells[*axis])).collect();
         values.len() < points.len()
@@ -155,8 +155,8 @@ fn matches_setting(prediction: &Prediction, setting: &SettingSummary) -> bool {
         cell(&format!("{axis}_axis")).or_else(|| cell(axis)).is_none_or(|cell| cell == value)
     };
     let quorum = [("n", setting.n), ("r", setting.r), ("w", setting.w)];
-    // A prediction covers one pair of consistency levels, but the line of a setting with mixed levels covers all
-    // clients.
+    // A prediction assumes one read level and one write level. If a setting's clients use different levels, its plotted
+    // line combines all of them, so no prediction matches it.
     let is_mixed =
         setting.levels.iter().flat_map(|levels| [&levels.r, &levels.w]).any(|level| level.contains(LEVEL_SEPARATOR));
     !is_mixed

@@ -28,7 +28,8 @@ pub(in crate::api) struct SelectedFigures {
 }
 
 impl FigureChoice {
-    /// Returns whether only topics are requested. Each topic is drawn as a card with all its metrics.
+    /// Returns whether `y` names only topics (groups of metrics, such as `hints`), with no option that changes how they
+    /// are drawn. Each topic is then drawn as a scorecard of its metrics.
     pub(in crate::api) fn has_only_topic_cards(&self, scope: &FigureScope) -> bool {
         let FigureChoice::Metrics { y, x: None, by: None } = self else { return false };
         let has_form = scope.by.is_some() || scope.kind.is_some() || !scope.baseline.is_empty();
@@ -89,7 +90,8 @@ impl Results {
                 .all(|y| PlottedQuantity::from_name(y, &[]).is_ok_and(|y| matches!(y.source, DataSource::Samples(_))));
         let has_tail = y.iter().any(|name| !matches!(tail::parse_window(name), Ok(None)));
         let needs_no_axis = are_distributions || has_tail || choice.has_only_topic_cards(scope);
-        // A directory may hold single runs beside the intended sweep.
+        // This figure needs a sweep. For a single run, return no figures instead of an error, since the directory being
+        // plotted may also hold the sweep that the user meant.
         if !self.is_sweep() && !needs_no_axis && !is_run_dimension(if x.is_some() { &x } else { &by }) {
             return Ok(selected);
         }
@@ -111,7 +113,8 @@ impl Results {
         Ok(selected)
     }
 
-    /// Resolves axes that the options give by path, as `--axis` does, to their names.
+    /// Replaces each field path in the options, such as `cluster.replication.r`, with the name of the sweep axis that
+    /// varies that field.
     fn resolve_axis_names(&self, mut options: FigureOptions) -> Result<FigureOptions, Error> {
         let axes = options.only.iter().chain(&options.baseline).map(|(axis, _)| axis);
         if axes.chain(&options.x).chain(&options.by).any(|name| name.contains('.')) {
@@ -140,7 +143,7 @@ impl Results {
         let mut figures = Vec::from_iter(figures);
         let mut unused = self.configured_styles();
         restyle_all(&mut figures, &mut unused);
-        // A renamed line was styled under its old name.
+        // Don't report a rule whose label appears in a rename rule: it was applied before the line was renamed.
         let renames = || self.configured_figures().iter().flat_map(|figure| &figure.rename);
         unused.retain(|change| renames().all(|rule| !rule.contains(&change.label)));
         unused
@@ -218,7 +221,7 @@ impl Results {
             return Err(Error::input("these results have no data for it"));
         }
         for name in drawings.iter_mut().map(Drawing::name_mut) {
-            // A built-in figure may have a file for each value of an axis.
+            // A built-in figure may be split into one file per value of an axis. Keep the suffix that names the value.
             let value =
                 options.figure.as_ref().and_then(|figure| strip_window_suffix(name, options).strip_prefix(figure));
             *name = format!("{}{}", options.name, value.unwrap_or_default());

@@ -74,7 +74,8 @@ impl Scenario {
         check_not_input(output, self.file.as_slice())
     }
 
-    /// Like [`Scenario::check_output`], but for a derived scenario, which may replace the scenario's own file.
+    /// Like [`Scenario::check_output`], but allows overwriting the scenario's own file. Used when the output is a
+    /// scenario generated from this one, such as a fitted or shrunk version.
     pub(crate) fn check_derived_output(&self, output: &Path) -> Result<(), Error> {
         if !output.is_file() {
             return Ok(());

@@ -70,9 +70,11 @@ impl Measurements {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct FitOptions {
-    /// The delays to adjust: paths, `network` or `storage`. If the list is empty, the scenario is only compared with
-    /// the measurements. Otherwise `network.client` is adjusted too if a client timed the requests, unless the origin
-    /// of that delay is `measured`.
+    /// The delays to adjust: field paths, `network` or `storage`. If the list is empty, the scenario is only compared
+    /// with the measurements.
+    ///
+    /// If the list is not empty and the latencies were measured at a client, `network.client` is adjusted too, unless
+    /// the scenario's `origins` field marks that delay as `measured`.
     pub free: Vec<String>,
     /// The number of requests simulated for each measured series in one evaluation; by default 4,000.
     pub samples: u32,
@@ -127,7 +129,8 @@ impl Default for FitOptions {
 pub struct Calibration {
     name: String,
     scenario: Scenario,
-    /// The axis of equally good fits, followed by the scenario's own axes; `None` without a range of fits.
+    /// The sweep axes for `range`: one whose points are the equally good fits, then the scenario's own axes. `None` if
+    /// there is only one fit, or if the axis cannot be added.
     axes: Option<Json>,
     fitted: FitResult,
 }
@@ -240,7 +243,7 @@ impl Scenario {
         options: &FitOptions,
         interruption: OnInterrupt,
     ) -> Result<Calibration, Error> {
-        let effort = validate_effort(measured, options)?;
+        let effort = validate_fit_limits(measured, options)?;
         self.reject_setting_selection()?;
         let (original, seeds) = self.load_validated()?;
         if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
@@ -257,7 +260,7 @@ impl Scenario {
         let specs = measured.series.iter().map(spec_for_series).collect::<Result<_, _>>()?;
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
         let problem = problem.map_err(|error| self.input_error(error.into()))?;
-        // A level that the scenario cannot run at needs no forecast.
+        // Latencies are also forecast at other consistency levels. Skip any level that is invalid for this scenario.
         let spec_at_level = |level: &'static str| {
             Some((level, steady.apply_setup(spec, &MeasurementSetup::with_level(level), None).ok()?))
         };
@@ -292,7 +295,8 @@ impl Scenario {
         let pauses = ("script".into(), background_stalls(base).encode().to_string());
         self.clone()
             .overrides(removed)
-            // With `origins`, a delay that is left at its default counts as assumed.
+            // `origins` records where each value came from. Setting it makes the loader mark the delays that are left
+            // at their defaults as assumed.
             .overrides([pauses, base.origins.to_override()])
             .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
     }
@@ -339,7 +343,8 @@ impl Scenario {
         } else {
             self.clone().overrides(overrides).load_validated()?.0.settings.remove(0).spec
         };
-        // No request begins while a run settles. Equal origins let series of the same level and load share their runs.
+        // Drop the `settle` period, since no request begins in it. Restore `origins`, which overrides may change, so
+        // that series with the same level and load get equal specs and can share their runs.
         Ok(Spec { settle: Default::default(), origins: base.origins.clone(), ..spec })
     }
 
@@ -380,7 +385,7 @@ enum OnInterrupt {
     KeepBest,
 }
 
-fn validate_effort(measured: &Measurements, options: &FitOptions) -> Result<FitLimits, Error> {
+fn validate_fit_limits(measured: &Measurements, options: &FitOptions) -> Result<FitLimits, Error> {
     if !FitOptions::SAMPLES.contains(&options.samples) {
         let (min, max) = FitOptions::SAMPLES.into_inner();
         return Err(Error::input(format!("samples: {} is not in {min} to {max}", options.samples)));
@@ -462,12 +467,13 @@ impl Calibration {
         Ok(rewrite_with_overrides(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
     }
 
-    /// Returns the scenario with a leading axis, `fit`, over the equally good fits, so that a sweep shows their spread.
-    /// A search that ended early may have found no such fits.
+    /// Returns the scenario with an extra first axis, `fit`, which has a point for each equally good fit. Sweeping it
+    /// shows how much the results vary between the fits. A search that ended early may have found no such fits.
     pub fn range(&self) -> Scenario {
         let mut scenario = self.scenario.clone();
         if self.axes.is_some() {
-            // Overriding a field that an axis sets would be an error.
+            // The `fit` axis sets the fitted delays, so drop their overrides: overriding a field that an axis sets is
+            // an error.
             let is_fitted = |path: &str| self.delays().iter().any(|delay| path.to_lowercase().starts_with(&delay.path));
             scenario.set.retain(|(path, _)| !is_fitted(path));
         }

@@ -191,8 +191,8 @@ impl PredictedSetting<'_> {
         self.value(self.row.predicted.as_ref()?, metric)
     }
 
-    /// Returns the mean of a metric over the simulated seeds. A time until writes are visible is computed from the
-    /// pooled reads of all seeds if one seed has too few.
+    /// Returns the mean of a metric over the simulated seeds. If a single seed has too few reads to measure the time
+    /// until writes become visible, that metric is computed from the reads of all seeds together.
     pub fn simulated(&self, metric: &str) -> Option<f64> {
         self.value(self.row.simulated.as_ref()?, metric)
     }

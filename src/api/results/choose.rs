@@ -39,8 +39,8 @@ impl Results {
     /// # Errors
     ///
     /// - [`Error::Input`] if there are no bounds, or if a bound or the ranking is invalid.
-    /// - [`Error::Input`] with the command to run instead, if the results are a single run, lack their journal or what
-    ///   a bound needs, or have other settings than this version reads from their scenario.
+    /// - [`Error::Input`] if the results are a single run, if they lack their journal or the data for a bound, or if
+    ///   this version expands their scenario into different settings. The message gives the command to run instead.
     /// - [`Error::Scenario`] if the stored scenario is invalid with these bounds, or lacks a data file or policy.
     /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     ///

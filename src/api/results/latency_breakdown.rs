@@ -10,8 +10,8 @@ use crate::scenario::show::tail::format_name;
 use crate::view::figures::{self, Request};
 
 impl Results {
-    /// Returns where operations spent their time, for each setting, window and type of operation. Sampled settings have
-    /// no latencies, and are omitted.
+    /// Returns where operations spent their time, for each setting, window and type of operation. Settings that use
+    /// `sample` to simulate only a fraction of the load have no latencies, and are omitted.
     ///
     /// # Errors
     ///

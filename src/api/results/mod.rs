@@ -146,7 +146,7 @@ impl Results {
         files::Results::read_all(path.as_ref())?.into_iter().map(Results::from_tables).collect()
     }
 
-    /// Returns sentences that describe what was requested but has no verdict.
+    /// Returns sentences that describe the checks that were requested but not evaluated, such as dropped expectations.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
         crate::view::omissions::describe_omissions(&self.summary.omissions())
@@ -285,7 +285,8 @@ impl Results {
         self.sweep_summary().map_or(&[], |sweep| &sweep.cases)
     }
 
-    /// Returns the paths of the delays that the scenario only assumes. All latencies depend on them.
+    /// Returns the field paths of the delays whose values are guesses, rather than given, measured or fitted. All
+    /// reported latencies depend on these guesses.
     pub fn assumed_delays(&self) -> Vec<String> {
         match &self.summary {
             Summary::Run(run) => run.assumed_delays.clone(),

@@ -12,7 +12,7 @@ use crate::results::summary::Summary;
 /// The line width of piped output.
 const MAX_LINE_WIDTH: usize = 100;
 
-/// The number of operations that a P99 needs.
+/// The minimum number of operations for suggesting `--show tail`. With fewer, a P99 is not meaningful.
 const TAIL_HINT_OPERATIONS: u64 = 1_000;
 
 impl Results {
@@ -45,8 +45,8 @@ impl Results {
         Some(format!("Tail: {verb} again with --show tail to see where the slowest requests spent their time"))
     }
 
-    /// Suggests `--show` with the topics of a sweep that has client load. Returns `None` for a choice, for a sweep with
-    /// cases, or if the user already selected metrics to show.
+    /// Suggests `--show` with the topics (groups of metrics) that this sweep has. Returns `None` for a sweep that only
+    /// runs a script, for the results of `choose`, for drills and other cases, or if the user already used `--show`.
     fn topics_hint(&self) -> Option<String> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
         let has_requested_metrics = sweep.columns.iter().any(|column| column.asked);
@@ -64,7 +64,8 @@ impl Results {
         Some(line)
     }
 
-    /// Estimates the nines of a scenario that has nothing to run because it was written for `nines`.
+    /// Estimates durability and availability if the scenario was written for the `nines` command: it has `failures` but
+    /// no `duration`, so its run has nothing to show. Returns `None` for any other scenario.
     pub(crate) fn fallback_nines(&self, policies: &Policies) -> Option<Nines> {
         let notices = match &self.summary {
             Summary::Run(run) => run.typed_notices(),
@@ -111,8 +112,8 @@ impl Results {
         }
     }
 
-    /// Returns a note on the options and data files of these results that are missing from `given`, a scenario read
-    /// from their `scenario.json`.
+    /// Returns a warning if `given`, which was read from the `scenario.json` of these results, lacks options or data
+    /// files that the stored runs used.
     pub(crate) fn missing_options_note(&self, given: &Scenario) -> Option<String> {
         let policies = given.sharing_source().policies();
         let unset = self

@@ -33,9 +33,11 @@ impl Results {
         let mut differences = FileDiff::new(is_same_build && !had_other_bounds);
         let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
-            // A sweep that reused earlier runs keeps everything that they had recorded.
+            // Skip the journal if it records different metrics from the rerun. This happens if the stored sweep reused
+            // earlier runs, which keep every metric that they had recorded.
             let has_extra_metrics = name == journal::FINISHED && self.manifest.recorded != repeated.manifest.recorded;
-            // A journal's checksums cover the scenario's hash, which may be in an earlier form.
+            // Also skip it if the scenario's hash was stored in an older form, since the journal's checksums depend on
+            // that hash.
             let is_rehashed = name == journal::FINISHED
                 && is_same_build
                 && self.manifest.scenario_hash != repeated.manifest.scenario_hash;

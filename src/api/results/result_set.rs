@@ -62,8 +62,9 @@ impl ResultSet {
         Ok(ResultSet { root: path.into(), finished, omissions, notes })
     }
 
-    /// Adds the results in the default subdirectory. After `--out results`, a command without that option writes below
-    /// the first results, and may supersede them.
+    /// Adds any results below `ROOT/NAME`, where `NAME` is the scenario's name. If one command ran with `--out results`
+    /// and a later one without, the newer results are in `results/NAME`, nested inside the ones that they may
+    /// supersede.
     pub fn add_later_results(&mut self) -> Result<(), Error> {
         let [only] = &self.finished[..] else { return Ok(()) };
         let default_folder = self.root.join(only.name());

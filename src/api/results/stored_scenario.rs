@@ -78,8 +78,8 @@ impl Results {
         let mut scenario = restore(&source);
         let loaded = load(&scenario)?;
         let mut caveats = self.code_change_caveats(&loaded);
-        // The manifest does not record `--chaos`, but its hash covers the random faults. The built-in profile also
-        // randomises the configuration.
+        // The manifest does not record `--chaos`, but the stored hash includes the random faults. So on a mismatch, try
+        // adding them: first alone, then with the random configuration of the built-in profile as well.
         if !loaded.has_hash(hash) {
             let profile = source.clone().with_name(swarm::BUILT_IN);
             let mut with_chaos = [source, profile].into_iter().map(|source| restore(&source).chaos(true));

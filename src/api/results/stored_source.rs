@@ -35,7 +35,8 @@ impl StoredSource {
         let mut copies = BTreeMap::new();
         for (file, hash) in &hashes {
             let copy = data_copies::copy_name(file, hash);
-            // A copy on disk is verified by the hash of its text, which is unaffected by git's conversion of line
+            // Only results in memory need their copies loaded here. A copy on disk is read later and verified by the
+            // hash of its text, which, unlike the manifest's hash of its bytes, survives git's conversion of line
             // endings.
             if results.path().is_none() && results.file_names().any(|name| name == copy) {
                 copies.insert(file.clone(), results.file(&copy)?);

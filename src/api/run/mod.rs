@@ -114,7 +114,7 @@ impl Plan {
 /// The single run of a plan, ready to be simulated.
 struct Simulation {
     plan: Plan,
-    /// The plan's campaign, extended to check the properties that are not asserted.
+    /// The plan's campaign, extended to check all properties, including those that the scenario does not expect.
     campaign: Campaign,
     config: RunConfig,
 }

@@ -45,7 +45,7 @@ pub struct Trace {
     selection: Selection,
     filter: TraceFilter,
     recording: OnceCell<Recording>,
-    /// The keys of the selected operations, as long as [`Trace::find`] made that selection.
+    /// The keys of the operations that [`Trace::find`] selected. Cleared when operations are selected by name instead.
     found_keys: Option<BTreeSet<KeyId>>,
     /// The lost writes that [`Trace::find`] found.
     losses: Vec<Loss>,
@@ -340,7 +340,7 @@ impl Trace {
         loop {
             let mut new_lines: Vec<String> =
                 std::iter::from_fn(|| lines.take()).map(|line| line.trim_start().into()).collect();
-            // Obsolete timeouts do not count as events.
+            // A step that only discards an obsolete timeout does not advance the event count, and is not reported.
             if events != Some(simulation.events()) || !new_lines.is_empty() {
                 events = Some(simulation.events());
                 if new_lines.is_empty() {

@@ -52,7 +52,8 @@ impl Scenario {
                 }
             }
         }
-        // A condition may match no remaining setting, if all its remaining combinations are invalid.
+        // A `where` condition may name only kept points and still match no setting, because invalid combinations of
+        // points are skipped. Drop such expectations too.
         let is_met = |condition: &Json| {
             settings.iter().any(|setting| matches_condition(setting, condition, &loaded.base.sweep.axes))
         };
@@ -162,7 +163,8 @@ fn parse_axis_value(text: &str) -> Result<Json, &'static str> {
     Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
 }
 
-/// Returns the index of the axis whose name shadows a short path such as `nodes`. No name shadows `n`, `r` or `w`.
+/// Returns the index of the axis whose name equals an abbreviated field path, such as `nodes` for `cluster.nodes`. The
+/// name then refers to that axis instead of the field. `n`, `r` and `w` always refer to their fields.
 fn shadowing_axis(path: &str, axes: &[Axis]) -> Option<usize> {
     if matches!(path, "n" | "r" | "w" | "N" | "R" | "W") || with_omitted_prefix(path).is_none() {
         return None;
@@ -174,8 +176,8 @@ fn resolve_path<'a>(path: &'a str, axes: &'a [Axis]) -> &'a str {
     shadowing_axis(path, axes).and_then(|index| axes[index].path.as_deref()).unwrap_or(path)
 }
 
-/// Returns the index of the file's axis with this path or name. Fails if the points of an axis set the field, since
-/// such an axis cannot be replaced.
+/// Returns the index of the file's axis with this path or name. Fails if an axis with explicit `points` also sets the
+/// field, since `--axis` cannot replace that kind of axis.
 fn axis_to_replace(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
     if let Some(index) = shadowing_axis(path, axes) {
         return Ok(Some(index));

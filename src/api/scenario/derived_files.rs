@@ -23,7 +23,8 @@ impl Scenario {
                     .as_ref()
                     .map_or(file.into(), |source_dir| source_dir.join(file).to_string_lossy().into());
             }
-            // The parameter of a policy may also be called `file`.
+            // If there is no such data file, leave the value alone: it may be a policy's parameter that is also called
+            // `file`.
             let Ok(bytes) = self.source.file(file) else { return file.into() };
             let name = data_copies::copy_name(file, &data_file_hash(&bytes).unwrap_or_default());
             copies.insert(path.with_file_name(&name), bytes);

@@ -58,7 +58,8 @@ const STDIN_NAME: &str = "<stdin>";
 #[derive(Clone)]
 pub struct Scenario {
     pub(super) source: Arc<dyn Source + Send>,
-    /// The source that callers see in place of `source`; it shares no parsed data. `with_source` replaces both.
+    /// `source` without its cache of parsed data files, which makes it safe to hand to callers (see `sharing_source`).
+    /// Use `with_source` to replace both fields together.
     pub(super) plain_source: Arc<dyn Source + Send>,
     /// The overrides as (path, value) pairs, in the order in which they apply.
     pub(super) set: Vec<(String, String)>,
@@ -176,8 +177,9 @@ impl Scenario {
         &*self.plain_source
     }
 
-    /// Returns the source whose runs share parsed data files. Distributions built from it only refer to the shared
-    /// samples, so neither this source nor a configuration built from it may be handed to a caller.
+    /// Returns the source that caches parsed data files, so that all runs share them. A distribution built from it
+    /// holds only the index of its samples, which is valid only while those samples are alive. So never hand this
+    /// source, or a configuration built from it, to a user of the API.
     pub(super) fn sharing_source(&self) -> &dyn Source {
         &*self.source
     }

@@ -1,5 +1,5 @@
-//! Builds regression tests that extend the user's file. A test sets only what its counterexample needs, so it follows
-//! changes to that file's cluster.
+//! Builds regression tests that extend the user's scenario file. A test overrides only the fields that its
+//! counterexample needs, so it picks up later changes to the cluster in that file.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -23,7 +23,7 @@ use crate::scenario::{Draft, Setting};
 /// The fields of the user's file that describe the cluster rather than an experiment.
 const CLUSTER_FIELDS: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];
 
-/// A regression test whose paths are relative to the directory of its base.
+/// A regression test that extends the scenario file `base`. Paths in `file` are relative to the directory of `base`.
 pub(in crate::api) struct RegressionTest {
     base: PathBuf,
     file: Json,
@@ -59,7 +59,8 @@ impl Scenario {
         target["expect"] = after["expect"].clone();
         let group_of = |client: &str| original_group_name(&setting.spec, client);
         self.build_test(&target, &group_of).or_else(|| {
-            // In version 2 this timeout is derived from the delays, which the counterexample has replaced.
+            // In scenario format 2, the default `peer_timeout` is derived from the delays, which shrinking has changed.
+            // Try again with the timeout set explicitly to the counterexample's value.
             let timeout = shrunk.cluster.coordination.peer_timeout.encode();
             target["cluster"]["coordination"]["peer_timeout"] = timeout;
             self.build_test(&target, &group_of)
@@ -94,7 +95,8 @@ impl Scenario {
         file["expect"] = target["expect"].clone();
         regression::groups::extract(&mut file, &original, group_of);
 
-        // A test with its own delays needs an inter-region delay, in case its base gains regions.
+        // If the test sets `within_region`, also set `between_regions`, so that the test still works if regions are
+        // later added to the file that it extends.
         let network = file["network"].clone();
         let has_region_delays = !network["between_regions"].is_null() || !network["round_trips"].is_null();
         if !network["within_region"].is_null() && !has_region_delays {
@@ -131,7 +133,8 @@ fn apply_changes(target: &mut Json, [before, after]: [&Json; 2], kept: &[&str]) 
     for name in names.into_iter().flatten().collect::<Vec<_>>() {
         match name.as_str() {
             name if kept.contains(&name) || before[name] == after[name] => {}
-            // A store has defaults for some of these fields.
+            // Copy only the changed fields of `network`, since the scenario's `store` supplies defaults for some of
+            // them.
             "network" => apply_changes(&mut target["network"], [&before["network"], &after["network"]], &[]),
             name => target[name] = after[name].clone(),
         }
@@ -148,7 +151,7 @@ impl RegressionTest {
         with_files_renamed(&pretty_print::format_pretty(&file), relocate)
     }
 
-    /// Returns the cluster settings that the test overrides, and in which it therefore does not follow its base.
+    /// Returns the cluster fields that the test overrides. Changing them in the base file has no effect on the test.
     fn overridden_settings(&self) -> Vec<String> {
         let mut paths = Vec::new();
         push_paths(&self.file["cluster"], "cluster", &mut paths);
@@ -169,7 +172,8 @@ fn sets_quorum(step: &Json) -> bool {
     step["client"] != PROBING_CLIENT && fields.values().any(has_quorum)
 }
 
-/// Describes where a test does not follow the user's file, if anywhere. Without an `extension`, the test is standalone.
+/// Returns a warning if some changes to the user's file would not carry over to the test. `extension` is `None` for a
+/// standalone test, which has its own copy of the cluster.
 pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option<String> {
     let Some(test) = extension else {
         return Some(

@@ -12,17 +12,18 @@ use crate::scenario::spec::{Action, Nodes, Spec};
 /// The seeds that are tried for each cluster size. They give other tokens and delays.
 const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;
 
-/// The number of seeds for a test that fails only in some runs.
+/// The number of seeds that a test runs with if it depends on a race, and therefore fails only in some runs.
 const RACE_SEED_COUNT: u64 = 100;
 
-/// The lowest failure rate at which that many seeds reliably include a failing one.
+/// The lowest fraction of failing runs at which `RACE_SEED_COUNT` seeds reliably include a failing one.
 const MIN_FAILURE_RATE: f64 = 0.125;
 
-/// The maximum number of keys that are tried as the key that defines the roles.
+/// The maximum number of keys to try as the key whose preference list identifies the test's nodes.
 const MAX_ROLE_KEYS: usize = 4;
 
 impl Scenario {
-    /// Adds node roles to a failing test, so that it fails on any ring. If that does not work, the test records its
+    /// Adds `roles` to a failing test, so that it fails on any ring. Roles identify the script's nodes by their
+    /// position in a key's preference list instead of by name. If that does not work, the test records a digest of its
     /// ring instead, and is inconclusive on other rings.
     pub(in crate::api) fn guard_against_ring_changes(&self, mut test: Json) -> Option<Json> {
         let (loaded, _) = self.derive(&test.to_string()).load_validated().ok()?;
@@ -38,7 +39,8 @@ impl Scenario {
             if failure_rate < MIN_FAILURE_RATE {
                 continue;
             }
-            // Each node samples its own service times, so with other nodes in the roles a race may need another seed.
+            // The test depends on a race. Each node samples its own service times, so on another ring the race may
+            // occur only with a different seed. Make the test run many seeds.
             if failure_rate < 1.0 {
                 candidate["sweep"] = json!({ "seeds": RACE_SEED_COUNT });
             }
@@ -81,8 +83,8 @@ impl Scenario {
     }
 }
 
-/// Returns the keys that a script uses outside its control steps, last used first. The list is empty if roles cannot
-/// describe the test.
+/// Returns the keys that the script uses, most recently used first, or an empty list if `roles` cannot describe the
+/// test. Ignores the `control-*` steps, which only exercise another key before any fault.
 fn keys_for_roles(spec: &Spec) -> Vec<&String> {
     // Roles cannot express whether a joining node takes over the key.
     let has_join = spec.script.iter().any(|step| matches!(step.action, Action::Join(_)));
@@ -101,7 +103,8 @@ fn keys_for_roles(spec: &Spec) -> Vec<&String> {
     keys
 }
 
-/// Returns a test that finds its nodes by `key`. All `keys` move to its position, so they share replicas on any ring.
+/// Returns `test` with `roles` that identify its nodes by their position in the preference list of `key`. All `keys`
+/// are moved to the ring position of `key`, so that they have the same replicas on any ring.
 fn with_roles(test: &Json, spec: &Spec, files: &Files, key: &str, keys: &[&String]) -> Option<Json> {
     let script = spec.script.encode().to_string();
     let roles = current_roles(spec, files, key, |name| script.contains(&Json::from(name).to_string()));

@@ -25,7 +25,7 @@ use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{find_axis, original_axis_name, resolve_axis};
 use crate::scenario::{Draft, Loaded, load};
 
-/// The default budgets, in seeds per setting.
+/// The default limits on the seeds per setting: for `choose`, and for a sweep with a target precision.
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
 
@@ -206,10 +206,11 @@ impl Scenario {
         scenario.plan(scenario.apply_sampling(campaign, Sampling::Choice, budget)?)
     }
 
-    /// Adds an axis of candidate values for N, R and W, unless the scenario has an axis other than cases (such as
-    /// drills). A value is not varied if an override fixes it or no client uses it.
+    /// Adds an axis of candidate values for N, R and W, unless the scenario already has an axis to choose along. Axes
+    /// of cases, such as drills, do not count. N, R or W stays fixed if an override sets it, or if no client uses it.
     fn with_candidates(self) -> Result<Scenario, Error> {
-        // The scenario is loaded without its bounds, because its own N, R and W may rule a bound out.
+        // Load the scenario without its bounds, which may be invalid for the file's own N, R and W but valid for a
+        // candidate.
         let probe = self.clone().overrides([("expect".into(), "[]".into())]).build_campaign()?;
         if probe.loaded.base.sweep.axes.iter().any(is_fit_axis) {
             return self.overrides([(format!("sweep.axes.{FIT_AXIS}"), "null".into())]).with_candidates();
@@ -327,8 +328,8 @@ impl Scenario {
         campaign.rank_by = self.parse_ranking(|| Ok(campaign.loaded.clone()))?;
         if let Some(RankBy::Metric { query, .. }) = &mut campaign.rank_by {
             let parts = campaign.loaded.name_catalog();
-            // Fault phases are not validated as windows. Without faults they simply give no ranking, and the
-            // recommendation says so.
+            // The windows `before`, `during`, `after` and `recovery` exist only if there are faults, but are accepted
+            // regardless. Without faults they give no ranking, and the recommendation says so.
             let window = query.narrow.window.clone().filter(|name| !FAULT_PHASES.contains(&name.as_str()));
             let narrow = crate::check::expectation::Narrow { window, ..query.narrow.clone() };
             parts
@@ -353,8 +354,8 @@ fn fixed_quorum_notices(loaded: &Loaded) -> Vec<String> {
     fixed.map(notice).collect()
 }
 
-/// Formats a candidate as `3/one/quorum`. A level without a name is called `own`, since it can only come from the
-/// scenario itself.
+/// Formats a candidate's N, R and W, as in `3/one/quorum`. A level that is neither a name nor a count can only be the
+/// scenario's own level, so it is shown as `own`.
 fn candidate_label(values: &[Json]) -> String {
     values.iter().map(quorum_label).collect::<Vec<_>>().join("/")
 }

@@ -74,7 +74,8 @@ impl Scenario {
                 self.input_error(format!("{path}: drills replace this field; NAME=10min sets the length of one"))
             );
         }
-        // Bounds that were given for the drills are not checked against the script of the file.
+        // Set aside the bounds from `--require`. They apply to the drills, so they must not be validated against the
+        // file's own script.
         let (required, other_overrides): (Vec<_>, Vec<_>) =
             self.set.iter().cloned().partition(|(path, _)| path == "expect");
         let scenario = Scenario { set: other_overrides, ..self.clone() };

@@ -96,8 +96,8 @@ impl DryRun<'_> {
         self.cost.cpu_s / self.threads.min(Threads(0).threads()).min(self.runs).max(1) as f64
     }
 
-    /// Replaces the estimate with one based on the cost of the drills for one seed. Drills end with their recovery,
-    /// long before their `duration`.
+    /// Replaces the estimate using `cpu_seconds`, the cost of running all drills with one seed. The usual estimate is
+    /// too high for drills, which stop once the cluster has recovered, long before their `duration`.
     pub(crate) fn with_drill_cost(self, cpu_seconds: f64) -> Self {
         let cpu_s = cpu_seconds * self.runs as f64 / self.plan.setting_count() as f64;
         DryRun { cost: Cost { cpu_s, timed_settings: 1, ..self.cost }, may_end_early: true, ..self }

@@ -1,5 +1,5 @@
-//! Repeats a sample of a sweep's stored runs, because a policy may depend on more than the source code whose hash the
-//! results record.
+//! Repeats a sample of a sweep's stored runs to detect changes in a policy's behaviour. Results record a hash of the
+//! policy's source code, but a policy may also depend on libraries, files or global state.
 
 use std::collections::BTreeMap;
 
@@ -42,8 +42,9 @@ impl Plan {
             }
             for setting in settings {
                 let runs = stored.range((setting.number, 0)..=(setting.number, u64::MAX));
-                // State that leaks between runs is detected when a used process repeats the first run, or a fresh
-                // process repeats the last.
+                // Sample backwards from the last run, and add the very first run. This detects state that a policy
+                // carries from run to run: the first run differs in a process that has simulated others, and the last
+                // differs in a fresh process.
                 let first = if sample.is_empty() { runs.clone().next() } else { None };
                 sample.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
             }

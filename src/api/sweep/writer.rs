@@ -216,10 +216,11 @@ impl SweepWriter {
         let path = destination.path();
         let header = Provenance::from_campaign(&plan.campaign, shard.map(Shard::pair)).header;
         let resumes = matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted);
-        // A batch system can only retry the same command, so a shard repairs its journal.
+        // A batch system can only retry the same command, so a shard truncates a damaged journal instead of failing.
         let damage = if shard.is_some() { DamagePolicy::Truncate } else { DamagePolicy::Reject };
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
-        // The earlier files stay until the new ones, which include all their runs, are written.
+        // Overwriting the results that are being extended loses nothing: their files stay until the new ones, which
+        // include all their runs, are written.
         let permission = if earlier.is_some() { Permission::OverwriteAll } else { destination.permission() };
         let resumption =
             ResumeOptions { damage, permission, file: plan.scenario.cli_argument(), set: &plan.scenario.set };
@@ -323,7 +324,8 @@ impl SweepWriter {
             }
         }
         if self.destination.has_spot_checks {
-            // The journal now holds the runs to keep, even after `--force`.
+            // Spot checks are skipped for `Existing::Overwrite`, but the journal now holds this sweep's own runs.
+            // Switch to `Resume` so that they are checked even after `--force`.
             let stored = self.destination.clone().existing(Existing::Resume);
             self.plan.build_spot_check(&stored, self.shard).simulate()?;
         }

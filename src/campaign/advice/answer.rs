@@ -46,7 +46,8 @@ record! {
         pub warnings: Vec<String> [Defaulted],
         /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
         pub(crate) needs_more_seeds: bool [Sparse],
-        /// The setting that the statement names if none meets the bounds yet. Since format 15.
+        /// The best-ranked setting whose values are within the bounds so far, if no setting is confirmed to meet them.
+        /// `statement` names it. Since format 15.
         pub(crate) best_so_far: Option<usize> [Sparse],
     }
 }
@@ -206,7 +207,7 @@ pub(in crate::campaign) fn build_answer(
     answer.needs_more_seeds = answer.status() == Status::Inconclusive
         && answer.with(Fit::Undecided).any(|entry| lacks_only_seeds[entry.setting]);
     answer.warnings.extend(failing_group_warnings(&answer, test, contenders, evidence));
-    // With cases, a load limit would describe only one case, so none is reported.
+    // If an axis has test cases, a load limit would describe only one of them, so none is reported.
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
     }
@@ -231,8 +232,8 @@ pub(in crate::campaign) fn build_answer(
     answer
 }
 
-/// Returns the fewest runs in which any bound of a passing setting had anything to measure. This may be less than the
-/// number of seeds.
+/// Counts, for each bound of each passing setting, the runs that had something to measure, and returns the smallest
+/// count. This may be less than the number of seeds.
 fn fewest_measured_runs(answer: &Answer, test: &SequentialTest<'_>, evidence: &Evidence) -> Option<usize> {
     let mut run_counts = Vec::new();
     for entry in answer.with(Fit::Meets) {
@@ -375,8 +376,8 @@ fn format_recommendation(
     format!("{claim} {bounds}{tied}{ahead}")
 }
 
-/// Gives each setting the name of its candidate and the verdict of the candidate's worst case. `fits` is indexed by
-/// setting.
+/// Gives all settings of a candidate the candidate's name and the worst verdict among them. A candidate is a group of
+/// settings that differ only in their test case. `fits` is indexed by setting.
 fn propagate_worst_case(contenders: &[Contender], fits: &mut [SettingFit]) {
     for settings in group_by_candidate(contenders) {
         let Some(first_case) = &contenders[settings[0]].case else { continue };

@@ -17,8 +17,8 @@ pub const CANDIDATES_AXIS: &str = "nrw";
 pub(crate) const FIT_AXIS: &str = "fit";
 pub(crate) const BEST_FIT_LABEL: &str = "best";
 
-/// Returns whether the axis lists the equally good fits that `fit` wrote. As with load, the user cannot choose among
-/// them.
+/// Returns whether the `fit` command wrote this axis to list parameter sets that match the measurements equally well.
+/// Like the load, these are conditions that the user cannot choose among.
 pub(crate) fn is_fit_axis(axis: &Axis) -> bool {
     axis.name.0 == FIT_AXIS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT_LABEL)
 }
@@ -100,7 +100,8 @@ pub struct Contender {
     pub case: Option<RequiredCase>,
 }
 
-/// A setting as one of the cases that a candidate must pass.
+/// Says which test case a setting is, and which candidate it tests. A candidate is a group of settings that differ only
+/// in their test case, and it must pass all of them.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct RequiredCase {
@@ -171,8 +172,8 @@ impl Contender {
         let axes = &loaded.base.sweep.axes;
         let mut roles = AxisInfo::from_axes(axes);
         let load = load_axis(axes);
-        // If all clients override the value that an axis sets, their N, R and W are equal at all its points, so name
-        // the settings by the axis instead.
+        // If all clients override the N, R or W that an axis sets, every point of the axis would get the same `N=… R=…
+        // W=…` name. Name the settings by the axis and its value instead.
         for (index, path) in QUORUM_PATHS.into_iter().enumerate() {
             if let Some(axis) = axes.iter().position(|axis| axis.path.as_deref() == Some(path))
                 && loaded.settings.iter().any(|setting| quorum_overrides(&setting.spec)[index].1)

@@ -1,4 +1,5 @@
-//! Groups settings that differ only in their case into one candidate, which is rated by its worst case.
+//! Groups settings into candidates. The points of an axis marked `cases` are test cases that must all pass, so settings
+//! that differ only on such axes form one candidate, which is rated by its worst case.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Tests whether one setting is significantly better than another, using log ratios paired by seed.
 //!
-//! Only the claim that a setting is better is corrected for the number of comparisons (Bonferroni). Conditions that
-//! must all hold need no correction (Berger 1982).
+//! The test for "better" is corrected for the number of comparisons (Bonferroni). The tests for "not worse" need no
+//! correction, because all of them must pass (Berger 1982).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use crate::campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
 use crate::kernel::math::ln;
 use crate::measure::share::student_t_critical;
 
-/// The largest ratio that counts as no difference.
+/// The largest ratio between two values that still counts as no difference: 1.05 ignores up to 5 %.
 pub const MARGIN: f64 = 1.05;
 
 /// The probability that any setting of a group is wrongly declared better than another.
@@ -139,7 +139,8 @@ pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
     (0..settings).map(|other| (0..settings).filter(|leader| dominates(*leader, other)).collect()).collect()
 }
 
-/// Treats the smallest nonzero fraction as one event, because the operation counts are unknown.
+/// Creates a harm criterion without knowing the number of operations. It estimates that number by assuming that the
+/// smallest nonzero fraction is one harmed operation, so 0.001 implies 1,000 operations.
 fn harm_criterion(fractions: &Numbers) -> Criterion {
     let smallest = present_values(fractions).into_iter().filter(|fraction| *fraction > 0.0).fold(1.0, f64::min);
     Criterion::harm(fractions, &vec![(1.0 / smallest) as u64; fractions.iter().map(Vec::len).max().unwrap_or(0)])

@@ -47,7 +47,7 @@ pub struct RunMeasurements {
     pub(super) capacity_use: CapacityUse,
     /// The metric that settings are ranked by.
     rank: Option<Box<RunContribution>>,
-    /// The name of a fault that outlasted the load, as in [`Row`].
+    /// The name of a fault from which the cluster had not recovered when the clients stopped, as in [`Row`].
     pub unrecovered: Option<String>,
     /// The number of real operations that each simulated operation represents.
     pub(super) sample_factor: u64,
@@ -66,8 +66,8 @@ impl Default for Percentiles {
 
 impl RunMeasurements {
     fn from_run(run: &RunSummary, row: &Row) -> RunMeasurements {
-        // Skip the window before the first fault if there is no fault. With only a membership change, settings differ
-        // in the latency during the change.
+        // Record the latencies of the `before` window only if the run has a fault. If it has only a membership change,
+        // settings must be compared over the whole run, because they differ during that change.
         let has_faults = row.number(&Metric::FaultsHits).is_some();
         let latency = |window, op: OpClass, stat| match row.number_in_window(Some(window), &op.latency_metric(stat)) {
             Some(ms) if has_faults || window == ALL => ms,
@@ -117,7 +117,7 @@ pub struct Evidence {
     pub settings: Vec<Vec<RunMeasurements>>,
     /// The pooled percentiles, by setting.
     pub latencies: Vec<Vec<PooledLatency>>,
-    /// The metric that settings are ranked by, by setting.
+    /// Each setting's value of the metric that is used for ranking.
     pub(super) ranks: Vec<Cell>,
 }
 
@@ -131,7 +131,7 @@ pub struct AdviceRequest<'a> {
 }
 
 impl AdviceRequest<'_> {
-    /// Returns the distinct percentiles that have a bound.
+    /// Returns the latency percentiles that some bound limits, without duplicates.
     fn percentiles(&self) -> Vec<Percentile> {
         let mut percentiles = Vec::new();
         let subsets = self.requirements.iter().flat_map(|requirement| &requirement.subsets).map(|(_, subset)| subset);

@@ -239,7 +239,8 @@ impl SettingTotals<'_> {
             }
         }
 
-        // Ratios of typical runs would hide a few very bad runs.
+        // Also compare the latencies pooled over all runs. The seed-by-seed comparison reflects the typical run, and
+        // would hide a few very bad ones.
         let mut pooled = self
             .pooled_latencies
             .iter()

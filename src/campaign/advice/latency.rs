@@ -11,7 +11,8 @@ use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
-/// A pooled latency percentile in milliseconds. A value or interval end that falls among failed operations is infinite.
+/// A latency percentile over all runs of a setting, in milliseconds. Failed operations count as infinitely slow, so the
+/// value or an end of an interval is infinite if too many failed (over 1 % for P99).
 #[derive(Clone, PartialEq, Debug)]
 pub struct PooledLatency {
     /// The percentile and the operations that it covers.
@@ -85,7 +86,8 @@ impl<'a> Estimator<'a> {
     }
 }
 
-/// Estimates a setting's bounded percentiles, and the standard percentiles of each window with stored latencies.
+/// Estimates a setting's latency percentiles: those in `bounded`, which some bound limits, and `COMPARED_PERCENTILES`
+/// for each window whose latencies are stored.
 pub(super) fn estimate_for_setting(
     aggregate: &Aggregate,
     setting: u32,

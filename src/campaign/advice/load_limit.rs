@@ -16,7 +16,7 @@ record! {
     pub struct LoadLimit {
         /// The index of the bound in [`Answer::bounds`].
         pub bound: usize,
-        /// The setting with the highest load that meets the bound, below the load of `beyond`.
+        /// The setting with the highest load that meets the bound. Only loads below that of `beyond` count.
         pub within: Option<usize>,
         /// The setting with the lowest load that violates the bound.
         pub beyond: Option<usize>,

@@ -59,7 +59,8 @@ pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut
         Some(Notice::new(kind, text).with_subject(utilization_subject(resource, SATURATED_UTILIZATION, windows)))
     };
     let mut notices: Vec<_> = utilizations.into_iter().zip(RESOURCES).filter_map(notice).collect();
-    // The case table reports this per case, and so do the runs' own notices if they are stored.
+    // Skip the notice about incomplete membership changes if it would be a duplicate: the table of test cases reports
+    // them, and so do the runs' own notices if they are stored.
     let incomplete =
         if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_membership_notice(aggregate)? };
     notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
@@ -73,7 +74,8 @@ fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, Strin
     aggregate.for_each_run(|run, row| {
         for notice in row.course.iter().flat_map(|timeline| timeline.typed_notices()) {
             if let Some(NoticeSubject::SaturatedResource { resource, mut windows }) = notice.subject {
-                // In other kinds of notice, windows after the first may be only nearly saturated.
+                // Only a `Saturated` notice lists nothing but saturated windows. In other kinds, the windows after the
+                // first may be only nearly saturated.
                 if notice.kind != NoticeKind::Saturated {
                     windows.truncate(1);
                 }
@@ -88,7 +90,7 @@ fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, Strin
 /// then by setting.
 fn warn_if_recommendation_is_busy(Advice { answer, contenders, .. }: &mut Advice, utilizations: &[Vec<f64>]) {
     let Some(answer) = answer else { return };
-    // Each case gets the utilization of its candidate's worst case.
+    // Settings that differ only in their test case all get the highest utilization among them.
     let mut high_utilizations = vec![None; contenders.len()];
     for cases in group_by_candidate(contenders) {
         let worst = |utilizations: &Vec<f64>| {

@@ -26,8 +26,8 @@ struct Outage {
     failure_rate: f64,
 }
 
-/// Appends the recommended settings' worst outage that no bound explicitly allows to the answer's statement, and adds
-/// a warning that suggests a bound to exclude it.
+/// Finds the worst outage of the recommended settings, ignoring outages that a bound explicitly allows. Mentions it in
+/// the answer's statement, and adds a warning that suggests a bound to exclude it.
 pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
     let mut candidates = Vec::new();
     for setting in advice.recommended_settings() {
@@ -65,7 +65,8 @@ fn find_outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>
     let mut totals: BTreeMap<(Option<String>, MetricOp), (f64, f64)> = BTreeMap::new();
     for run in aggregate.setting_runs(setting as u32) {
         let row = aggregate.row(run)?;
-        // A bound cannot refer to a step without a name, and `during` includes its operations.
+        // Skip the windows of unnamed steps, since no bound could refer to them. Their operations still count in the
+        // window `during`.
         let windows = row.windows.iter().map(|(name, _)| name.as_str()).filter(|name| !is_unnamed(name));
         for window in windows.map(Some).chain([None]) {
             for op in OPERATIONS {

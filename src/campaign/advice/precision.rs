@@ -11,11 +11,12 @@ use super::latency::{COMPARED_PERCENTILES, PooledLatency};
 use crate::encoding::record;
 use crate::measure::metrics::{MetricOp, OpClass};
 
-/// The number of seeds before the first analysis. With only 10, a third of the sweeps that have a rare bad run would
-/// stop before seeing it.
+/// The number of seeds that run before the precision is first checked. With only 10, a third of the sweeps that have a
+/// rare bad run would stop before seeing it.
 pub const FIRST_ANALYSIS_SEEDS: usize = 40;
 
-/// The headline percentile is the highest one that at least this many operations exceed in the first analysis.
+/// The number of operations that must be slower than a percentile, within the first `FIRST_ANALYSIS_SEEDS` seeds, for
+/// its precision to be tracked. The highest such percentile is the headline latency.
 const MIN_TAIL_OPERATIONS: f64 = 100.0;
 
 record! {
@@ -36,16 +37,16 @@ record! {
     pub struct SettingPrecision {
         pub setting: usize,
         pub seeds: usize,
-        /// Whether the target was reached. False if the budget ran out first, there are fewer than 40 seeds, failures
-        /// reach a percentile, or there is no latency.
+        /// Whether the target was reached. False if the seeds ran out first, there are fewer than 40 seeds, too many
+        /// operations failed for a percentile to have a value, or there is no latency.
         pub reached: bool,
         pub latencies: Vec<LatencyEstimate>,
     }
 }
 
 record! {
-    /// A latency percentile pooled over all runs, with its 95 % interval, in milliseconds. Failures rank last, and a
-    /// percentile that falls among them is infinite.
+    /// A latency percentile pooled over all runs, with its 95 % interval, in milliseconds. Failed operations count as
+    /// infinitely slow, so the percentile is infinite if too many failed.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct LatencyEstimate {
@@ -55,7 +56,8 @@ record! {
         pub value: f64 [Rounded],
         pub low: f64 [Rounded],
         pub high: f64 [Rounded],
-        /// The fraction of failed or unfinished operations, if they reach the percentile.
+        /// The fraction of operations that failed or never ended, if it is large enough to make the percentile infinite
+        /// (over 1 % for P99).
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }
@@ -116,13 +118,15 @@ impl SettingPrecision {
         }
     }
 
-    /// Returns whether more seeds would help. They do not if failures reach the whole interval of a percentile.
+    /// Returns whether more seeds would help. They would not if so many operations failed that even the lower end of a
+    /// percentile's interval is infinite.
     pub fn needs_seeds(&self) -> bool {
         !self.reached && !self.latencies.is_empty() && self.latencies.iter().all(|latency| latency.low.is_finite())
     }
 }
 
-/// Returns the highest percentile that enough operations exceed at the first analysis, or else the lowest.
+/// Returns the highest percentile that at least `MIN_TAIL_OPERATIONS` operations would exceed in `FIRST_ANALYSIS_SEEDS`
+/// seeds. Falls back to the lowest percentile.
 fn headline_latency<'a>(
     pooled: &'a [PooledLatency],
     window: &str,

@@ -94,7 +94,8 @@ impl QuorumGuarantees {
             )
         };
         let per_group = config.groups.iter().map(|group| {
-            // A policy may choose any of the listed levels.
+            // A group's policy may pick any of its listed consistency levels, so keep only what every pair of a read
+            // level and a write level guarantees.
             let lists = group.levels.iter().map(|choice| &choice.profiles);
             let pairs = lists.flat_map(|[reads, writes]| {
                 reads.iter().flat_map(move |read| writes.iter().map(move |write| for_pair(read, write)))
@@ -136,8 +137,9 @@ impl QuorumGuarantees {
 
 /// Returns the `configured` N, R and W and the others that `choose` tries on `nodes` nodes, in ascending order.
 ///
-/// N is 2, 3, 5 or the scenario's; a single replica would win every scenario without a lost disk. R and W are 1, 2, a
-/// majority or N, and wait for no more responses than an overlap needs, unless both are majorities.
+/// N is 2, 3, 5 or the configured value. N = 1 is not added, since it would win every scenario in which no disk is
+/// lost. R and W are each 1, 2, a majority or N. Pairs with R + W > N + 1 wait for more responses than overlapping
+/// quorums need, and are skipped unless both are majorities.
 pub fn candidate_quorums(configured: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
     let mut quorums = std::collections::BTreeSet::from([configured]);
     for n in [2, 3, 5, configured[0]].into_iter().filter(|n| *n <= nodes) {
@@ -184,7 +186,8 @@ mod tests {
         assert_eq!(never.first_weakness(within), Some("has no overlapping quorums"));
         assert_eq!(within.first_weakness(always), Some("has quorums that overlap only within a region"));
         assert_eq!((always.first_weakness(within), within.first_weakness(never)), (None, None));
-        // A quorum of four out of six replicas may miss two of a region's three.
+        // A write to any four of the six replicas may reach only one of a region's three. A local read of the other two
+        // then misses it.
         assert!(!guarantees(local, (quorum, Scope::Any)).overlaps_within_region);
         assert!(!guarantees((Count::All, Scope::Any), (one, Scope::HintsToo)).overlaps_within_region);
     }

@@ -95,7 +95,8 @@ struct UsedLevel {
     answers: RequiredResponses,
     /// The level as the scenario names it, even if it amounts to a count.
     declared: Option<Level>,
-    /// Keeps an inherited level distinct from a group's equal one, so that each axis value gets its own label.
+    /// Whether the level is the cluster's default rather than the group's own. This keeps the two from being merged
+    /// when they happen to be equal, so that each value of an axis gets its own label.
     is_inherited: bool,
 }
 

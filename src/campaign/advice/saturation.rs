@@ -11,8 +11,8 @@ use crate::campaign::statistics::estimate::{MIN_SEEDS, mean, mean_and_error};
 /// The probability of reporting growth for queues that are in a steady state.
 const FALSE_POSITIVE_RATE: f64 = 0.001;
 
-/// The minimum backlog growth that counts. Even with evenly spaced arrivals, the number of in-flight operations varies
-/// by one, and it does so identically in every run.
+/// The smallest increase in in-flight operations that counts as a growing queue. An increase of one is not enough: even
+/// with evenly spaced arrivals the number varies by one, and it does so identically in every run.
 const MIN_GROWTH: f64 = 2.0;
 
 /// How close one run came to the cluster's capacity.
@@ -50,7 +50,7 @@ pub(super) fn high_utilization_note(runs: &[RunMeasurements]) -> Option<String> 
 }
 
 /// Returns why longer runs would perform worse, if they would. Growth is tested only once, at the last analysis.
-pub(super) fn unsettled_reason(runs: &[RunMeasurements], is_last: bool) -> Option<String> {
+pub(super) fn non_steady_state_reason(runs: &[RunMeasurements], is_last: bool) -> Option<String> {
     if runs.len() < MIN_SEEDS {
         return None;
     }

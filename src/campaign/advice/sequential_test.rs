@@ -3,7 +3,7 @@
 use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, format_query, is_guaranteed_zero};
 use super::evidence::RunMeasurements;
 use super::latency::PooledLatency;
-use super::saturation::{high_utilization_note, unsettled_reason};
+use super::saturation::{high_utilization_note, non_steady_state_reason};
 use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95};
 use crate::campaign::verdicts::bound_rule;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
@@ -74,12 +74,13 @@ impl<'a> SequentialTest<'a> {
         latencies: Option<&[PooledLatency]>,
     ) -> Vec<InterimAnalysis> {
         let is_last = self.is_last(runs);
-        let unsettled = unsettled_reason(runs, is_last);
+        let unsettled = non_steady_state_reason(runs, is_last);
         let analysis = |(bound, requirement): (usize, &Requirement)| {
             let readings: Vec<Reading> = runs.iter().map(|run| run.readings[bound]).collect();
             let pooling: Vec<_> = runs.iter().map(|run| run.pooling(bound, None)).collect();
             let mut overall = requirement.analyze_pooled(&readings, &pooling, self.tail, is_last, self.is_choice());
-            // Longer runs would only confirm a value that is already beyond the limit.
+            // If queues had not reached a steady state, longer runs would be slower, so a value within the limit
+            // becomes undecided. A value beyond the limit would only get worse, so its verdict stands.
             let is_within = overall.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_client_metric =
                 requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
@@ -110,7 +111,8 @@ impl<'a> SequentialTest<'a> {
         self.schedule.last().is_none_or(|budget| runs.len() >= *budget)
     }
 
-    /// Evaluates a bound for either its binding or its non-binding client subsets, skipping those without operations.
+    /// Evaluates a bound separately for subsets of the clients, skipping subsets without operations. `is_binding`
+    /// selects the subsets that must meet the bound (regions), or those that only cause a warning (client groups).
     fn analyze_subsets(
         &self,
         runs: &[RunMeasurements],
@@ -156,7 +158,8 @@ impl<'a> SequentialTest<'a> {
         let seeds = runs.len();
         let relevant =
             analyses.iter().zip(self.requirements).filter(|(analysis, _)| analysis.verdict.fit == verdict.fit);
-        // With the few seeds of an unconfirmed setting, an interval says little.
+        // A setting is unconfirmed if `choose` stopped giving it seeds before it had a verdict. Its intervals rest on
+        // few seeds, so the reasons omit them.
         let is_unconfirmed = verdict.next_analysis.is_some();
         let phrases = relevant
             .filter_map(|(analysis, requirement)| self.describe_analysis(requirement, analysis, seeds, is_unconfirmed));

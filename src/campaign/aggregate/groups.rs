@@ -8,7 +8,8 @@ use crate::measure::Measured;
 use crate::measure::metrics::MetricOp;
 
 record! {
-    /// The simulated operations of one client group: during the faults of a drill, and otherwise in the whole run.
+    /// The operation counts of one client group, not scaled up by `sample`. In a drill they cover the time during
+    /// faults, and otherwise the whole run.
     #[derive(Clone, PartialEq, Eq, Debug)]
     #[non_exhaustive]
     pub struct GroupCounts {

@@ -81,8 +81,8 @@ pub enum Place {
     There(Arc<dyn Rows>, u64),
 }
 
-/// The maximum number of values held while assembling columns (32 MB). A batch always has at least 32 columns, and each
-/// batch rereads all rows.
+/// The maximum number of values held in memory while assembling columns (32 MB). More columns are assembled in batches,
+/// each of which rereads all rows. A batch has at least 32 columns, even if that exceeds the limit.
 const MAX_NUMBERS_IN_MEMORY: usize = 1 << 22;
 
 /// Statistics of one window across the runs of a setting.
@@ -101,7 +101,8 @@ pub struct Aggregate {
     settings: BTreeMap<u32, Distributions>,
     /// The latencies of the runs whose rows are in memory.
     latencies: BTreeMap<(u32, u64), Arc<Distributions>>,
-    /// The metrics that any run has; `window_columns` has those of windows. Both are in metric vocabulary order.
+    /// The whole-run metrics that any run has, in the order of [`Metric::all`]. `window_columns` is the equivalent list
+    /// for per-window metrics.
     columns: Vec<Metric>,
     window_columns: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
@@ -116,8 +117,8 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
-    /// Adds a run that is not in a journal, for released functions and single runs. Returns whether the run was new; a
-    /// duplicate changes nothing.
+    /// Adds a run and keeps its row in memory, because no journal file has it. Single runs and the API of earlier
+    /// releases use this. Returns whether the run was new; a duplicate changes nothing.
     pub(crate) fn insert(&mut self, record: Record) -> bool {
         let Record { summary, row, distributions } = record;
         let row = Arc::new(row);
@@ -127,8 +128,8 @@ impl Aggregate {
         is_new
     }
 
-    /// Adds a run whose row of metrics stays in `rows` at position `at`, to be read again on demand. Returns whether
-    /// the run was new.
+    /// Adds a run whose row of metrics stays in `rows` at `position`, to be read again on demand. Returns whether the
+    /// run was new.
     pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, position: u64) -> bool {
         self.register(record.summary, &record.row, &record.distributions, Place::There(rows, position))
     }
@@ -208,12 +209,12 @@ impl Aggregate {
         self.runs.keys().map(|(_, seed)| *seed).collect()
     }
 
-    /// Returns the metrics that any run has, in vocabulary order.
+    /// Returns the metrics that any run has, in the order of [`Metric::all`].
     pub fn metrics(&self) -> Vec<Metric> {
         self.columns.clone()
     }
 
-    /// Returns the headline metrics that any window of a run has, in vocabulary order.
+    /// Returns the headline metrics that any window of a run has, in the order of [`Metric::all`].
     pub fn window_metrics(&self) -> Vec<Metric> {
         self.window_columns.iter().filter(|metric| metric.is_headline()).cloned().collect()
     }
@@ -291,7 +292,7 @@ impl Aggregate {
             .map_err(|error| error.to_string())
     }
 
-    /// Passes the column of each of these whole-run metrics to `consume`, in vocabulary order.
+    /// Passes the column of each of these whole-run metrics to `consume`, in the order of [`Metric::all`].
     ///
     /// # Errors
     /// Fails if a row cannot be read.
@@ -385,7 +386,8 @@ impl Aggregate {
     }
 }
 
-/// Completes a summary from an earlier build with the bound values that follow from its metrics and latencies.
+/// Fills in the `Fact::ValueForBound` facts that an earlier build did not store, by deriving them from the run's
+/// metrics and latencies.
 fn backfill_facts(run: &RunSummary, latencies: &Distributions) -> RunSummary {
     let complete = |(fact, value): (&Fact, &FactValue)| match (fact, value) {
         (Fact::ValueForBound(query), FactValue::NotStored) => {

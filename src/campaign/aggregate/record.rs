@@ -28,7 +28,7 @@ use crate::measure::{Measured, Metric, MetricValue, Scope};
 /// The metrics of one run.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Row {
-    /// The whole-run metrics, which are the columns of result files, in vocabulary order.
+    /// The whole-run metrics, which are the columns of result files, in the order of [`Metric::all`].
     pub columns: Values,
     /// The values of [`stored_window_metrics`] by window, excluding `all` and `settle`.
     pub windows: Vec<(String, Values)>,
@@ -47,7 +47,7 @@ pub struct Row {
     pub parts: Vec<(OperationSubset, Values)>,
     /// The values stored only on request. Since journal format 12.
     pub asked: Vec<(Query, MetricValue)>,
-    /// The values that expectations need. A journal stores them among the run's answers.
+    /// The values that expectations need. A journal stores them with the run's summary rather than with its row.
     pub expected: Vec<(Query, MetricValue)>,
     /// The run's time series, if any were requested. Since journal format 12.
     pub series: Option<Box<RunSeries>>,
@@ -55,7 +55,8 @@ pub struct Row {
     pub weights: Vec<(OperationSubset, Values)>,
     /// The denominators of the values in `asked` and `expected`. Since journal format 13.
     pub single_weights: Vec<(Query, MetricValue)>,
-    /// Packed samples, each keyed by the query for its distribution's P99. Since journal format 13.
+    /// The samples of distributions, encoded as strings. The key is the query for the distribution's P99, which stands
+    /// for all its percentiles. Since journal format 13.
     pub samples: Vec<(Query, String)>,
 }
 
@@ -91,7 +92,8 @@ impl Row {
     fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
         for (query, value) in &result.values {
             self.expected.push((query.clone(), *value));
-            // The run's distributions already have the latencies for expectations, and the whole run's freshness.
+            // Don't store samples twice: the run's `Distributions` already hold the latencies that expectations need,
+            // and the read freshness of the whole run.
             let is_stored = Percentile::from_query(query).is_some()
                 || query.metric.pooled_from() == Some(Distribution::Visibility) && query.narrow == Narrow::default();
             let is_pooled =
@@ -135,7 +137,8 @@ impl Row {
             .or_else(|| find_by_query(self.requested_values(), metric, narrow).copied())
     }
 
-    /// Returns why the run may have nothing to measure for a query.
+    /// Returns why a query may have no value in this run: the mechanism that it measures was off, or none of its events
+    /// occurred.
     pub(crate) fn absence_reason(&self, Query { metric, narrow }: &Query) -> Option<MissingReason> {
         find_missing_reason(metric, &|metric| self.number(metric), &|metric| self.value(metric, narrow)?.number())
     }
@@ -177,7 +180,7 @@ impl Row {
         self.number(&Metric::RunSample).map_or(1, |sample| sample as u64)
     }
 
-    /// Returns the values of these whole-run metrics, which must be in vocabulary order.
+    /// Returns the values of these whole-run metrics, which must be in the order of [`Metric::all`].
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
         metric_values(&self.columns, metrics).into_iter()
     }
@@ -337,7 +340,9 @@ fn latency_pools(
     for clients in regions.chain(groups.iter().map(|group| group.name.clone())) {
         slices.extend(["all", "before", "during", "after"].map(|window| (window, Some(clients.clone()))));
     }
-    // A query for the only fault's window is answered from `during`, unless that includes operations from `before`.
+    // With a single fault, `during` usually has the same operations as the fault's own window, so only `during` is
+    // stored. Store the fault's window too if the counts differ, as when `during` includes operations that started
+    // before the fault.
     let step_windows = config.windows.iter().zip(0..).filter(|(window, _)| matches!(window.span, WindowSpan::Step(_)));
     let during = config.windows.iter().position(|window| window.span == WindowSpan::During);
     let count = |window: u32| measured.tally(window, None).started_and_ok(MetricOp::Ops as usize)[0];

@@ -24,7 +24,7 @@ pub(crate) struct MetricSlice {
     pub stored: Query,
     /// Whether the query's window lies within the window `during`.
     is_fault_window: bool,
-    /// Whether the metric is another percentile of a distribution whose P99 is stored by default.
+    /// Whether the metric is a custom percentile, such as P97, of a distribution whose P99 every run stores by default.
     has_stored_p99: bool,
     /// Whether some run has an entry for the query, and whether some run has none.
     pub is_present_in_some_runs: bool,
@@ -65,7 +65,8 @@ impl MetricSlice {
         let Query { metric, narrow } = &self.stored;
         let samples = stored_samples(&self.stored, self.is_fault_window, row, latencies);
         let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
-        // If runs store the P99 by default, a run without it has no samples.
+        // If a run lacks even the P99 that is stored by default, it had nothing to measure, so its value does not count
+        // as missing.
         let is_present = has_value || self.has_stored_p99 && row.value(&metric.row(), narrow).is_none();
         self.is_present_in_some_runs |= has_value;
         self.is_missing_in_some_runs |= !is_present;
@@ -143,8 +144,8 @@ impl MetricSlice {
         Harm::from_runs(setting, kind, &Vec::from_iter(runs), slice.sample_factor)
     }
 
-    /// Returns the largest mean number of events per run that a setting's count omits because they fall into `settle`.
-    /// Only settings that omit more than a quarter of their reported count are considered.
+    /// Counts exclude the events in the window `settle`. Returns how many such events a run has on average, in the
+    /// setting with the most. Ignores settings in which they amount to at most a quarter of the reported count.
     pub fn omitted_settle_count(&self) -> Option<f64> {
         let total = |setting: &SettingSlice| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
         let large = self.settings.iter().filter(|setting| setting.settle_events > 0.25 * total(setting));
@@ -224,7 +225,8 @@ pub(crate) fn stored_samples(
     }
     let percentile = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
     let times = latencies.ranked_latencies(&percentile).or_else(|| {
-        // Runs store the latencies of `during` by default, and a fault's window often has the same operations.
+        // Runs store the latencies of the window `during` by default. Use those for a fault's own window if both
+        // windows have the same number of operations.
         let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
         if !is_fault_window || count(narrow.window.as_deref()?)? != count("during")? {
             return None;
@@ -237,8 +239,8 @@ pub(crate) fn stored_samples(
     Some(Samples::Histogram(times.ok.clone(), times.failed))
 }
 
-/// Returns a lower bound for a run's percentile if it had failures, since the stored value counts a quick failure as
-/// fast.
+/// Returns a lower bound for a run's latency percentile if some operations failed. The stored percentile may be too
+/// low, because it counts an operation that failed quickly as fast.
 fn latency_floor(row: &Row, Query { metric, narrow }: &Query, run: &RunContribution) -> Option<f64> {
     match (metric, &run.samples) {
         _ if run.failures?.count == 0 || !metric.distribution()?.includes_failures() => None,
@@ -254,7 +256,8 @@ fn events_from_fraction(fraction: f64, operations: f64) -> EventCount {
     EventCount { count: (fraction * operations).round() as u64, operations: operations.round() as u64 }
 }
 
-/// Derives a weight, in simulated operations, from the counts that all result formats have.
+/// Derives the denominator of a fraction or mean, in simulated operations, from the counts that all result formats
+/// have.
 fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64> {
     let number = |metric: Metric| row.value(&metric, narrow)?.number();
     let full_scale_count = match metric.counted_among() {

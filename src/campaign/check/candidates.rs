@@ -93,8 +93,8 @@ pub(super) fn configuration_weaknesses(
     possible.map(|(_, description, overrides)| CandidateCause { description: description.into(), overrides }).collect()
 }
 
-/// Returns the candidate for operations that fail without any fault. It is not tried otherwise, because longer timeouts
-/// would also outlast faults, so that short timeouts would be blamed for what the faults caused.
+/// Returns the hypothesis that timeouts are too short. It is tested only if operations fail without any fault.
+/// Otherwise a longer timeout could simply outlast a fault, and the timeout would be blamed for what the fault caused.
 pub(super) fn short_timeouts(spec: &Spec) -> CandidateCause {
     let client_timeouts =
         spec.clients.iter().flat_map(|group| single_override(&format!("clients.{}.timeout", group.name), "1min"));
@@ -180,7 +180,8 @@ fn permanent_tombstones(spec: &Spec, is_reached: &dyn Fn(CoveragePoint) -> bool)
 }
 
 fn dotted_versions(spec: &Spec) -> Overrides {
-    // Each write without a context would remain as a sibling, and the run would take very long.
+    // Don't try dotted versions if some clients write without a context: each such write would remain as a sibling, and
+    // the run would take very long.
     let is_blind = spec.clients.iter().any(|group| group.write_context() == Some(ContextRule::None));
     override_if(!is_blind && !matches!(spec.cluster.versioning, Versioning::Dotted(_)), "cluster.versioning", "dotted")
 }
@@ -191,7 +192,8 @@ fn durable_writes(spec: &Spec) -> Overrides {
     [flush, override_if(storage.buffer != Mechanism::Off, "cluster.storage.buffer", "off")].concat()
 }
 
-/// Returns overrides that enable anti-entropy with twenty rounds during `settle`, as convergence assumes.
+/// Returns overrides that enable anti-entropy. The interval aims at twenty rounds during `settle`, which the guarantee
+/// of convergence assumes.
 fn enable_anti_entropy(spec: &Spec) -> Overrides {
     let is_off = spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none());
     let every = Span((spec.settle.0 / 20).clamp(Span::from_secs(1).0 / 10, Span::from_secs(60).0));

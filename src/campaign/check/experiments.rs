@@ -27,7 +27,8 @@ use crate::scenario::sweep::describe;
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
 const MIN_BUDGET: u64 = 50;
 
-/// A harm is tested on three seeds, or on up to five if the seeds have fewer than [`MIN_EVENTS`] occurrences in total.
+/// The usual and the maximum number of seeds on which a harm is tested. More than the usual number are used only if the
+/// seeds have fewer than `MIN_EVENTS` occurrences in total.
 const SEEDS_PER_HARM: (usize, usize) = (3, 5);
 const MIN_EVENTS: u64 = 16;
 
@@ -93,7 +94,8 @@ impl Check<'_> {
         };
         let mut config = run_config(&spec, trial.seed, &loaded.files).ok()?.config;
         config.precomputed = Arc::clone(&self.campaign.precomputed);
-        // Harms are counted over the whole run, and each phase would count every operation again.
+        // Drop the windows before, during and after faults. Harms are counted over the whole run, and these windows
+        // would record every operation a second time.
         config
             .windows
             .retain(|window| !matches!(window.span, WindowSpan::Before | WindowSpan::During | WindowSpan::After));
@@ -163,8 +165,8 @@ impl Check<'_> {
     }
 }
 
-/// Picks the runs with the most harm to repeat. A seed that another harm already repeats is cheaper, so its events
-/// count double.
+/// Picks the runs to repeat, preferring those with the most harm. A seed that was already picked for another harm can
+/// reuse cached trials, so its events count double.
 fn worst_runs<'a>(
     harmed_runs: &'a [HarmedRun],
     kind: CheckHarmKind,
@@ -214,8 +216,9 @@ impl HarmUnderTest<'_> {
         self.runs.iter().map(|run| run.amounts.get(self.harm.kind)).sum()
     }
 
-    /// Returns whether a harm has fallen to less than a quarter. One simulated event is added to `to`, so `from` needs
-    /// at least four. If nothing had changed, four events would all fall into the same run in one of 16 cases.
+    /// Returns whether a harm's count has fallen to less than a quarter, from `from` to `to`. To guard against chance,
+    /// one simulated event is added to `to`, so even a fall to zero needs four events in `from`. If the change had no
+    /// effect, all four would land in `from` with a probability of only (1/2)^4 = 1/16.
     fn has_fallen(&self, from: u64, to: u64) -> bool {
         4 * (to + self.runs[0].sample_factor) <= from
     }
@@ -261,7 +264,7 @@ impl Experiments<'_> {
 
     /// Reruns seeds without faults, until a fault-free run has the harm or three fault-free runs do not.
     fn try_without_faults(&mut self, case: &mut HarmUnderTest<'_>) -> Result<(), OverBudget> {
-        // The worst seed is tried even if the check already had three fault-free runs.
+        // The worst seed (index 0) is rerun without faults even if the check already had three fault-free runs.
         for (index, run) in case.runs.iter().filter(|run| run.has_faults).enumerate() {
             let fault_free = &case.harm.fault_free;
             if fault_free.amount.events > 0 || index > 0 && fault_free.runs >= SEEDS_PER_HARM.0 as u64 {
@@ -333,8 +336,8 @@ impl Experiments<'_> {
         }
     }
 
-    /// Returns whether both the original and the control runs have enough harm for `remaining` events to be a clear
-    /// decrease.
+    /// Returns whether the harm is frequent enough that a fall to `remaining` events would not be chance. This must be
+    /// true of both the original runs and the control runs, which repeat the faults with other random draws.
     fn recurs(&mut self, case: &HarmUnderTest<'_>, remaining: u64) -> Result<bool, OverBudget> {
         let mut events = 0;
         if case.has_fallen(case.baseline().events, remaining) {
@@ -383,7 +386,7 @@ impl Experiments<'_> {
                 found = fewer;
                 needed = others;
             }
-            // No candidate was enough alone.
+            // Stop at two candidates, since an earlier step showed that no single one removes the harm.
             if needed.len() == 2 {
                 break;
             }

@@ -179,8 +179,8 @@ impl ActivePeriod {
     }
 }
 
-/// Returns whether a fault could have harmed clients. `work_ends` is when the last operation ended. Hits alone are not
-/// enough, since most faults hit gossip messages.
+/// Returns whether a fault could have harmed clients. `work_ends` is when the last operation ended. It is not enough
+/// that the fault affected something (`result.hits`), since most faults affect gossip messages.
 fn could_harm(
     kind: FaultKind,
     fault: &Fault,
@@ -193,10 +193,12 @@ fn could_harm(
         // For these faults, a hit is a changed timestamp or a lost key, which is an effect in itself.
         (Fault::Skew { .. } | Fault::Wipe { .. }, _) | (_, None) => result.hits > 0,
         (_, Some(work_ends)) => {
-            // Clients that know of an outage send nothing, so it can fail operations without a hit.
+            // Clients that know of an outage send nothing, so operations can fail although the fault dropped no message
+            // and has no hits.
             let has_effect = result.hits > 0 || fault.is_outage() && measured.failures_during(result) > 0;
             let is_client_visible = has_effect && (result.from < work_ends || result.to.is_none());
-            // A node that is down until the end may have had no chance to serve any request.
+            // Ignore a fault on nodes that were never used, unless it lasted to the end of the run. In that case the
+            // fault itself may be why they were not used.
             let matters = fault.nodes().is_empty()
                 || fault.nodes().iter().any(|node| is_node_used(end, node))
                 || result.to.is_none();

@@ -56,7 +56,8 @@ impl CheckHarm {
         if self.fault_free.runs > 0 { Some(self.fault_free.amount.events > 0) } else { None }
     }
 
-    /// Returns the sort key that ranks settings with the same kind of harm.
+    /// Returns a key for finding the setting in which a kind of harm is worst: the number of affected runs, then the
+    /// number of occurrences.
     pub(crate) fn severity(&self) -> (u64, u64) {
         (self.runs_with, self.total)
     }

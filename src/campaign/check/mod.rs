@@ -68,8 +68,8 @@ pub struct Check<'a> {
     /// Caveats to show with the result.
     pub notices: Vec<String>,
     run_checks: RunChecks,
-    /// The number of failing seeds minus passing seeds so far. It only decides whether a seed is first run with the
-    /// audit.
+    /// The number of failing seeds minus the number of passing seeds so far. If it is positive, a seed is run with the
+    /// simulator's self-tests (the audit) right away. This saves time and does not affect the results.
     failure_balance: AtomicI64,
 }
 
@@ -173,9 +173,9 @@ impl<'a> Check<'a> {
         Ok(runs)
     }
 
-    /// Returns a seed's unaudited runs if they pass, and otherwise its audited runs, since the audit shows whether a
-    /// failure is a simulator bug. If most seeds fail, the audited runs go first, which usually makes the others
-    /// unnecessary.
+    /// Runs a seed without the simulator's self-tests (the audit), and again with them if it fails, since they show
+    /// whether the failure is a simulator bug. If most seeds so far have failed, the audited runs go first, which
+    /// usually makes the unaudited ones unnecessary.
     fn audit_if_failing(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let mut audited = None;
         if self.failure_balance.load(Ordering::Relaxed) > 0 {

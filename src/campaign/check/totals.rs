@@ -86,7 +86,7 @@ type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTree
 /// The overall verdict of a check.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The exit code for the verdict, kept for released versions.
+    /// The exit code for the verdict. It remains for compatibility with earlier releases.
     pub status: u8,
     pub(crate) verdict: Status,
     /// The decisions on expectations over several seeds.
@@ -280,7 +280,8 @@ impl Seeds {
     }
 
     fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
-        // Which entries get a verdict does not depend on the runs.
+        // Whether an expectation gets a verdict at all does not depend on the runs, so it is enough to evaluate it on a
+        // single merged run.
         let default_handling = handling_from_judgements(&evaluate(expectations, &MergedFindings(self)));
         let handling = |index: usize, setting| {
             if refers_to_nines(&expectations[index]) {

@@ -148,7 +148,7 @@ wire_via!(
     }
 );
 
-/// LEB128, because most numbers are small counts.
+/// Uses the variable-length encoding LEB128, because most numbers are small counts.
 impl Wire for u128 {
     fn write_to(&self, out: &mut Vec<u8>) {
         let mut rest = *self;

@@ -53,7 +53,8 @@ struct KeyPlacement {
     displaced: Vec<NodeId>,
 }
 
-/// A node's region, its faults, and the clients that contact it. This is independent of any preference list.
+/// A node's region, its allowed faults, and a number that encodes which client roles may contact it. It is the same for
+/// every key.
 type NodeSignature = (u32, FaultKindSet, u64);
 
 /// An owner's faults, the clients that contact it, its replica count, and whether a join displaces it.
@@ -71,8 +72,8 @@ pub(super) struct CaseBuilder<'a> {
 }
 
 impl CaseBuilder<'_> {
-    /// Returns the cases, starting with those whose replicas are on the fewest nodes, and whether keys had to be left
-    /// out.
+    /// Returns the cases, starting with those whose replicas are on the fewest nodes. The flag is true if keys were
+    /// left out because there are more than `MAX_KEYS`.
     pub fn build_cases(&self, all_clients: &[Clients]) -> Result<(Vec<SearchCase>, bool), InputError> {
         let mut cases = Vec::new();
         let mut seen = BTreeSet::new();
@@ -133,7 +134,8 @@ impl CaseBuilder<'_> {
                 keys.push(KeyPlacement { position, owners, others, displaced });
             }
         }
-        // A key that the join does not move adds nothing if a key with equivalent owners does move.
+        // Drop a key that keeps its owners in the join if a key with equivalent owners does not. The executions on that
+        // other key cover it.
         let owners = |key: &KeyPlacement| {
             key.owners.iter().map(|owner| (signatures[owner.index()], key.replica_count(*owner))).collect::<Vec<_>>()
         };

@@ -149,8 +149,8 @@ impl Clients {
         Session::ALL.map(|session| self.role(session))
     }
 
-    /// Returns whether an operation of `session` may begin while one of the first writer is in flight. A group's lock
-    /// serializes only its own sessions.
+    /// Returns whether an operation of `session` may begin while one of the first writer is in flight. A group's
+    /// `one_at_a_time` prevents that only within the group.
     pub fn may_overlap(&self, session: Session) -> bool {
         let first = &self.writer.group;
         let group = &self.role(session).group;

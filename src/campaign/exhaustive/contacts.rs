@@ -53,8 +53,8 @@ impl Successors<'_> {
         let is_fault_free =
             self.outages.is_empty() && case.joiner.is_none() && self.report.nodes.iter().all(|node| !node.has_suspects);
         let regions: Vec<_> = case.participants.iter().map(|participant| u64::from(participant.region)).collect();
-        // If a fault-free final read may ask any quorum, the coordinator need not be among the responders, so only its
-        // region matters.
+        // If the final read has no faults and may be answered by any quorum, it makes no difference what its
+        // coordinator stores. One coordinator per region is then enough.
         let only_region_matters =
             is_last_read && sticky_node.is_none() && self.scope.traits.has_random_read_order && is_fault_free;
         let only_region_matters = only_region_matters && self.scope.any_quorum_may_answer(case, operation);

@@ -59,8 +59,9 @@ pub(crate) enum Choice {
     Crash(usize, DiskFate),
     Wipe(usize),
     Join(usize),
-    /// Time passes, so that late messages arrive, a join completes, and tombstones and hints expire. With a span, only
-    /// that much time passes, after which one more node has learned of a step of the join.
+    /// Time passes. With `None`, it is long enough for late messages to arrive, a join to complete, and tombstones and
+    /// hints to expire. With `Some`, it is the given span, which ends just after another node has learned of a step of
+    /// the join.
     Wait(Option<Span>),
 }
 
@@ -150,7 +151,8 @@ impl Phase {
         Phase { at, operation: None, choices: Vec::new() }
     }
 
-    /// Returns the choices in script order, with a single one for a whole partition.
+    /// Returns the choices in the order of their script steps. A partition is a single step, so only the choice for its
+    /// first node is returned.
     ///
     /// A detected outage begins early. In a gap, a join precedes the wait, and the wait precedes the other faults.
     pub fn ordered_choices(&self) -> Vec<Choice> {
@@ -245,7 +247,8 @@ impl Execution {
         execution
     }
 
-    /// Returns the gap at whose start the outage of `node` that began in `phase` ends; `None` if it never does.
+    /// For an outage of `node` that began in `phase`, returns the first gap in which the node is reachable again, or
+    /// `None` if the outage never ends.
     pub fn outage_end(&self, phase: usize, node: usize) -> Option<&Phase> {
         let ends =
             |phase: &&Phase| phase.operation.is_none() && !phase.choices.contains(&Choice::StaysUnreachable(node));

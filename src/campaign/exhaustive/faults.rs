@@ -11,7 +11,8 @@ use crate::scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 pub(crate) struct FaultKindSet(u32);
 
 impl FaultKindSet {
-    /// A running node loses its disk. In a node's set, [`FaultKind::LostDisk`] instead means a crash that loses it.
+    /// An extra bit for a wipe, in which a node loses its disk but keeps running. It is needed because
+    /// [`FaultKind::LostDisk`] in a node's set means a crash that loses the disk.
     const WIPE: FaultKindSet = FaultKindSet(1 << FaultKind::ALL.len());
 
     pub const fn single(kind: FaultKind) -> FaultKindSet {

@@ -1,4 +1,5 @@
-//! Tracks the open goals, and what they require of an execution given its operations so far.
+//! Tracks the open goals, which are the properties that the search has yet to violate, and which operations they need
+//! next in an execution.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,20 +13,23 @@ use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::result::Checks;
 use crate::workload::OpKind;
 
-/// What the open goals require after a prefix of operations.
+/// What the open goals need from an execution, given its operations so far (the prefix). Each goal has schedules: the
+/// sequences of operations that could violate it.
 #[derive(Default)]
 pub(super) struct Lookahead {
     /// Whether the schedule of any open goal begins with the prefix.
     pub has_open_goal: bool,
     pub next_operations: Vec<Operation>,
-    /// Whether the prefix ends with a read, after which nothing matters.
+    /// Whether the prefix ends with a read that completes every matching schedule, so that only the read's result
+    /// matters.
     pub ends_with_final_read: bool,
     pub has_later_write: bool,
     /// Whether the prefix can lead to a violation only if one of its writes was acknowledged.
     pub needs_acknowledgement: bool,
     /// Whether some goal must be checked once the cluster has settled after the prefix.
     pub needs_settling: bool,
-    /// Whether the prefix begins the schedule of a goal that clients cannot observe.
+    /// Whether a schedule that starts with the prefix belongs to a goal about internal mechanisms, which clients cannot
+    /// observe.
     pub checks_mechanisms: bool,
 }
 

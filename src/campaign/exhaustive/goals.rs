@@ -45,7 +45,8 @@ pub(crate) enum Assertion {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Goal {
     pub property: Property,
-    /// The harm count that must be zero, if the scenario names that instead of the property.
+    /// The metric that must be zero, such as a count of stale reads, if the scenario bounds that metric instead of
+    /// naming the property.
     pub metric: Option<Query>,
     pub(super) assertion: Assertion,
 }
@@ -91,7 +92,8 @@ impl Goal {
                 }
             }
         }
-        // The `all` that `check` adds would make the search for one harm many times longer.
+        // `check` adds the expectation `all` to a file that names no property. Ignore it if the file has goals of its
+        // own, since it would make the search for those many times longer.
         let threats = spec.threats();
         let expects_all = expects_all && (!is_all_added || goals.is_empty());
         if expects_all {
@@ -108,7 +110,8 @@ impl Goal {
         (goals, handlings)
     }
 
-    /// Returns the goal for an expectation that forbids a harm; `index` is the position among its settings.
+    /// Returns the goal for an expectation that requires a harm, such as stale reads, to be zero. `index` is the
+    /// position of the setting in `expectation.settings`.
     fn from_metric(expectation: &Expectation, index: usize) -> Option<Goal> {
         let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
         // A mean below 1 still allows the harm in some runs.

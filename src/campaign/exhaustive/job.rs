@@ -72,8 +72,8 @@ impl Job {
             let key = config.keys.id(KEY).expect("a story has its key");
             let mut probe = Probe::new(key, &scope.cases[execution.case].nodes);
             let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe]);
-            // A violation is only suspected here: a short run may end while a coordinator still holds a copy that will
-            // become a hint.
+            // This run ends without settling, so a violation must be confirmed by the longer run below. For example, a
+            // write may look lost while its coordinator still holds a copy that will become a hint.
             let is_valid = probe.report.lost_messages <= execution.lost_messages && !probe.report.has_overtaking_write;
             let is_suspect = is_valid && !violated_goals(tracker, &run).is_empty();
             result.digest = run.end.digest;

@@ -23,7 +23,8 @@ fn late_choices(leg: Leg, nodes: NodeMask) -> Choices {
 }
 
 impl Successors<'_> {
-    /// Returns the subsets of `candidates` that can replace `reference` in a read or a write.
+    /// Returns the subsets of `candidates` that give a read or a write as many responses as the nodes in `reference`
+    /// did.
     fn quorums(
         &self,
         operation: Operation,
@@ -42,7 +43,8 @@ impl Successors<'_> {
     /// Returns the smallest subsets of `candidates` that meet the level of an operation that `responders` have
     /// answered.
     ///
-    /// While a coordinator waits for a remote region, more local replicas respond than it needs.
+    /// `responders` may be more than the level needs: while a coordinator waits for a remote region, extra local
+    /// replicas respond.
     fn smallest_quorums(
         &self,
         operation: Operation,
@@ -145,9 +147,10 @@ impl Successors<'_> {
             }
             return alternatives;
         }
-        // A write or a repair that nothing overtakes may as well arrive in time.
+        // Delaying a write or a repair matters only if a later operation or a join can happen before it arrives.
         let may_be_overtaken = !self.is_last_read && (!self.is_last_operation || self.case.joiner.is_some());
-        // Each set of late messages is generated in only one order: responses, then repairs, then writes.
+        // To avoid generating a set of late messages twice, add them in a fixed order: responses, then repairs, then
+        // writes.
         if is_late(Leg::WriteRequest) == 0 {
             if is_late(Leg::ReadRepair) == 0 {
                 let response_sets = self.late_response_sets(

@@ -82,7 +82,8 @@ mod tests {
                 .equivalent_sets(&[0, 1], 0b11111)
                 .len()
         };
-        // Two of five nodes; two of the first region's three; and 2 + 0, 1 + 1 or 0 + 2 of two classes.
+        // Any two of five distinct nodes: 10 sets. Two of the three nodes in region 0: 3 sets. With two classes of
+        // interchangeable nodes, only the split between them matters (2 + 0, 1 + 1, 0 + 2): 3 sets.
         assert_eq!(
             [count([1, 2, 3, 4, 5], false), count([1, 2, 3, 4, 5], true), count([1, 1, 1, 2, 2], false)],
             [10, 3, 3]

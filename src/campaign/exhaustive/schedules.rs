@@ -87,12 +87,14 @@ impl WritePrefixes {
         let second = if clients.has_second_writer { Session::Ben } else { Session::Ann };
         let writers = &[Session::Ann, Session::Ben][..=usize::from(clients.has_second_writer)];
         let mut second_writes: Vec<_> = writers.iter().flat_map(|client| session_writes(clients, *client)).collect();
-        // With exact clocks, an update depends only on what it reads, and not on its session.
+        // If clocks track causality exactly, an update depends only on what it reads. An update by Ben would then
+        // repeat the schedule with an update by Ann.
         if !may_hide_writes && !clients.has_sticky_session && clients.other_writer.is_none() {
             second_writes.retain(|second| *second != sequential_operation(Session::Ben, OpKind::Update));
         }
         let mut competing_writes = session_writes(clients, second);
-        // An update conflicts most strongly with another update.
+        // Keep only the last kind of write, which is an update if the session makes any. That conflicts most strongly
+        // with the first session's update.
         competing_writes.drain(..competing_writes.len().saturating_sub(1));
         if !clients.writer.group.updates() || !clients.may_overlap(second) {
             competing_writes.clear();
@@ -127,7 +129,8 @@ fn append_operation(schedules: &[Schedule], next: impl Fn(Operation) -> Option<O
 /// Returns the schedules with which `clients` could violate `property`; none if they lack the necessary operations.
 pub(super) fn schedules_for(property: Property, clients: &Clients, traits: ClusterTraits) -> Vec<Schedule> {
     let mut candidates = unfiltered_schedules(property, clients, traits);
-    // Skip schedules that leave an optional role unused, since the clients without that role cover them.
+    // Skip schedules that never use the separate writer or reader. The same schedules are tried for the combination of
+    // clients that lacks that role.
     for (role, session) in [(&clients.other_writer, Session::Ben), (&clients.other_reader, Session::Cleo)] {
         candidates.retain(|schedule| role.is_none() || schedule.iter().any(|operation| operation.client == session));
     }
@@ -161,7 +164,7 @@ fn unfiltered_schedules(property: Property, clients: &Clients, traits: ClusterTr
     let writes = [&one_write[..], &competing_writes, &deletes].concat();
     let two_reads = read(&read(&[&one_write[..], &overlapping].concat()));
     let second = if clients.has_second_writer { Session::Ben } else { Session::Ann };
-    // A stale read makes a session lose the context of its own write.
+    // Write, read, write: if the read is stale, the second write's context lacks the session's own first write.
     let own_read = append_operation(&one_write, |_| if traits.has_contexts { get(Session::Ann) } else { None });
     let write_read_write =
         append_operation(&own_read, |_| first_write(Session::Ann).filter(|write| write.kind == OpKind::Put));

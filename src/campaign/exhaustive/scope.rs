@@ -50,7 +50,8 @@ pub(crate) struct Scope {
     pub(super) faults: AllowedFaults,
     pub(super) traits: ClusterTraits,
     pub(crate) goals: Vec<Goal>,
-    /// The goal properties that would be guaranteed only with a longer `settle` than executions have.
+    /// The properties that cannot be tested because executions do not settle long enough (`settle`) for repairs to
+    /// finish.
     pub(super) needs_longer_settle: Vec<Property>,
     /// Whether a base scenario provides clients, to be used if this one has none.
     pub(crate) inherits_clients: bool,
@@ -216,8 +217,8 @@ impl Scope {
         })
     }
 
-    /// Returns the enabled `chaos` classes if executions cover none of them, and otherwise an empty list. Slow nodes
-    /// and bad links always count as covered, because executions include late messages.
+    /// Returns the names of the fault classes that `chaos` enables, if the search can try none of them. Otherwise
+    /// returns an empty list. Slow nodes and bad links always count as tried, because executions include late messages.
     pub(crate) fn untried_classes(&self, chaos: Option<&Chaos>) -> Vec<&'static str> {
         let Some(chaos) = chaos.filter(|chaos| chaos.present.0 > 0.0) else { return Vec::new() };
         let is_tried = self.fault_kinds() != FaultKindSet::default()
@@ -255,14 +256,14 @@ fn uncovered_behaviours(spec: &Spec, timing: Timing, kinds: FaultKindSet, joiner
     behaviours.into_iter().filter_map(|(applies, description)| applies.then_some(description)).collect()
 }
 
-/// Returns the clients and faults of a base scenario. A regression test replaces them with a script, and executions
-/// replace that script, so they use the base's.
+/// Returns the clients and faults of the scenario that `source` extends. A regression test drops these in favour of its
+/// script, but the search ignores that script and needs them back.
 fn inherited_workload(source: &dyn Source) -> &[(String, String)] {
     source.bases().into_iter().flatten().next().map_or(&[], |bases| &bases.workload)
 }
 
-/// Returns the user's setting with clients, with only random faults, and with time to settle. Executions must keep the
-/// guarantees of this scenario.
+/// Prepares the user's setting for the search: removes its script and `failures`, adds clients and `chaos` if it has
+/// none, and gives it enough time to settle. The result determines which guarantees the executions must keep.
 fn with_random_faults(spec: &Spec, draft: &Draft<'_>, base_workload: &[(String, String)]) -> Result<Spec, InputError> {
     let mut spec = Spec { script: Vec::new(), failures: None, sample: None, ..spec.clone() };
     spec.duration.get_or_insert(spec.warmup + Span::from_secs(10));

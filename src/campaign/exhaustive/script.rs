@@ -134,8 +134,9 @@ impl Scope {
         Session::ALL.map(|session| (session.name().into(), clients.role(session).group.name.0.clone())).into()
     }
 
-    /// Returns the far and near sides of the partition that begins in `phase`. Non-participants can stand in for
-    /// owners, so they are on the far side if a stand-in is, or if only one participant is on the near side.
+    /// Returns the node names on the two sides of the partition that begins in `phase`: first the far side, then the
+    /// near side, which has the contacted node. Nodes outside the case could act as stand-ins, so they go to the far
+    /// side if a stand-in is there, or if the contacted node is to be isolated.
     pub(crate) fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[execution.case];
         let partitioned: Vec<_> = execution.phases[phase]
@@ -313,8 +314,8 @@ impl ScriptBuilder<'_> {
         (!legs.is_empty()).then_some(Map(legs))
     }
 
-    /// Appends an operation with its faults. Returns when to inspect the key: at a time, or that long after the named
-    /// step.
+    /// Appends an operation with its faults. Returns when to inspect the key: `(time, None)` for an absolute time, or
+    /// `(delay, Some(step))` for a delay after that step.
     fn push_operation(&mut self, phase_index: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
         let Phase { at, choices, .. } = &*self.execution.phases[phase_index];
         let timing = self.scope.timing;
@@ -363,7 +364,8 @@ impl ScriptBuilder<'_> {
     fn push_gap(&mut self, phase_index: usize) -> Span {
         let Phase { at, choices, .. } = &*self.execution.phases[phase_index];
         let scope = self.scope;
-        // An outage ends as the gap begins, and its node may crash again.
+        // Earlier outages end as the gap begins. Faults come at least one pause later, so that a node that has just
+        // restarted can crash again.
         let start = *at;
         let at = *at + scope.wait_duration(self.execution, phase_index).unwrap_or_default() + scope.timing.pause;
         for choice in self.execution.phases[phase_index].ordered_choices() {
@@ -407,8 +409,8 @@ impl ScriptBuilder<'_> {
             }
             Choice::ConfirmationLost(_) => {
                 let (operation, via) = phase.operation.expect("only a write is forwarded");
-                // `legs` would drop the confirmations of all coordinators. An update's read finishes before this fault
-                // begins.
+                // Use a link fault, because a `legs` rule would drop the confirmations of all coordinators. For an
+                // update, delay the fault by four hops, so that its read finishes first.
                 at = at + scope.timing.hop_delay * if operation.kind == OpKind::Update { 4 } else { 0 };
                 let from = Some(nodes);
                 let to = Some(self.selector([via]));

@@ -68,7 +68,7 @@ pub(crate) struct Search<'a> {
     /// Pending jobs, ordered by their numbers of faults, phases and choices, so that the simplest counterexample comes
     /// first.
     queue: BTreeMap<u64, VecDeque<Job>>,
-    /// The hashes of the executions that were queued, each with its faults, and of the states that were expanded.
+    /// The hashes of the executions already queued, including their faults, and of the states already expanded.
     visited: BTreeSet<u64>,
     opportunities: Opportunities,
     tried: FaultKindSet,
@@ -205,7 +205,8 @@ impl<'a> Search<'a> {
     /// Records the violations of an execution, and queues its successors.
     fn process_result(&mut self, Job { execution, start_state, .. }: &Job, result: JobResult) {
         let JobResult { report, opportunities, violations, .. } = result;
-        // A script rule drops every message of its leg to a node, and each dropped message counts as a fault.
+        // One scripted loss drops every message of that type to the node, and each counts as a fault. If the run lost
+        // more messages than planned, queue it again with the true fault count.
         if let extra_losses @ 1.. = report.lost_messages.saturating_sub(execution.lost_messages) {
             let faults = execution.faults + extra_losses;
             let lost_messages = report.lost_messages;
@@ -380,7 +381,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns whether nothing follows the execution that could depend on the length of its last gap.
+    /// Returns whether the execution can go straight to settling: no operation or fault can follow, no hint or
+    /// tombstone can expire, and no join is in progress.
     fn is_terminal(&self, successors: &Successors<'_>) -> bool {
         self.prunes
             && successors.is_last_operation
@@ -396,8 +398,8 @@ impl<'a> Search<'a> {
         lookahead: &Lookahead,
     ) {
         for &operation in &lookahead.next_operations {
-            // A write that exists only in messages in flight is merely late, but the checker would consider it lost if
-            // another write began now.
+            // Don't start a write while the last acknowledged one is stored nowhere and is still in flight. That write
+            // is merely late, but the checker would count it as lost.
             if operation.kind != OpKind::Get && successors.report.has_write_only_in_flight {
                 continue;
             }

@@ -52,7 +52,8 @@ impl State {
                 parts.push(choice.code());
             }
         }
-        // Inexact clocks depend on which nodes have coordinated a write, and which have lost data since.
+        // If clocks do not track causality exactly, a write's clock depends on which nodes have coordinated earlier
+        // writes, and which have lost data since. That history is then part of the state.
         let history_matters = case.clients.has_sticky_session
             || granularity == Granularity::Full && (scope.traits.has_inexact_clocks || has_skew);
         let mut node_hashes = Vec::with_capacity(report.nodes.len());

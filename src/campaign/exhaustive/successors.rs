@@ -81,7 +81,8 @@ impl Successors<'_> {
             return Vec::new();
         }
         let partition = self.execution.last_phase().choices.iter().find(|choice| choice.is_partition());
-        // Faults are added before late messages, except where late messages decide which replicas are repaired.
+        // To avoid duplicates, faults are normally not added to an operation that already has late messages. Lost read
+        // repairs are an exception, since late messages decide which replicas are repaired.
         let has_late = self.prunes && self.affected_nodes(|choice| matches!(choice, Choice::Late(..))) != 0;
         let faulty = self.affected_nodes(|choice| choice.fault_kind().is_some());
         let mut alternatives = Vec::new();
@@ -90,7 +91,8 @@ impl Successors<'_> {
             if may_add_fault || partition.is_some() { among & !self.unreachable_nodes() } else { 0 },
             node_hashes,
         ) {
-            // An unresponsive replica makes a read miss more only if that replica holds a write.
+            // For the final read, a fault at a replica matters only if the replica holds a write that the read could
+            // then miss.
             if self.prunes && self.is_last_read && !start_state.nodes[node].has_write {
                 continue;
             }
@@ -131,7 +133,8 @@ impl Successors<'_> {
         alternatives
     }
 
-    /// Returns whether a write may be relayed through `node`, whose fault then keeps it from that node's region.
+    /// Returns whether a write to a remote region may be relayed through `node`. A fault at that node would then keep
+    /// the write from its whole region.
     fn may_relay(&self, operation: Operation, node: usize) -> bool {
         let region = |index: usize| self.case.participants[index].region;
         let relays = || mask_indices(self.affected_nodes(|choice| matches!(choice, Choice::ForwardTo(_))));
@@ -166,8 +169,8 @@ impl Successors<'_> {
             LOSSY_LEGS.iter().filter(|leg| matters(leg)).map(|leg| Choice::Lost(*leg, node)).collect();
 
         let may_confirm = self.report.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
-        // A lost confirmation may be added after late messages, since it also drops the on-time messages to the
-        // contacted node.
+        // Unlike most faults, a lost confirmation may be added to an operation that has late messages. It is scripted
+        // as a link fault, which also drops the coordinator's on-time messages to the contacted node.
         let may_lose_confirmation = may_confirm
             && (is_untouched || !mask_contains(self.affected_nodes(|choice| choice.fault_kind().is_some()), node))
             && !self.execution.last_phase().choices.contains(&Choice::ConfirmationLost(node));
@@ -335,8 +338,8 @@ impl Successors<'_> {
         alternatives
     }
 
-    /// If the execution has just waited for a join, returns variants that wait only until a node learns of one of its
-    /// steps.
+    /// If the execution ends by waiting for a join to complete, returns variants with shorter waits: one for each
+    /// moment at which a node's view of the membership changes.
     pub fn shorter_waits(&self) -> Vec<Execution> {
         let phase = self.execution.last_phase();
         let pause = self.scope.timing.pause;

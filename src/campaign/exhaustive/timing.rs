@@ -35,7 +35,7 @@ pub(crate) struct Timing {
     pub detection_time: Option<Span>,
     /// How long an outage must last for hints to stop being stored, if the scenario's outages can last that long.
     pub time_past_hint_window: Option<Span>,
-    /// How long until a scan has dropped an undelivered hint, if an execution can wait that long.
+    /// How long until an undelivered hint has expired and been removed; `None` if hints outlive `MAX_EXPIRY_WAIT`.
     pub hint_lifetime: Option<Span>,
     /// How long tombstones are kept, if an execution can wait until they expire.
     pub tombstone_lifetime: Option<Span>,
@@ -49,7 +49,8 @@ impl Timing {
         let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.write_timeout()];
         let shortest = timeouts.into_iter().chain(client_timeouts).flatten().fold(Span::from_ms(100), Span::min);
         let hop_delay = Span((shortest.0 / 1_000).max(2));
-        // If the scenario's delays keep two writes from sharing a timestamp, the pauses must do so too.
+        // If two consecutive writes cannot get the same timestamp in the user's scenario, they must not here either, so
+        // a pause lasts at least one clock tick.
         let tick = match &cluster.versioning {
             Versioning::LastWriteWins(stamps) if !spec.threats().has(Threat::TimestampsTie) => stamps.tick,
             _ => Span::ZERO,

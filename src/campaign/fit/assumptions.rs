@@ -84,8 +84,9 @@ fn lacks_level(problem: &Problem<'_>, is_read: bool) -> bool {
     })
 }
 
-/// Warns if regions differ widely in latency. A node or a load generator sees the requests of only one region. To match
-/// those with the requests of all regions, a fit would wrongly shrink the delays between regions.
+/// Warns if latency differs widely between regions, but a series is compared with the requests of all regions. A real
+/// node or load generator measures only its own region, so the fit would wrongly shrink the delays between regions to
+/// match that measurement.
 fn region_spread_warning(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
     const MIN_RATIO: f64 = 1.5;
     problem.series_indices.iter().enumerate().find_map(|(series, &(condition, selection_index))| {

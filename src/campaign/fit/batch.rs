@@ -1,4 +1,5 @@
-//! Simulates the measured kinds of request, and times them at the same point as the measurements.
+//! Simulates the kinds of request that the user measured, and times them where the user did: at the client or at the
+//! coordinator.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -51,8 +52,8 @@ pub struct Latencies {
     series: Vec<Vec<u64>>,
     pub(super) requests: usize,
     pub(super) failures: usize,
-    /// The count and the sum of logarithms of the latencies, by series and client region. Empty if there is only one
-    /// region.
+    /// Maps (series, client region) to the number of latencies and the sum of their logarithms, which give the
+    /// geometric mean. Empty if there is only one region.
     regions: BTreeMap<(usize, u32), (usize, f64)>,
     /// The utilization of the busiest storage or CPU. Stays 0 if all clients are closed-loop.
     utilization: f64,
@@ -113,7 +114,8 @@ struct LatencyRecorder<'a> {
     /// For each in-flight request: when it reached its node, and how long the node took to respond.
     in_flight: BTreeMap<OpId, (SimTime, Option<Span>)>,
     period: u64,
-    /// Only requests that start before this time are recorded. Always the end of a period.
+    /// Only requests that start before this time are recorded. It is a whole number of `period`s after the warmup, so
+    /// that repeating scripted pauses are sampled in the right proportion.
     record_until: u64,
     slowest: u64,
     is_full: bool,
@@ -150,7 +152,8 @@ impl LatencyRecorder<'_> {
         let coordinator_latency = self.in_flight.remove(&finished.op).and_then(|(_, elapsed)| elapsed);
         let Batch { selections, size, spec, .. } = self.batch;
         let now = finished.ended_at.0;
-        // Keep running after the last period, or its slowest requests would be missed.
+        // Keep running past `record_until` for as long as the slowest request took. Otherwise slow requests that
+        // started just before that time would be missed.
         self.is_done.set(self.is_full && now > self.record_until + self.slowest);
         if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.record_until {
             return;
@@ -169,7 +172,7 @@ impl LatencyRecorder<'_> {
             if selection.kind == finished.kind
                 && selection.group.is_none_or(|group| group == usize::from(finished.group.0))
             {
-                // A client that coordinates sends no request to a node.
+                // A client that is its own coordinator has no separate coordinator latency, so use the client's.
                 let latency = match coordinator_latency {
                     Some(coordinator_latency) if selection.measured_at == MeasurementPoint::Coordinator => {
                         coordinator_latency.0
@@ -247,8 +250,9 @@ impl Latencies {
         latencies.get(rank.saturating_sub(1)).map_or(0.0, |latency| *latency as f64 / 1e6)
     }
 
-    /// Returns the logarithm of a quantile, averaged over the ranks within its standard error. A single rank would
-    /// follow whichever delay happens to dominate that one request.
+    /// Returns the logarithm of a quantile in nanoseconds, smoothed by averaging the neighbouring samples within one
+    /// standard error of its rank. A single sample would respond only to the delay that happens to dominate that one
+    /// request.
     pub(super) fn log_quantile(&self, series: usize, fraction: f64) -> f64 {
         /// A lower limit, because a latency of zero has no logarithm.
         const MIN_LATENCY_NS: u64 = 100;

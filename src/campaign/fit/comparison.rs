@@ -132,7 +132,7 @@ impl Problem<'_> {
             bucket_ms: measured.bucket_bounds_ms(value),
             simulated_ms: simulated(fraction),
         };
-        // Evenly spaced on the figure's logarithmic axis, down to one request in a thousand.
+        // Quantiles up to P99.9, evenly spaced on the figure's logarithmic axis: 64 for each factor of ten.
         let curve = (1..=192).map(|step| 1.0 - pow(10.0, -f64::from(step) / 64.0));
         let mut fractions: Vec<f64> = curve.chain(measured.points.iter().map(|point| point.0)).collect();
         sort::by(&mut fractions, f64::total_cmp);
@@ -153,7 +153,8 @@ impl Problem<'_> {
         }
     }
 
-    /// Returns the highest quantile that every measured series reaches.
+    /// Returns the highest quantile up to which all series were measured. If one ends at P99 and another at P99.9, that
+    /// is 0.99.
     fn max_common_quantile(&self) -> f64 {
         self.measured.iter().filter_map(|series| series.points.last()).map(|point| point.0).fold(1.0, f64::min)
     }
@@ -188,7 +189,8 @@ impl Problem<'_> {
 /// Returns the tolerance for a mean. Its sampling error assumes that a latency's standard deviation equals its mean.
 fn mean_tolerance(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64 {
     const MODEL_ERROR: f64 = 0.02;
-    // Tools that count in buckets of a millisecond still sum the exact latencies.
+    // Tools that round percentiles to a millisecond or more still compute the mean from exact latencies, so their mean
+    // has no rounding error.
     let is_rounded = matches!(series.resolution, Resolution::Step(step) if step < Span::from_ms(1));
     let rounding_error = if is_rounded { series.rounding_error(mean) } else { 0.0 };
     let outlier_error = match (series.max, series.count) {
@@ -198,8 +200,8 @@ fn mean_tolerance(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64
     sqrt(MODEL_ERROR * MODEL_ERROR + inverse_count + rounding_error * rounding_error + outlier_error * outlier_error)
 }
 
-/// Returns the slope of ln(latency) against the normal quantile at point `index`, taken on its steeper side. The slope
-/// is large at a knee of the distribution.
+/// Returns how steeply the measured latency rises at `points[index]`: the slope of ln(latency) against the z-score of
+/// the quantile, towards whichever neighbour gives the steeper slope. It is large where a slow tail begins.
 fn log_slope(points: &[(f64, Span)], index: usize) -> f64 {
     const MIN_SLOPE: f64 = 0.25;
     let slopes = points[index.saturating_sub(1)..points.len().min(index + 2)].windows(2).map(|ends| {

@@ -19,7 +19,7 @@ pub const FORECAST_QUANTILES: [f64; 3] = [0.5, 0.95, 0.99];
 #[derive(Default)]
 pub(super) struct Forecasts {
     pub quantiles: Vec<Forecast>,
-    /// The levels at which some fits saturate a node, each with the number of those fits.
+    /// The consistency levels at which a node is over 95 % busy in some fits, each with the number of those fits.
     pub saturated: Vec<(&'static str, usize)>,
 }
 

@@ -22,12 +22,12 @@ pub(super) struct Evaluation {
 
 pub(super) struct Optimizer {
     pub best: Evaluation,
-    /// The latest evaluation, if it is worse than `best`. The search continues from it, since in a curved valley the
-    /// next steps may descend further ahead.
+    /// The latest evaluation, if it is worse than `best`. The search continues from it, because when the cost function
+    /// has a curved valley, a worse point can lead to a better one.
     uphill: Option<Evaluation>,
     /// The Jacobian, with a row for each error and a column for each parameter.
     jacobian: Matrix,
-    /// The target errors, and the mean of the prior.
+    /// The values that the search aims for: `errors` holds the desired errors, and `parameters` the mean of the prior.
     target: Evaluation,
     /// The trust radius: the largest change of any parameter in the next step.
     trust_radius: f64,
@@ -70,13 +70,14 @@ impl Optimizer {
 
     /// Updates the Jacobian and the trust radius from the evaluation of a proposal.
     pub fn update(&mut self, next: Evaluation) {
-        /// A shorter step shows mostly noise.
+        /// Damps the update of the Jacobian after short steps (below about 0.1), whose effect is mostly noise.
         const MIN_SQUARED_STEP: f64 = 0.01;
         let current = self.uphill.as_ref().unwrap_or(&self.best);
         let cost = self.cost(&next);
         let best_cost = self.cost(&self.best);
         let is_downhill = cost < self.cost(current);
-        // A step into overload says nothing about the local slopes.
+        // A huge cost means that the step overloaded the simulated cluster. Such a step says nothing about the slopes
+        // near the current point.
         let is_overloaded = cost > 300.0 + 10.0 * best_cost;
         let step = difference(&next.parameters, &current.parameters);
         if !is_overloaded {

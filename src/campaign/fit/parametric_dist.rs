@@ -24,7 +24,8 @@ const PRIOR_STD_DEVS: [f64; 5] = [1.0, 0.7, 0.6, 1.2, 1.5];
 /// The quantiles at which a fitted delay is written to the scenario.
 const OUTPUT_QUANTILES: [f64; 12] = [0.0, 0.1, 0.3, 0.5, 0.75, 0.9, 0.95, 0.975, 0.99, 0.996, 0.999, 1.0];
 
-/// Additional quantiles for a delay with pauses, each given as the fraction of pauses that are longer.
+/// Additional quantiles that resolve the pauses of a delay, each given as the fraction of pauses that are longer. For
+/// example, if 2 % of samples pause, 0.2 stands for the quantile 1 - 0.2 × 0.02 = 0.996.
 const PAUSE_OUTPUT_QUANTILES: [f64; 5] = [1.0, 0.7, 0.45, 0.2, 0.05];
 
 #[derive(Clone, Debug)]
@@ -39,8 +40,8 @@ pub(super) struct ParametricDist {
 
 impl ParametricDist {
     /// Creates a distribution whose prior is centered on the median and spread of `dist`. `fastest_ns` is the lowest
-    /// measured latency. Pauses start out longer than that, since much shorter ones would have no effect for the search
-    /// to follow.
+    /// measured latency. The initial mean pause is longer than that, because much shorter pauses would barely change
+    /// the latencies and so give the search no gradient.
     pub fn centered_on(dist: &Dist, form: DistForm, fastest_ns: f64, longest_ns: f64) -> ParametricDist {
         let median = Some(dist.quantile(0.5)).filter(|median| *median > 0.0).unwrap_or(fastest_ns / 3.0);
         let spread = (dist.quantile(0.75) - dist.quantile(0.25)) / median / (2.0 * normal_quantile(0.75));
@@ -65,7 +66,8 @@ impl ParametricDist {
         let spread = value(1);
         let sigma = value(2).min(3.0);
         let pause_probability = value(3).min(0.4);
-        // The measured requests may not wait for this delay, so it may exceed their latencies.
+        // Allow at least ten times the median. If the measured requests never wait for this delay, it can be longer
+        // than the slowest of them.
         let longest = self.longest_ns.max(10.0 * median).min(HOUR_NS);
         if self.form == DistForm::Constant {
             return DistSpec::Constant(clamp_and_round(median, longest));
@@ -105,7 +107,8 @@ mod tests {
         };
         let quantile_us =
             |fraction: f64| points.iter().find(|point| point.at.0 == fraction).map(|point| point.value.0 / 1_000);
-        // e^(0.5 × 1.645) ms; e^(0.5 × 2.326) + 10 ln 2 ms.
+        // P95 is the lognormal alone: e^(0.5 × 1.645) = 2.276 ms. P99 adds the median pause: e^(0.5 × 2.326) + 10 ln 2
+        // = 10.13 ms. The maximum is capped at 30 ms.
         assert_eq!([0.5, 0.95, 0.99, 1.0].map(quantile_us), [1_000, 2_276, 10_130, 30_000].map(Some));
     }
 }

@@ -39,8 +39,9 @@ fn lasts_whole_run(step: &Step, spec: &Spec) -> bool {
     step.for_.is_none() && step.at.is_some_and(|at| at <= spec.warmup)
 }
 
-/// Returns the common period of the script's steps, or the whole measured duration if they have none. Batches measure
-/// whole periods, since a partial period has too many or too few pauses.
+/// Returns the time after which the script's pattern of repeating steps recurs, such as 12 s for steps every 4 s and 6
+/// s. Returns the whole duration after the warmup if there is no such period. Batches measure whole periods, since a
+/// partial period has too many or too few pauses.
 pub(super) fn script_period(spec: &Spec) -> Span {
     let end = spec.duration.map_or(0, |duration| duration.0);
     let measured_ns = end.saturating_sub(spec.warmup.0).max(1);

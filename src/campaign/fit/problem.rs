@@ -122,7 +122,8 @@ impl<'a> Problem<'a> {
         self.free.iter().map(|(_, shape)| shape.form as usize).sum()
     }
 
-    /// Returns the mean of the prior, but with almost no pauses in the delays whose `fitted` parameters are non-zero.
+    /// Returns a new mean for the prior, in which each delay that the search has changed has almost no pauses. A delay
+    /// is unchanged if all its parameters in `fitted` are zero.
     pub(super) fn prior_without_pauses(&self, fitted: &[f64]) -> Vec<f64> {
         let mut parameters = vec![0.0; fitted.len()];
         for ((_, shape), range) in self.free.iter().zip(self.parameter_ranges()) {
@@ -210,7 +211,8 @@ fn free_delays(
         let form = match delay {
             Delay::Client => DistForm::Constant,
             Delay::Read | Delay::Write => DistForm::WithPauses,
-            // At least one delay needs pauses, to explain a knee in the measured distribution.
+            // At least one delay must have pauses, or the model could not reproduce a sudden slow tail in the
+            // measurements. Without a free storage delay, this one gets them.
             Delay::WithinRegion if !has_storage => DistForm::WithPauses,
             _ => DistForm::Smooth,
         };

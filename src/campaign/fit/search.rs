@@ -17,7 +17,8 @@ const MAX_ALTERNATIVE_STEPS: usize = 8;
 /// The maximum number of steps before the Jacobian is recomputed.
 const MAX_STEPS_PER_ROUND: usize = 6;
 
-/// The finite-difference step for derivatives. Its sign alternates between rounds, so that their noise does too.
+/// The change of a parameter by which derivatives are estimated. Its sign alternates between rounds, so that noise does
+/// not push every round in the same direction.
 const FINITE_DIFFERENCE_STEP: f64 = 0.2;
 
 /// The reason why a search stopped.
@@ -123,8 +124,8 @@ impl Search<'_> {
     /// Finds the best fit. Returns `false` if the scenario's original delays are better.
     ///
     /// The search starts with pauses in the delays, since it could not discover them otherwise. If the measurements
-    /// have no pauses, the search may hide their knee just beyond a measured percentile, which works only for its own
-    /// random numbers. The result is therefore validated with different ones.
+    /// have no pauses, the search may make them just rare enough to fall beyond a measured percentile. That works only
+    /// with the search's own random numbers, so the result is validated with different ones.
     fn fit_and_validate(&mut self) -> Result<bool, FitError> {
         self.find_best()?;
         let baseline = self.driver.simulate(&self.problem.validation_batches(&self.prior_mean))?;
@@ -186,7 +187,8 @@ impl Search<'_> {
             self.driver.report_progress(max_abs(&errors.collect::<Vec<_>>()));
             let cost = optimizer.cost(&self.best);
             let is_stuck = fit_shapes && initial_cost - cost < 1.0 + 0.05 * initial_cost;
-            // Noise alone explains a cost of 1 per quantile. A search that stalls at a higher cost gets one more round.
+            // Sampling noise alone adds about 1 per quantile to the cost, so a lower total is as good as it gets. A
+            // search that stalls at a higher cost gets one more round.
             if is_stuck && (was_stuck || cost < target.errors.len() as f64) {
                 return Ok(());
             }
@@ -198,7 +200,7 @@ impl Search<'_> {
 
     /// Computes the Jacobian at the best fit. The derivatives of a delay stay 0 if no measured request waits for it.
     fn compute_jacobian(&mut self, fit_shapes: bool, step: f64) -> Result<Matrix, FitError> {
-        /// A delay is ignored if a step of its median changes no error by more than this many tolerances.
+        /// A delay is ignored if changing its median by `step` moves no error by more than this many tolerances.
         const MIN_EFFECT: f64 = 0.05;
         let ranges = self.problem.parameter_ranges();
         let mut jacobian = vec![vec![0.0; self.best.parameters.len()]; self.best.errors.len()];
@@ -259,8 +261,9 @@ impl Search<'_> {
     }
 }
 
-/// Samples `count` standard normal values for each alternative fit. The samples are stratified over the fits and come
-/// in antithetic pairs, so that the spread of the fits does not depend on chance.
+/// Samples `count` standard normal values for each alternative fit. Across the fits, each value takes evenly spaced
+/// quantiles in random order, and the two fits of a pair get opposite signs. The spread of the fits then does not
+/// depend on chance.
 fn stratified_normals(stream: &mut Stream, count: usize) -> Matrix {
     let mut fits = vec![Vec::new(); ALTERNATIVE_FITS];
     for _ in 0..count {

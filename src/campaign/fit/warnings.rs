@@ -21,7 +21,8 @@ pub enum WarningKind {
     Undetermined,
     /// A forecast at another consistency level may be more than 20 % off.
     Forecast,
-    /// The fit found pauses but the script has none, so latencies with hedged requests cannot be forecast.
+    /// The latencies have a long tail, but the script has no pauses. The fit cannot tell whether whole nodes or single
+    /// requests pause, so it cannot forecast the effect of hedged requests.
     Pauses,
     /// The search ended early because it exhausted its budget or was interrupted.
     Unfinished,

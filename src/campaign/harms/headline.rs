@@ -32,7 +32,8 @@ impl HarmKind {
         }
     }
 
-    /// Returns all kinds with the permanent ones last, because grids first show the harms that depend on R and W.
+    /// Returns all kinds in the order in which grids of settings show them. The harms that depend on R and W come
+    /// first, and the permanent ones last.
     pub(crate) fn grid_order() -> Vec<HarmKind> {
         let mut kinds = Vec::from(HarmKind::ALL);
         sort::by_key(&mut kinds, |kind| kind.to_check_kind().declaration().is_permanent);

@@ -158,7 +158,8 @@ harms! {
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("shadowed write", "had no effect, since an earlier write had a higher timestamp"),
     }
-    /// Other acknowledged writes that were lost until a later write replaced them.
+    /// Acknowledged writes that were lost, but that a later write replaced, so that the final state does not show the
+    /// loss. Excludes those counted as shadowed writes.
     MaskedWrites {
         key: "masked_writes", label: "masked writes", noun: ["masked write", "masked writes"],
         metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
@@ -211,8 +212,8 @@ impl CheckHarmKind {
         format!("{} {predicate}", pluralize(total, subject))
     }
 
-    /// Like [`Self::sentence`], but adds the number of keys for masked writes, where one lost value counts for its
-    /// key's whole history.
+    /// Like [`Self::sentence`], but for masked writes also gives the number of keys. Losing one value can count every
+    /// earlier write to its key, so the total alone would overstate the damage.
     pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
@@ -262,8 +263,8 @@ impl CheckHarmKind {
         let successes = |op| Some(number(&Metric::Count(op))? * number(&Metric::Success(op))?);
         let operations = match among {
             Denominator::AcknowledgedWrites => {
-                // The exact number of acknowledged writes can be derived only if some were lost. Otherwise use the
-                // number of successful writes, which excludes the warm-up.
+                // If some writes were lost, the exact number of acknowledged writes is the lost count divided by the
+                // lost fraction. Otherwise use the number of successful writes, which excludes the warm-up.
                 let lost =
                     number(&Metric::LostWrites).zip(number(&Metric::LostFraction).filter(|fraction| *fraction > 0.0));
                 let lost = if metric.is_of_the_whole_run() { lost } else { None };
@@ -278,7 +279,8 @@ impl CheckHarmKind {
     }
 }
 
-/// Returns the properties whose guarantees together meet a bound of zero on a metric; empty if none do.
+/// Returns the properties that must all be guaranteed for a bound of zero on `metric` to count as met. Empty if no
+/// guarantee rules out the metric's events.
 pub(crate) fn zero_guarantees(metric: &Metric) -> Vec<Property> {
     // A user who forbids lost items also means the items of lost writes, which the metric omits.
     let write_guarantee = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };

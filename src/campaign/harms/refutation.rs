@@ -1,4 +1,5 @@
-//! Withdraws a setting's guarantee of a property if any of its runs violated it, regardless of what the rules predict.
+//! Withdraws a setting's guarantee of a property if any of its runs violated the property, even though the analysis of
+//! the configuration said that it must hold.
 
 use super::guarantees::{Origin, PropertyGuarantee, Reason};
 use super::{CheckHarmKind, ruled_out_by};
@@ -9,13 +10,13 @@ use crate::measure::metrics::SessionGuarantee;
 
 const VIOLATED_REASON: &str = "a run has violated it";
 
-/// Returns each count metric with the property that rules its events out. Runs record most of them even if the property
-/// is not checked.
+/// Returns pairs of a property and a count metric, where a count above zero proves that the property was violated. Runs
+/// record most of these counts even if the property is not checked.
 pub(crate) fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
     let harms = CheckHarmKind::ALL.into_iter().map(|kind| kind.declaration().metric.clone());
     let sessions = SessionGuarantee::ALL.iter().map(|guarantee| Metric::SessionViolations(*guarantee));
     let metrics = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
-    // The rules guarantee linearizability only where it implies that no read is stale.
+    // A stale read also refutes linearizability, which is only ever guaranteed where it implies that no read is stale.
     metrics
         .filter_map(|metric| Some((ruled_out_by(&metric)?, metric)))
         .chain([(Property::Linearizable, Metric::StaleReads)])
@@ -26,7 +27,7 @@ pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f
     refuting_metrics().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
 }
 
-/// Withdraws the guarantees that runs have violated, and returns a notice for each rule that was wrong.
+/// Withdraws the guarantees that runs have violated, and returns a notice for each of them.
 pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Property) -> bool) -> Vec<Notice> {
     let mut notices = Vec::new();
     for guarantee in guarantees.iter_mut().filter(|guarantee| guarantee.guaranteed) {
@@ -43,7 +44,7 @@ pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn F
 
 pub(crate) fn wrong_rule_message(property: Property) -> String {
     match property {
-        // The rules do not model queueing delays, which only a run reveals.
+        // Guarantees are derived without modelling queueing delays, which can slow down repair in a run.
         Property::Convergence => {
             "replicas still differed at the end, although `settle` usually suffices for anti-entropy".into()
         }

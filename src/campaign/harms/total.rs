@@ -77,7 +77,8 @@ impl Harm {
         self.qualified_text("")
     }
 
-    /// Like [`Self::text`], but inserts `qualifier`, such as ` each`, after the run count of a zero's upper bound.
+    /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
+    /// gives `0 in 20 runs each; up to …`.
     pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
         let runs = pluralize(self.runs, "run");
         match self.total {

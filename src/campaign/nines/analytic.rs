@@ -1,4 +1,5 @@
-//! Computes the risks of a setting as sums over its cut sets, with their main causes and the direction of any bias.
+//! Computes the risks of a setting as sums over its cut sets, with their main causes and the direction of any bias. A
+//! cut set is a minimal set of nodes, racks or regions whose joint failure loses data or a quorum.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +15,11 @@ use crate::scenario::spec::FailureDomain;
 
 /// A failure class is significant if at least this fraction of a risk would vanish without it.
 pub const SIGNIFICANT_FRACTION: f64 = 0.1;
-/// If this many neighbours of a failed node are down on average, the sum counts a tenth of the events twice.
+/// The sum is marked as an upper bound if, on average, more than this many of the nodes that share data with a failed
+/// node are down too. At this level it counts about a tenth of the events twice.
 pub const OVERLAP_THRESHOLD: f64 = 0.2;
-/// If this many bursts are in progress on average, overlaps of three or more begin to matter.
+/// The sum is marked as possibly too low if, on average, more than this many failure bursts are in progress. It ignores
+/// overlaps of three or more bursts, which then begin to matter.
 const BURST_OVERLAP_THRESHOLD: f64 = 0.1;
 /// The number of nodes sampled to estimate the mean number of neighbours.
 const SAMPLED_NODES: usize = 16;
@@ -30,8 +33,8 @@ const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one 
                           that queue, so losses and outages may be three times as frequent";
 pub const SMALLER_CLIENT_N: &str =
     "clients with a smaller `n` of their own use only some owners of a key, so their risks may be far higher";
-/// The factor by which a frozen class is made rarer and longer. Its failures then cover the same fraction of time, but
-/// almost never start.
+/// The factor by which the failures of `Perturbation::frozen_class` are made both rarer and longer. They then cover the
+/// same fraction of time, but almost never start.
 const FREEZE_FACTOR: f64 = 1e12;
 
 /// The failure classes that can cause a risk, and the cut sets that they form.
@@ -66,8 +69,8 @@ pub struct AnalyticEstimate {
 struct Perturbation<'a> {
     /// The names of failure classes to leave out.
     excluded: [Option<&'a str>; 2],
-    /// The index of a class whose failures are in progress for their usual fraction of time, but never complete a cut
-    /// set.
+    /// The index of a class that counts only as a background condition: its failures are in progress for their usual
+    /// fraction of time, but are never the last failure of a cut set to begin.
     frozen_class: Option<usize>,
     /// Additional repair time for a single disk.
     extra_disk_repair_time: f64,
@@ -255,8 +258,8 @@ impl FaultTree {
         longer > (1.0 + SIGNIFICANT_FRACTION) * baseline
     }
 
-    /// Returns the mean number of failures in progress per domain, summed over the burst classes or over all other
-    /// classes.
+    /// Returns the mean number of failures in progress per failure domain. Sums over the burst classes if `is_burst` is
+    /// set, and over all other classes otherwise.
     fn mean_active_failures(&self, repairs: &RepairTimes, kind: RiskKind, is_burst: bool) -> f64 {
         let classes = self
             .classes
@@ -273,8 +276,8 @@ fn is_single_disk(class: &FailureClass) -> bool {
     class.loses_disks && class.failure_domain == FailureDomain::Node
 }
 
-/// Returns the index of the part that `class` takes down in `domain`. Nodes are numbered first, then racks, then
-/// regions.
+/// Returns a unique index for the node, rack or region that consists of the nodes in `domain`. Each is identified by
+/// its first node, offset by `nodes` for a rack and by `2 * nodes` for a region.
 fn part_index(class: &FailureClass, domain: &[usize], nodes: usize) -> usize {
     match class.failure_domain {
         FailureDomain::Node | FailureDomain::Burst(_) => domain[0],

@@ -1,7 +1,8 @@
 //! Estimates how long a restarted owner takes to receive the writes that it missed, in nanoseconds.
 //!
-//! A write is lost with the disks of one owner set. The relevant time is therefore until the owner has caught up with
-//! an average set, which is sooner than with all of its sets.
+//! A node shares different key ranges with different sets of owners, and losing a write takes the disks of only one
+//! such set. What matters is therefore when the node has caught up with an average set, which is sooner than with all
+//! of them.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,8 @@ use crate::protocol::config::{Deliver, Pairs};
 /// The maximum number of owner sets to sample.
 const MAX_SAMPLED_SETS: usize = 64;
 
-/// Returns the mean catch-up time with hinted handoff. Each other owner has coordinated some writes, and scans its
-/// hints at an independent phase.
+/// Returns the mean catch-up time with hinted handoff. Each other owner holds hints for the writes that it coordinated,
+/// and scans them on its own timer, so the restarted owner waits for the last of these scans.
 pub(super) fn hinted_handoff_lag(ranges: &RangeTable, deliver: Deliver, scan_every: Span) -> f64 {
     let period = scan_every.0 as f64;
     let last_holder = expected_uniform_max(ranges.replication_factor() - 1);
@@ -82,8 +83,8 @@ impl LaggingOwner<'_> {
         mean(self.partners(node).iter().map(|partner| f64::from(*partner == peer)))
     }
 
-    /// Returns the mean rounds with random peers. An exchange compares everything that two nodes share, so one with any
-    /// source is enough, whichever side starts it.
+    /// Returns the mean number of anti-entropy rounds to catch up if peers are picked at random. An exchange compares
+    /// everything that two nodes share, so one exchange with any other owner is enough, whichever side starts it.
     fn random_rounds(&self) -> f64 {
         let mut chances: Vec<_> = self.sources().map(|source| self.pick_probability(source, self.node)).collect();
         chances.push(self.sources().map(|source| self.pick_probability(self.node, source)).sum());
@@ -91,22 +92,24 @@ impl LaggingOwner<'_> {
         integrate(probability_behind) / (1.0 - probability_behind(1.0))
     }
 
-    /// Returns the mean rounds with round-robin peers. A cycle has two exchanges with each source, and the first
-    /// suffices.
+    /// Returns the mean number of anti-entropy rounds to catch up if peers are picked in turn. In one cycle through its
+    /// peers, the node has two exchanges with each other owner, one started by each side. The first of these suffices.
     fn round_robin_rounds(&self) -> f64 {
         let cycle = BTreeSet::from_iter(self.partners(self.node)).len() as f64;
         cycle * (1.0 - expected_uniform_max(2 * self.sources().count()))
     }
 
-    /// Returns the mean rounds with full repairs, where each range waits for the round of its first owner.
+    /// Returns the mean number of anti-entropy rounds to catch up if each round repairs all primary ranges of a node.
+    /// Each range then waits for the next round of its primary owner.
     fn full_repair_rounds(&self) -> f64 {
         expected_uniform_max(
             BTreeSet::from_iter(self.shared_ranges().map(|range| self.ranges.all[range].primary)).len(),
         )
     }
 
-    /// Returns the mean rounds with one range per round. The earlier owner starts an exchange, so a range is repaired
-    /// once per cycle at its first owner, and twice at the others.
+    /// Returns the mean number of anti-entropy rounds to catch up if each round compares one range with one peer. Of
+    /// two owners, only the one earlier in the preference list starts an exchange. A range is therefore taken to be
+    /// repaired once per cycle at its primary owner, and twice at the others.
     fn single_range_rounds(&self) -> f64 {
         let primary_ranges = self.shared_ranges().filter(|range| self.ranges.all[*range].primary == self.node).count();
         let other_ranges = self.shared_ranges().count() - primary_ranges;

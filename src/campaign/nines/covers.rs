@@ -32,8 +32,8 @@ pub struct DomainId {
 pub struct CoverShape {
     /// The level and region of each part, in ascending order.
     pub parts: Vec<(DomainLevel, u32)>,
-    /// For each part, the number of owners in it. There may be several lists, since ranges with the same cover can
-    /// differ in these numbers.
+    /// Each list gives the number of a range's owners in each of `parts`. There may be several lists, since two ranges
+    /// can have the same cover but spread their owners over it differently.
     pub owners: BTreeSet<Vec<u32>>,
 }
 
@@ -68,7 +68,8 @@ impl CoverCounts {
             let parts = cover.iter().map(|part| (part.level, part.region)).collect();
             *counts.entry(CoverShape { parts, owners }).or_insert(0.0) += scale;
         }
-        // Ranges share the covers with racks and regions, so a sample has already seen most of those.
+        // Many ranges share the same covers of racks and regions, so scaling up a sample overcounts these. Cap each
+        // count at the number of ways to choose the shape's parts.
         let domains: BTreeSet<DomainId> = parts.iter().flatten().copied().collect();
         if step > 1 {
             for (shape, count) in &mut counts {

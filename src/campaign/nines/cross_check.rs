@@ -14,8 +14,8 @@ use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
 use crate::scenario::build::failures::{FailureClass, YEAR};
 
-/// Divided by the precision, this gives the length of a time-scaled repair in nanoseconds: 300 s at 20 %. The
-/// protocol's timers add a few seconds.
+/// Time is compressed until a repair takes this many nanoseconds divided by the requested precision, such as 300 s for
+/// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.
 const SCALED_REPAIR_BASE_NS: f64 = 60e9;
 
 pub const NOTHING_TO_CHECK: &str =
@@ -35,7 +35,7 @@ pub struct CrossCheck {
     pub unfinished: u64,
     /// The smaller of the effective sample sizes of the two risks.
     pub effective_samples: f64,
-    /// The mean weight and its standard error.
+    /// The mean importance-sampling weight of the episodes, which should be near 1, and its standard error.
     pub mean_weight: Option<(f64, f64)>,
 }
 
@@ -60,7 +60,7 @@ pub fn run(
         wait: Span(((wait / factor) as u64).clamp(1, VALUE_MAX)),
         copy_time: repairs.mean_copy / factor,
     };
-    // The protocol has no receiver limit, so slow down the sources instead.
+    // The protocol does not implement `failures.receiver_limit`, so slow down the sending nodes instead.
     let scaled = model.scale_time(factor, repairs.slowdown);
     let episode = |episode: u64| {
         let mut stream = episode_stream(options.seed, 1, episode);
@@ -140,7 +140,7 @@ pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &E
             row.underestimate_reasons[loss_index] = None;
         }
     }
-    // Lost writes include the losses that the episodes have checked.
+    // The risk of a lost write includes that of any data loss, so update its bias with what the episodes showed.
     let write_index = RiskKind::LostWrite as usize;
     let loss_reason = row.underestimate_reasons[RiskKind::AnyLoss as usize];
     if let RiskOutcome::Estimated(risk) = &mut row.outcomes[write_index]

@@ -1,4 +1,5 @@
-//! Tracks one episode: which copies are missing, which nodes are down, and the weighted loss so far.
+//! Tracks one episode, which lasts from a disk failure until all copies are restored: which copies are missing, which
+//! nodes are down, and the weighted loss so far.
 //!
 //! A node index here means a slot in the ring. A replacement uses the index of the initial member whose ranges it takes
 //! over.
@@ -18,7 +19,8 @@ pub struct Episode {
     pub duration_ns: Option<f64>,
     /// The importance-sampling weight at the end of the episode.
     pub weight: f64,
-    /// Whether any data lost its last copy, and the fraction of such data, each multiplied by the weight.
+    /// Two measures of loss, each multiplied by the importance-sampling weight: 1 if any data lost its last copy (else
+    /// 0), and the fraction of data that did.
     pub losses: [f64; 2],
     /// The copy times. Meaningful only for a pilot, which is an episode with a single failure.
     pub copy_times: CopyTimes,
@@ -35,7 +37,8 @@ pub struct EpisodeTracker<'a> {
     down: Vec<usize>,
     /// Nanoseconds from the start of the episode until a node last started serving.
     last_serving_ns: f64,
-    /// The fraction of the data copied so far, and the sum over pieces of fraction × arrival time.
+    /// The fraction of the data copied so far, and the sum of each copied key's fraction times its arrival time. The
+    /// second divided by the first is the mean arrival time of a byte.
     copied: (f64, f64),
     /// For each owner set, when one of its keys was last copied.
     last_copy_ns: BTreeMap<usize, f64>,
@@ -146,7 +149,7 @@ impl<'a> EpisodeTracker<'a> {
     }
 }
 
-/// Nanoseconds from the start of an empty node to each `RepairMilestone`.
+/// The nanoseconds that a node with an empty disk takes to reach each `RepairMilestone`, indexed by milestone.
 pub type CopyTimes = [f64; 4];
 
 pub fn mean(values: impl Iterator<Item = f64>) -> f64 {

@@ -68,12 +68,12 @@ impl Risks {
         Ok(Risks(rows))
     }
 
-    /// Returns a risk's value and whether it may be too low. Returns `None` if it is inconclusive, may be too low by
-    /// any factor, or is a loss that no failure can cause.
+    /// Returns a risk's value and whether it may be too low. Returns `None` if the estimate is inconclusive, if it is
+    /// only a lower bound, or if the risk is a data loss and no failure destroys disks.
     pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
         let row = self.0.get(&setting).filter(|row| !row.is_only_lower_bound[kind as usize])?;
         match row.outcomes[kind as usize] {
-            // Writes that need no owner are never unavailable for lack of one.
+            // At the level `any`, writes succeed even with all owners down, so their unavailability is zero.
             RiskOutcome::Impossible if !kind.is_loss() => Some((0.0, false)),
             RiskOutcome::Impossible | RiskOutcome::Inconclusive => None,
             RiskOutcome::Estimated(risk) => Some((risk.value, risk.bias == Some(Bias::MayBeLow))),

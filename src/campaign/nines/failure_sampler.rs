@@ -21,7 +21,7 @@ pub const MAX_REPAIR_TIMES: f64 = 50.0;
 /// The fraction of forced failures that go to the ranges with the most failed owners. The rest go to any range with a
 /// failed owner.
 const FOCUS_FRACTION: f64 = 0.8;
-/// The time of the first failure. A step at 0 would precede the start of the nodes' first incarnations.
+/// The time of the first failure, 1 ns. A script step at time 0 would run before the nodes have started.
 pub const FIRST_FAILURE_TIME: Span = Span(1);
 
 /// The failures of an episode.
@@ -134,10 +134,11 @@ impl FailureSampler<'_> {
         let copies = self.ranges.replication_factor();
         let is_hit = failures.len() == 1 || state.probabilities.get(last.node).is_some_and(|chance| *chance > 0.0);
         state.hits += usize::from(is_hit);
-        // The remaining failures must all fit into a repair.
+        // A loss needs `copies - 1` more failures within one repair time, so force them at about that pace.
         let scale = self.repair_time() / (copies.max(2) - 1) as f64;
         state.scale = if is_hit { scale } else { state.scale.max(scale) };
-        // Allow one hit more than there are copies, in case a hit did not add to the worst range's failed owners.
+        // Stop forcing failures after `copies + 1` of them. The extra one is allowed because a forced failure may miss
+        // the range that is closest to being lost.
         if state.hits > copies {
             return state.probabilities.clear();
         }

@@ -12,8 +12,8 @@ const FIRST_FAILURE: Span = Span::from_secs(1);
 /// Builds a scenario in which failures of class `cause` destroy all owners of a range, at equal intervals within one
 /// repair. Picks the largest of the ranges that need the fewest failures.
 ///
-/// One key cannot show how long a real volume takes to copy. A node therefore stays down until the loss, even if its
-/// replacement would have started by then without yet having received the key.
+/// The scenario has a single key, which is copied almost instantly, unlike a real data volume. A failed node therefore
+/// stays down until the loss, even if in reality its replacement would be running and still waiting for the key.
 pub fn build_loss_scenario(model: &RepairModel<'_>, cause: &FailureClass, repairs: &RepairTimes) -> Spec {
     let mut spec = Spec { failures: None, ..model.spec.clone() };
     // Background mechanisms do not change the outcome, and hours of them would make a trace slow.
@@ -38,7 +38,7 @@ pub fn build_loss_scenario(model: &RepairModel<'_>, cause: &FailureClass, repair
     let mut failures = Vec::new();
     let failed_domains = distinct_domains(&node_domains, owners);
 
-    // Half of the longest duration leaves room for the steps that follow.
+    // Cap the window at half of `Span::MAX`, so that the times of later steps cannot overflow.
     let window = repairs
         .mean_downtime(cause, &domains[failed_domains[0]], RepairMilestone::OwnerSet)
         .min(Span::MAX.0 as f64 / 2.0);

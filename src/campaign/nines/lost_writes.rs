@@ -18,8 +18,8 @@ use crate::scenario::build::sample::mean_value_size;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Arrival, ClientGroup, FailureDomain, Mix, Spec};
 
-/// The fraction of outages that may outlast the hints without affecting the estimate. It is small because writes missed
-/// in such an outage stay under-replicated for days.
+/// Without anti-entropy, the estimate holds only if less than this fraction of outages last too long for hints to cover
+/// them. It is small because writes missed in such an outage stay under-replicated for days.
 const MAX_UNHINTED_FRACTION: f64 = 1e-3;
 /// The estimate is flagged as too low if a backlog of hints makes losses more likely by this factor.
 const SIGNIFICANT_BACKLOG_FACTOR: f64 = 1.25;
@@ -87,7 +87,8 @@ impl WriteLossModel {
         }
     }
 
-    /// Returns a note on the estimate's assumption of prompt repairs, if that assumption matters.
+    /// Returns a caveat if the estimate relies on hints alone to deliver missed writes, because no anti-entropy is
+    /// scheduled.
     pub fn note(&self) -> Option<&'static str> {
         let has_partial_writes = self.partial.as_ref().is_some_and(PartialWriteLoss::is_possible);
         if has_partial_writes && !self.has_repairs && self.lag.is_some() { Some(PROMPT_REPAIRS) } else { None }

@@ -175,8 +175,8 @@ impl<'a> RiskAnalysis<'a> {
         Ok(risks)
     }
 
-    /// Returns the estimate for the clients with the highest risk, including the caveats of the estimates for other
-    /// clients.
+    /// Returns the estimate for the client group with the highest risk, and that group's quorum requirement. Caveats
+    /// from the estimates of other groups are carried over.
     fn worst_estimate(&self, kind: RiskKind, repairs: &RepairTimes) -> Option<(AnalyticEstimate, &QuorumRequirement)> {
         let estimates = self.queries.iter().filter(|query| query.kind == kind).map(|query| {
             let fault_tree = &self.fault_trees[query.fault_tree];
@@ -205,9 +205,9 @@ impl<'a> RiskAnalysis<'a> {
         self.queries.iter().map(|query| query.kind)
     }
 
-    /// Returns the risk after adding a correlated failure that field studies report, provided that all failures are of
-    /// single nodes. For losses that is the power outage of Cidon et al. 2013, and for quorums the rack outage of Ford
-    /// et al. 2010.
+    /// Returns what the risk would be with a typical correlated failure added, or `None` if the scenario already has
+    /// such failures. For losses, it adds a yearly power outage that destroys 1 % of the disks (Cidon et al. 2013). For
+    /// quorums, it adds a one-hour outage of each rack every ten years (Ford et al. 2010).
     fn risk_with_correlated_failures(
         &self,
         kind: RiskKind,

@@ -116,7 +116,8 @@ impl<'a> RepairModel<'a> {
         ((self.ranges.all.len() * copies * (copies - 1)) as f64 / self.ranges.members.len() as f64).max(1.0)
     }
 
-    /// Returns the largest time scale at which the minimum period lengthens a copy by at most a tenth.
+    /// Returns the largest factor by which time may be compressed. Periods never shrink below `MIN_PERIOD`, so a larger
+    /// factor would make waiting for anti-entropy rounds lengthen `copy_time` by more than a tenth.
     pub fn max_time_scale(&self, copy_time: f64) -> f64 {
         self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / MIN_PERIOD.0 as f64
     }
@@ -137,7 +138,7 @@ impl<'a> RepairModel<'a> {
         if let Mechanism::On(ticks) = &mut cluster.membership.handoff_ticks {
             ticks.every = wait(ticks.every).max(Span(1));
         }
-        // Episodes reuse the model's tokens, so allocating their own would only cost time.
+        // Episodes take their ring tokens from the model, so choose the cheapest way to generate the unused ones.
         cluster.placement.tokens = TokenChoice::Random;
         cluster.transfer.throttle = rate;
         cluster.transfer.batch = 1;
@@ -218,8 +219,8 @@ pub fn refill_rate(spec: &Spec) -> Option<f64> {
     throttle.into_iter().chain(failures.receiver_limit).reduce(f64::min)
 }
 
-/// Strips a setting of its clients and faults, of mechanisms that do nothing without writes, and of limits that would
-/// apply to the simulated keys instead of the real data.
+/// Strips a setting down to what a repair needs. Removes clients and faults, mechanisms that do nothing without writes,
+/// and bandwidth and storage limits, which would apply to the few simulated keys instead of the real data volume.
 fn strip_workload(spec: &Spec, seed: u64) -> Spec {
     let mut spec = Spec {
         warmup: Span::ZERO,
@@ -245,7 +246,8 @@ fn strip_workload(spec: &Spec, seed: u64) -> Spec {
     *storage = defaults();
     *hints = Mechanism::Off;
     if spec.failures.as_ref().is_some_and(Failures::replaces_nodes) {
-        // A transfer leaves nothing to repair, and times its sources out by itself.
+        // A replacement gets all its data by range transfer, which has its own timeouts. It needs neither anti-entropy
+        // nor an active failure detector.
         *anti_entropy = Mechanism::Off;
         *detector = quiet_detector();
     } else if !matches!(detector, Detector::Gossiped { .. }) {

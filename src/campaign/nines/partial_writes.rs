@@ -26,19 +26,20 @@ type DomainCounts = [u32; 3];
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct FailureSequence {
     down: DomainCounts,
-    /// The first failure: one part, or the nodes that one burst hits. `None` stands for any disk, namely that of the
-    /// coordinator which holds the only hint.
+    /// The level and count of what the first failure destroys: one node, rack or region, or several nodes hit by one
+    /// burst. `None` means that no owner has the write, so the first failure is that of the coordinator with the only
+    /// hint, which may be any node.
     first: Option<(DomainLevel, u32)>,
     rest: DomainCounts,
-    /// Whether the `rest` alone still meet the write level. If so, they accept further writes, whose loss is counted by
-    /// other sequences that have the first failure in `down`. This sequence then counts only the losses in which an
-    /// owner restarts before the next failure.
+    /// Whether the owners in `rest` are enough to accept writes on their own. If so, the loss of those later writes
+    /// belongs to other sequences, which have the first failure in `down`. To avoid counting twice, this sequence then
+    /// counts only the losses in which an owner restarts before the next failure.
     rest_meet_level: bool,
 }
 
 /// The ways in which a setting can lose a write that not all owners have.
 pub struct PartialWriteLoss {
-    /// The failure classes that leave some nodes running, each with its domains.
+    /// The failure classes that do not take down the whole cluster, each with the nodes of each of its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
     /// For each failure sequence, the number of ways in which it can occur.
     sequence_counts: BTreeMap<FailureSequence, f64>,
@@ -56,8 +57,8 @@ pub struct YearlyLosses {
 /// Decides whether a set of running owners is enough to accept some client's write.
 struct WriteAcceptance<'a> {
     levels: Vec<&'a [Quota]>,
-    /// Whether stand-ins hold the missing copies. In that case the copies are lost together only if they share a rack
-    /// or region.
+    /// Whether stand-ins hold the copies that down owners miss. The write then has all its copies, but may still be
+    /// lost if a rack or region takes the stand-ins down with the owners.
     has_stand_ins: bool,
 }
 
@@ -79,7 +80,8 @@ impl PartialWriteLoss {
         let largest = wide_classes().flat_map(|(_, domains)| domains).map(Vec::len).max().unwrap_or(0);
         let cases = model.quorums.cases(RiskKind::Writes);
         let has_stand_ins = model.ranges.has_stand_ins && cases.iter().any(|case| case.quorum == Quorum::Sloppy);
-        // A single stand-in, or one rack of them, can be down as well.
+        // Stand-ins can fail too, so rely on them only if there are at least two, and as many as the largest rack or
+        // region that can fail has nodes.
         let has_enough_stand_ins = members >= copies + largest.max(2);
         partial.is_upper_bound =
             has_stand_ins && (!has_enough_stand_ins || wide_classes().any(|(class, _)| class.loses_disks));
@@ -242,8 +244,8 @@ impl WriteAcceptance<'_> {
     }
 }
 
-/// Enumerates the subsets of the parts selected by `among`. The nodes of a region are interchangeable, so subsets with
-/// equally many of them are returned once, with their multiplicity.
+/// Enumerates the subsets of the parts selected by `among`, each with the number of subsets that it represents. Nodes
+/// in one region are interchangeable, so subsets that differ only in which of them they contain are returned once.
 fn subsets(shape: &CoverShape, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
     let indices: Vec<usize> = (0..among.len()).filter(|&index| among[index]).collect();
     let mut result = vec![(vec![false; among.len()], 1.0)];
@@ -296,7 +298,8 @@ struct Overlap {
 }
 
 impl FailureRates {
-    /// Returns the overlap of `counts` parts while a burst holds each node down with probability `hit`.
+    /// Returns how often and how long the given numbers of nodes, racks and regions are all down at once, during a
+    /// burst that holds each node down with probability `hit`.
     fn overlap_during_burst(&self, counts: DomainCounts, hit: f64) -> Overlap {
         let mut overlap = Overlap { time_fraction: 1.0, rate: 0.0 };
         for (level, count) in [DomainLevel::Node, DomainLevel::Rack, DomainLevel::Region].into_iter().zip(counts) {
@@ -315,7 +318,8 @@ impl FailureRates {
         overlap
     }
 
-    /// Returns the overlap of `counts` parts, assuming at most one burst at a time.
+    /// Returns how often and how long the given numbers of nodes, racks and regions are all down at once, assuming at
+    /// most one burst at a time.
     fn overlap(&self, counts: DomainCounts) -> Overlap {
         let without_bursts = self.overlap_during_burst(counts, 0.0);
         self.0.iter().filter_map(|failure| Some((failure, self.overlap_during_burst(counts, failure.burst?)))).fold(
@@ -342,8 +346,8 @@ impl FailureRates {
         let with_bursts = self.overlap(rest);
         let others = f64::from(rest.iter().sum::<u32>());
         let probability_rest_fail = |window: f64| {
-            // The rest take time to fail one by one. This is exact for equal durations, and for exponential ones with
-            // up to two parts.
+            // Separate failures take time to pile up, which leaves less of the window for the last one. The formula is
+            // exact for equal durations, and for exponential ones with up to two parts.
             let accumulation_time = if without_bursts.rate > 0.0 {
                 (others - 1.0) * others * without_bursts.time_fraction / without_bursts.rate
             } else {

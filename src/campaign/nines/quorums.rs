@@ -17,8 +17,9 @@ use crate::scenario::spec::{Among, ClientGroup, Location, Reach, Routing, Spec};
 pub struct QuorumRequirement {
     /// The first client group with this requirement; `None` if no group sends such requests.
     pub group: Option<String>,
-    /// The required responses for a coordinator in each region that sends requests, in equal shares. Holds a single
-    /// entry if all regions need the same. An entry is empty if a hint counts as a copy.
+    /// The responses that a coordinator needs, with one entry for each region in which it may be. The regions count
+    /// equally, and there is a single entry if all need the same. An entry is empty if a hint alone is enough, as at
+    /// the level `any`.
     pub levels: Vec<Vec<Quota>>,
     pub quorum: Quorum,
     /// Whether the requests go to fewer than all owners.

@@ -12,7 +12,7 @@ use crate::kernel::ids::{KeyId, SegmentId};
 use crate::kernel::map::Map;
 use crate::ring::Layout;
 
-/// The minimum number of pieces of the ring per member.
+/// The ring's data is split into at least this many pieces per member. Each piece is represented by one key.
 const PIECES_PER_MEMBER: f64 = 4.0;
 /// The size of the largest piece, in steps of `STEP_BYTES`.
 const MAX_PIECE_STEPS: f64 = 32.0;
@@ -88,7 +88,8 @@ impl RangeTable {
                 let share = share / pieces;
                 let last = pieces as usize;
                 let bytes = (share / largest_piece * MAX_PIECE_STEPS).round() as usize * STEP_BYTES;
-                // On average, half of the piece in transit has already arrived.
+                // On average, half of the piece in transit has already arrived, so the first and the last key each
+                // stand for half a piece.
                 samples.extend((0..=last).map(|key| SampleKey {
                     range,
                     data_fraction: if key == 0 || key == last { share / 2.0 } else { share },

@@ -131,7 +131,8 @@ impl RateEstimator {
         (mean, ((self.weights.squares / count - mean * mean).max(0.0) / count).sqrt())
     }
 
-    /// Returns whether the mean weight is 1 within its error. If not, the most important paths have not been sampled.
+    /// Returns whether the mean weight is 1 within its sampling error. If not, the failure sequences with the largest
+    /// weights have not been sampled yet.
     pub fn has_unit_mean_weight(&self) -> bool {
         let (mean, error) = self.mean_weight();
         (mean - 1.0).abs() <= 4.0 * error + 0.01

@@ -11,10 +11,12 @@ use crate::kernel::time::Span;
 use crate::scenario::build::failures::{Failure, FailureClass, domain_members};
 use crate::scenario::spec::{FailureDomain, Spec};
 
-/// The minimum length in nanoseconds of a time-scaled repair with its wait, unless the real repair is shorter. The
-/// protocol's timers add a few seconds.
+/// Time is compressed only so far that a repair, including the wait for a new disk, still takes this many nanoseconds.
+/// That keeps it long compared with the few seconds that the protocol's timers add. A shorter real repair is not
+/// compressed.
 const MIN_SCALED_REPAIR_NS: f64 = 300e9;
-/// The minimum length in nanoseconds of the copying phase of a time-scaled repair, unless the real phase is shorter.
+/// Time is compressed only so far that copying a node's data still takes this many nanoseconds. A shorter real copy is
+/// not compressed.
 const MIN_SCALED_COPY_NS: f64 = 60e9;
 /// The maximum number of pilots. Rings with many ranges get fewer, since their pilots cost more and their nodes differ
 /// less.
@@ -27,7 +29,7 @@ const PILOT_RANGE_BUDGET: usize = 1 << 12;
 pub enum RepairMilestone {
     /// An average byte has been restored.
     AverageByte,
-    /// The last range that the node shares with an average set of owners has been restored.
+    /// The node has regained all ranges that it shares with one set of owners. The time is averaged over its sets.
     OwnerSet,
     /// The node serves requests.
     Serving,
@@ -120,7 +122,8 @@ impl RepairTimes {
         let mut repairs = RepairTimes {
             copy_times: vec![None; model.ranges.owned.len()],
             replaces_nodes: replaces,
-            // Ring changes take effect one at a time. Anti-entropy is slowed as much if the nodes share their sources.
+            // Replacements are sequential because ring changes take effect one at a time. Refills by throttled
+            // anti-entropy are just as slow if the nodes copy from the same sources.
             is_serial: replaces || is_throttled && model::data_bytes(&model.spec) > 0.0,
             mean_queue_wait: 0.0,
             mean_repair: None,
@@ -154,7 +157,7 @@ impl RepairTimes {
         if !class.loses_disks || holders == 0 || milestone == RepairMilestone::Serving && !self.replaces_nodes {
             return wait;
         }
-        // On average a node waits for half of those that have failed with it.
+        // Nodes that fail together may be refilled one by one, so on average a node waits for half of the others.
         wait + self.mean_queue_wait
             + self.backlog(class, domain) / 2.0
             + mean(self.copy_times_for(domain).map(|times| times[milestone as usize]))

@@ -104,7 +104,8 @@ pub struct SettingRisks {
     pub causes: [Option<Cause>; RiskKind::ALL.len()],
     /// The reason why each estimate may be too low, if any.
     pub underestimate_reasons: [Option<&'static str>; RiskKind::ALL.len()],
-    /// Whether each estimate may be too low by any factor, in which case it cannot satisfy a bound.
+    /// Whether each estimate is only a lower bound. The true risk may be arbitrarily higher, so such an estimate cannot
+    /// satisfy an expectation.
     pub is_only_lower_bound: [bool; RiskKind::ALL.len()],
     /// The expected number of losses per year.
     pub losses_per_year: Option<f64>,
@@ -225,14 +226,15 @@ pub fn distinct_messages(rows: &[SettingRisks], texts: impl Fn(&SettingRisks) ->
 
 pub const NEAR_LIMIT_MESSAGE: &str = "the sum may be too low, and is near the limit";
 
-/// Returns the safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
-/// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
+/// Returns the margin for a risk that may be underestimated: it meets a limit only if it still does when multiplied by
+/// this factor. Outages get the larger margin, because replacements that wait for each other lengthen an outage N times
+/// with constant waits, and more with varying ones.
 pub fn safety_factor(kind: RiskKind) -> f64 {
     if kind.is_loss() { 3.0 } else { 10.0 }
 }
 
-/// Formats the range, over all rows, of the most nines that any of `risks` would lose. Each risk comes with its index
-/// in `SettingRisks::correlated_risks`.
+/// Formats how many nines correlated failures would cost, such as `1.2`, or `1.2 to 3.4` if the rows differ. Each row
+/// counts its largest cost among `risks`. Each risk comes with its index in `SettingRisks::correlated_risks`.
 fn format_nines_lost(rows: &[SettingRisks], risks: &[(usize, RiskKind)]) -> Option<String> {
     let mut costs = Vec::new();
     for row in rows {

@@ -55,8 +55,9 @@ fn run_estimator(precision: f64, budget: u64, rate: f64, mut episode: impl FnMut
     estimator
 }
 
-/// Nine disks each fail once a year and are back after an hour. With u = 1/8,760 and N = 2, a year has 9 × 2u losses,
-/// which destroy a fraction 2u of the data.
+/// Nine disks each fail once a year and are back after an hour, so each is down for u = 1/8,760 of the time. With N =
+/// 2, a failure loses data if either of two neighbours is down. That makes 9 × 2u losses a year, each of a ninth of the
+/// data, or 2u of it in total. About 95 % of the 150 intervals should contain these values.
 #[test]
 fn intervals_have_nominal_coverage() {
     let ranges = striped_ranges(2, 9);
@@ -78,7 +79,7 @@ fn intervals_have_nominal_coverage() {
 }
 
 #[test]
-fn dominant_episode_gives_no_estimate() {
+fn no_estimate_if_one_episode_dominates_losses() {
     let row = evaluate_episodes(|number| (1.0, if number == 7 { 1.0 } else { 1e-3 }));
     assert_eq!(row.cross_check.expect("it was checked").simulated, [None; 2]);
     assert!(row.inconclusive_reasons[0].contains("effective sample size"), "{:?}", row.inconclusive_reasons);

@@ -56,7 +56,8 @@ impl<'a> Backfill<'a> {
         Backfill { campaign, parts: campaign.loaded.name_catalog() }
     }
 
-    /// Fills in the answers, facts and histograms of a run, which must have its whole row.
+    /// Fills in the values, facts and histograms that the bounds and the ranking need. `record` must hold the run's
+    /// whole row, including the parts that are read only on demand.
     pub fn complete(&self, record: &mut Record) -> Result<(), MissingData> {
         let checks = Arc::clone(&record.summary.checks);
         if let Some(error) = record.summary.failed.take() {
@@ -77,7 +78,7 @@ impl<'a> Backfill<'a> {
         }
         if let Some(query) = self.campaign.rank_by.as_ref().and_then(RankBy::query) {
             let value = self.poolable_value(query, record)?;
-            // The row may have had it only as the value for an expectation that has since been removed.
+            // Store the value explicitly. The row may have held it only for an expectation that has since been removed.
             record.row.asked.push((query.clone(), value));
         }
         Ok(())
@@ -128,7 +129,8 @@ impl<'a> Backfill<'a> {
             return Ok(value);
         }
         Ok(match RunContribution::from_row(query, 0, &record.row, &record.distributions).value {
-            // A run multiplies nanoseconds by 1e-6, which can differ from a division in the last bit.
+            // Recompute the milliseconds as a live run does, by multiplying nanoseconds by 1e-6. Dividing by 1e6 can
+            // give a result that differs in the last bit.
             MetricValue::Number(ms) => MetricValue::Number((ms * 1e6).round() * 1e-6),
             other => other,
         })
@@ -137,7 +139,7 @@ impl<'a> Backfill<'a> {
     /// Returns the latencies of the same operations stored under another name, such as `during` for the only fault.
     fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<LatencyPool> {
         let distribution = match percentile.metric.distribution()? {
-            // A pool also counts the failures.
+            // A `LatencyPool` also counts the failures, so look up the distribution that includes them.
             Distribution::LatencyOk(_) => Distribution::Latency(percentile.population.class()),
             other => other,
         };
@@ -192,7 +194,7 @@ fn stored_or_implied_value(Query { metric, narrow }: &Query, row: &Row) -> Optio
         None | Some("all" | "settle") => false,
         Some(window) => row.windows.iter().all(|(name, _)| name != window),
     };
-    // Only a run without faults lacks this metric.
+    // `FaultsUnhit` is missing only if the run had no faults, so there was nothing to measure.
     if never_opened || *metric == Metric::FaultsUnhit {
         return Some(MetricValue::NothingToMeasure);
     }

@@ -25,8 +25,8 @@ use crate::measure::humanize::truncated_list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
-    /// Evaluates the expectations. If a shrunk failure may have vanished because of different random draws, the verdict
-    /// says so.
+    /// Evaluates the expectations. If the scenario was written by `shrink` and this run may have different random draws
+    /// than the shrunk one, a verdict other than a pass says so.
     pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<Judgement> {
         let mut judgements = self.risks.evaluate(&self.expectations, summaries);
         bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
@@ -44,7 +44,8 @@ impl Campaign {
         judgements
     }
 
-    /// Passes a `--require` bound that a setting's pooled runs meet, if the individual runs merely lack samples.
+    /// Passes a `--require` bound that is inconclusive only because single runs have too few samples, if all runs of
+    /// the setting together meet it.
     pub(super) fn pass_by_pooled_runs(
         &self,
         judgements: &mut [Judgement],
@@ -133,7 +134,8 @@ impl Campaign {
         OpportunityCheck { expectations: &self.expectations, opportunities }.decision(judgement)
     }
 
-    /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
+    /// Records in `summaries.violating` every run that violates an expectation on its own. A judgement names only the
+    /// first such run of its setting, so the expectations are evaluated again seed by seed.
     pub(crate) fn mark_violating(&self, summaries: &mut RunSummaries, judgements: &[Judgement]) {
         let blamed = |judgement: &Judgement| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
         let violated = BTreeSet::from_iter(judgements.iter().filter_map(blamed));

@@ -64,7 +64,7 @@ pub struct Campaign {
     pub expectations: Vec<Expectation>,
     /// What each run must evaluate for the expectations.
     pub(crate) checks: Arc<Checks>,
-    /// `checks` in the form used by released versions. Only their functions set and read it.
+    /// `checks` in the form that earlier releases exposed. Only the functions kept for compatibility set and read it.
     pub wanted: crate::released::shapes::Wanted,
     /// The first and last seed.
     pub seeds: (u64, u64),
@@ -78,7 +78,8 @@ pub struct Campaign {
     pub(crate) needs_answer: bool,
     /// The user's summary options. The manifest records them so that a replay can use them too.
     pub(crate) options: SummaryOptions,
-    /// Differs from the default only while runs of an earlier build are repeated.
+    /// How large causal contexts are hashed into the digest. It differs from the default only while runs of an earlier
+    /// build are repeated.
     pub(crate) context_hash: ContextHash,
     /// The computed durability and availability risks that expectations about nines need.
     risks: Arc<Risks>,
@@ -181,7 +182,8 @@ impl Campaign {
         self.loaded.settings.len() == 1 && self.seeds.0 == self.seeds.1
     }
 
-    /// Also checks the properties that `all` leaves out; the results of a single run list them.
+    /// Makes runs also check the properties that the expectation `all` does not assert, because the results of a single
+    /// run list them too.
     pub(crate) fn with_all_properties(mut self) -> Campaign {
         Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self

@@ -79,8 +79,9 @@ impl RoundPlanner {
         self.evidence.add_new_runs(aggregate, campaign.advice_request())
     }
 
-    /// For each load, raises the seeds of the best-ranked candidate that can still meet the bounds to its next
-    /// analysis. Before that, all candidates get the seeds that they need to be ranked.
+    /// Decides which settings get more seeds in `choose`. For each load, these are the settings of the best-ranked
+    /// candidate that can still meet the bounds. If some candidates have too few samples to be ranked, they get seeds
+    /// first. Each chosen setting's entry in `seeds` is raised to the count at which it is next evaluated.
     fn extend_for_choice(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
         self.update_evidence(campaign, aggregate)?;
         self.init_contenders(campaign)?;

@@ -105,14 +105,14 @@ pub fn below(spec: &Spec, from: usize) -> Spec {
     reduced
 }
 
-/// Returns whether a group's clients coordinate their own requests. Their messages to the nodes are then the model's
-/// legs, not a client hop.
+/// Returns whether a group's clients coordinate their own requests. Their messages to the nodes are then the
+/// coordinator-to-replica messages of the WARS model, not an extra client hop.
 fn is_client_driven(group: &ClientGroup) -> bool {
     matches!(group.routing, Routing::ClientDriven(_))
 }
 
 /// Adds a coordinator-only node next to each data node that clients may contact, and routes clients to these nodes
-/// instead. Clients are as close to all of them as they were to the nodes of their own region.
+/// instead. The clients lose their location, so they reach every coordinator as fast as a node in their own region.
 fn use_dedicated_coordinators(spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
     spec.cluster.coordination.write_coordinator = WriteCoordinator::Contacted;
     let mut coordinators = CoordinatorNodes { name_table, names: vec![None; name_table.nodes.len()] };
@@ -194,7 +194,7 @@ impl CoordinatorNodes<'_> {
                 self.route_to(|index| chosen.as_ref().is_none_or(|nodes| nodes.contains(&index))),
             )];
         }
-        // Over all keys, any node can be a replica.
+        // A ring-aware client contacts a replica of its key, which may be any node, so it gets all coordinators.
         let is_ring_aware = matches!(group.routing, Routing::RingAware(_));
         let region = match &group.location {
             Location::Region(region) => Some(&region.0),

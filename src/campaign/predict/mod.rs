@@ -243,7 +243,7 @@ impl Row {
                 let numbers = |(r, w)| {
                     let mut numbers = Vec::new();
                     for metric in &options.metrics {
-                        // A quantile needs as many trials as it would need operations in a run.
+                        // Report a quantile only if there are as many trials as a run would need samples to report it.
                         let has_enough = options.trials as u64 >= metric.samples_needed();
                         numbers.push(if has_enough { model_estimate(&outcome, r, w, metric) } else { None });
                     }

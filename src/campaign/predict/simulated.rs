@@ -30,9 +30,10 @@ fn mean(values: &[f64]) -> Estimate {
     Estimate { value: mean, error: math::sqrt(squares / (count - 1.0) / count) }
 }
 
-/// Estimates a time until visible from the pooled reads of all runs. Random half-samples of the runs scatter around it
-/// about as much as it does around the true value. A jackknife would often give zero error, since the time changes in
-/// steps.
+/// Estimates how long a write takes to become visible, from the reads of all runs together. The standard error comes
+/// from repeating the estimate on random halves of the runs, which scatter around the full estimate about as much as
+/// that does around the true value. Leaving out one run at a time (a jackknife) would often give zero error, since the
+/// estimate changes in steps.
 fn pooled_visibility(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
     let Metric::Visibility(_) = query.metric else { return None };
     let quantile = query.metric.quantile()?;

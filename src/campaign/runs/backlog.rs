@@ -17,11 +17,13 @@ pub(crate) enum Backlog {
     Grew(f64),
     /// All clients are closed-loop, so no backlog can accumulate.
     ClosedLoop,
-    /// The steady period contains no whole timeline bucket, or the operation mix is not known in advance.
+    /// The growth cannot be measured: the time since the last fault or load change contains no whole timeline bucket,
+    /// or the operation mix is not known in advance.
     Unknown,
 }
 
-/// Returns the increase in in-flight gets and puts over the last third of the time since the last fault or load change.
+/// Returns by how much the number of in-flight gets and puts grew toward the end of the load. The measurement covers
+/// the last third of the time between the last fault or load change and the end of the load.
 pub(super) fn measure_growth(config: &RunConfig, measured: &Measured) -> Backlog {
     if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
         return Backlog::ClosedLoop;

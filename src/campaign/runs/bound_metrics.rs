@@ -16,7 +16,8 @@ pub(super) fn compute(config: &RunConfig, measured: &Measured, query: &Query) ->
         return Some(mask_if_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
     };
     let pool = LatencyPool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
-    // A sampled run has no latencies, but it does show when failures alone reach the percentile.
+    // A sampled run measures no latencies. Its percentile is known only if so many operations failed that it is
+    // infinite (`Never`).
     percentile_with_failures(&percentile, RankedLatencies { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
         .or(Some(value))
@@ -42,7 +43,8 @@ pub(crate) fn mask_if_most_failed(
 pub(crate) fn percentile_with_failures(percentile: &Percentile, latencies: RankedLatencies<'_>) -> Option<MetricValue> {
     let latencies = Some(percentile.restrict(latencies)).filter(|latencies| latencies.failed > 0)?;
     let needed = percentile.metric.samples_needed();
-    // Whether the failures would reach the percentile even if all missing samples were fast.
+    // Whether the failures exceed what the percentile allows (1 % for P99) even among `needed` operations. If so, more
+    // samples could not give a finite value, however fast they were.
     let has_too_many_failures = latencies.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
     Some(match latencies.quantile(percentile.q) {
         _ if latencies.total_count() < needed && !has_too_many_failures => MetricValue::TooFewSamples,

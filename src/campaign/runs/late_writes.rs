@@ -1,7 +1,8 @@
 //! Exempts runs with [late writes](Threat::OF_LATE_WRITES) from the properties that such writes can violate.
 //!
-//! Nearly every write can time out, so these properties are not guaranteed. But most runs have no late write, and
-//! `"all"` still asserts the properties in those runs.
+//! A late write is a version that its writer does not know about, for example from a write that timed out. Nearly every
+//! write can time out, so these properties are not guaranteed. But most runs have no late write, and `"all"` still
+//! asserts the properties in those runs.
 
 use crate::check::Property;
 use crate::check::assumptions::Threat;
@@ -14,7 +15,7 @@ use crate::version::Scheme;
 pub(crate) enum LateWrite {
     None,
     Some,
-    /// There was one, and plain vector clocks let it violate more properties.
+    /// The run had a late write and uses plain vector clocks, with which such a write can violate more properties.
     WithVectorClocks,
 }
 

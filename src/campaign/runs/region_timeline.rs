@@ -193,7 +193,8 @@ impl RegionSeries {
                 failed_within += failed;
                 operations_within += operations;
             }
-            // Closed-loop clients start nothing while they wait for an operation that will fail.
+            // A bucket without operations does not end an outage, since closed-loop clients start nothing while they
+            // wait for an operation that will fail.
             if operations > 0 {
                 in_outage = is_within;
             }
@@ -226,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_lasts_while_closed_clients_wait() {
+    fn outage_lasts_while_closed_loop_clients_wait() {
         assert_eq!(
             outage(&[100, 4, 0, 4, 0, 100], &[0, 4, 0, 4, 0, 0]),
             Outage { failed: 8, failure_rate: 1.0, buckets: 4 }

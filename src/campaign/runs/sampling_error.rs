@@ -1,6 +1,7 @@
 //! Estimates the sampling errors of a sampled run, and reports the quantities that may be off by more than 15 %.
 //!
-//! An error is two standard deviations of a count, plus the bias from keys that get fewer operations than real ones.
+//! Each error is relative, and has two parts: two standard deviations of the count, and the bias that arises because
+//! simulated keys may get fewer operations than real ones.
 
 use std::collections::BTreeMap;
 
@@ -14,12 +15,13 @@ use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, HintRetention};
 use crate::protocol::stats::Stats;
-use crate::scenario::build::sample::has_starved_keys;
+use crate::scenario::build::sample::has_keys_with_too_few_writes;
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
 
 const TOLERANCE: f64 = 0.15;
-/// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
+/// The error, in simulated keys, that each source node adds to a transfer. It arises because the throttle does not
+/// delay the last batch.
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
 /// Returns the quantities that may be off by more than 15 % because the run is sampled. A harm that never occurred is
@@ -65,7 +67,8 @@ pub(crate) fn is_imprecise(config: &RunConfig, measured: &Measured, metric: &Met
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
         let imprecise = imprecise_quantities(config, measured);
-        // All copies are restored only once the hints have arrived.
+        // Repair is complete only once the hints have arrived, so it is also imprecise if their delivery time
+        // (`Recovery`) is.
         return imprecise.contains(&quantity)
             || quantity == SamplingErrorGroup::Repair && imprecise.contains(&SamplingErrorGroup::Recovery)
             || SampledRun::new(config, measured).scoped_error(quantity, metric, scope) > TOLERANCE;
@@ -78,7 +81,7 @@ pub(crate) fn is_imprecise(config: &RunConfig, measured: &Measured, metric: &Met
     };
     let depends_on_writes_per_key =
         matches!(events.sampling_error(), SamplingError::OfKeys | SamplingError::OfStaleReads);
-    if depends_on_writes_per_key && has_starved_keys(config) {
+    if depends_on_writes_per_key && has_keys_with_too_few_writes(config) {
         return true;
     }
     let count = measured.value(&events, scope).number().unwrap_or(0.0);
@@ -154,7 +157,7 @@ impl<'a> SampledRun<'a> {
                 self.count_error(self.measured.value(metric, scope).number().unwrap_or(0.0))
             }
             _ if quantity == SamplingErrorGroup::Hints => hints_error(),
-            // Only a throttle makes the time of hints depend on their number.
+            // The time to deliver hints depends on their number only if delivery is throttled.
             _ if self.config.node.hints.is_some_and(|hints| hints.throttle.is_some())
                 && matches!(quantity, SamplingErrorGroup::Recovery | SamplingErrorGroup::Repair) =>
             {
@@ -203,7 +206,8 @@ impl<'a> SampledRun<'a> {
         if count == 0.0 || simulated == 0.0 {
             return self.count_error(count);
         }
-        // Even if all keys are written, their division among the nodes is uneven by about one key.
+        // Even if all keys are written, they are spread unevenly over the nodes by about one simulated key. `one_key`
+        // is the mean number of real keys that such a key represents.
         let one_key = squares / simulated;
         let noise = if self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
             self.count_error(count)
@@ -218,7 +222,8 @@ impl<'a> SampledRun<'a> {
         let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == HintRetention::Newest) else {
             return self.count_error(count as f64);
         };
-        // A key has a hint at each holder and for each sibling, and each of those gets only a part of its writes.
+        // Only the newest hint is kept, but a key has one at each holder and for each sibling. Each of these gets only
+        // a part of the key's writes, which is modelled as a shorter time.
         let holders = if hints.holder == HintHolder::Coordinator { self.config.node_names.len() } else { 1 };
         let seconds = hints.window.map_or(self.during_s, |window| window.as_secs().min(self.during_s));
         self.key_count_error(count as f64, Some(seconds / holders as f64 / self.estimate_siblings()), 0.0)
@@ -254,8 +259,9 @@ impl<'a> SampledRun<'a> {
         self.hint_count_error(self.stats.hints_held_max) * self.value_size_factor() * throttled_fraction
     }
 
-    /// Returns the relative error from hints that wait for their range to be idle. A sampled run sends them too early,
-    /// by the time between two simulated requests for the range.
+    /// Returns the relative error of the recovery time if hints are delivered only once their key range is idle. A
+    /// sampled run has fewer requests, so it sends the hints too early, by about the time between two simulated
+    /// requests for the range.
     fn idle_delivery_error(&self) -> f64 {
         let recovery_s = self.metric_value(&Metric::RecoveredAfter) / 1e3;
         match self.config.node.hints.map(|hints| hints.deliver) {
@@ -292,7 +298,8 @@ impl<'a> SampledRun<'a> {
     }
 
     fn divergent_key_error(&self) -> f64 {
-        // Until a fault has ended, the maximum may count only writes in flight, which nobody needs a notice about.
+        // Ignore the peak number of divergent keys unless some fault has ended. Until then it may count only writes in
+        // flight, which do not deserve a notice.
         let has_ended = self.measured.end().faults.iter().any(|fault| fault.to.is_some());
         let peak = if has_ended { self.metric_value(&Metric::DivergentKeysMax) } else { 0.0 };
         let at_end = self.stale_key_error(self.metric_value(&Metric::DivergentKeysEnd), self.after_s);
@@ -314,7 +321,8 @@ impl<'a> SampledRun<'a> {
         if moves.is_empty() {
             return 0.0;
         }
-        // Streams give all keys the mean weight of the preloaded ones, which is wrong for keys that the run adds.
+        // A transfer assumes that every simulated key represents as many real keys as the average preloaded key does.
+        // That is wrong for keys that the run adds.
         let adds_keys =
             |group: &GroupConfig| write_fraction(group) > 0.0 && (!group.preload || group.keys == KeyChoice::New);
         let weights = self.config.keys.strata().iter().map(|stratum| stratum.weight as f64);
@@ -327,8 +335,8 @@ impl<'a> SampledRun<'a> {
         STREAM_ERROR_KEYS * sources as f64 / self.stats.moved_keys.max(1) as f64 + self.moved_siblings_error()
     }
 
-    /// Returns the relative error from siblings. They enlarge written keys, whose fraction differs between sample and
-    /// reality.
+    /// Returns the relative error that siblings cause in the amount of data moved. Siblings enlarge only the keys that
+    /// are written, and the fraction of such keys differs between the sample and the real data.
     fn moved_siblings_error(&self) -> f64 {
         let strata = self.config.keys.strata();
         let written_fraction = |size: fn(&Stratum) -> f64| {

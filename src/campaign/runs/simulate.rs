@@ -41,8 +41,8 @@ pub(crate) fn simulate_observed(
 /// The number of events between two checks of whether to continue.
 pub(crate) const EVENTS_PER_POLL: u64 = 1_024;
 
-/// Simulates a run while `should_continue` returns true. `should_continue` receives the virtual time, first right after
-/// the set-up. Returns `None` if the run was stopped.
+/// Simulates a run while `should_continue` returns true. It is called with the virtual time, once right after the
+/// set-up and then every `EVENTS_PER_POLL` events. Returns `None` if the run was stopped.
 pub(crate) fn simulate_while(
     config: &RunConfig,
     setting: u32,

@@ -73,8 +73,8 @@ pub(super) fn run_spec(files: &dyn Source, spec: &Spec) -> Option<CandidateResul
 /// A callback that returns whether the user has cancelled the search.
 type StopCheck<'a> = dyn Fn() -> bool + Sync + 'a;
 
-/// The number of slices for which a run continues after cancellation, about 50 ms. That is enough to describe a small
-/// result.
+/// After cancellation, a run continues for this many slices of `EVENTS_PER_POLL` events, about 50 ms in all. That lets
+/// the run of a small scenario finish, so that its violation can still be described.
 const SLICES_AFTER_STOP: u32 = 100;
 
 /// Returns a callback that decides after each slice whether the run continues.
@@ -107,8 +107,8 @@ fn run_candidate(
     Some(CandidateResult { candidate, outcome: result, judgements })
 }
 
-/// Reduces an expectation about a metric to one setting and one seed, keeping that setting's bounds. `None` if the
-/// expectation compares settings.
+/// Rewrites a metric expectation of a sweep so that it applies to a single run, with the bounds that it has in
+/// `setting`. Returns `None` if the expectation compares settings.
 pub(super) fn isolate_metric_expectation(
     declared: &spec::Expectation,
     expectation: &Expectation,
@@ -280,8 +280,9 @@ impl<'a> Case<'a> {
 
     /// Returns whether shrinking may reconfigure the cluster's mechanisms.
     ///
-    /// That is safe only for a property whose guarantee shows when it is no longer promised. Properties about repair
-    /// also depend on the time allowed, which no guarantee covers.
+    /// That is allowed only if the target is a property, because its `Guarantee` reveals when a change to the cluster
+    /// makes the violation expected. Properties about repair are excluded: they also depend on the time allowed for
+    /// repairs, which no guarantee covers.
     pub fn may_change_mechanisms(&self) -> bool {
         !self.is_regression_test
             && matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)

@@ -30,7 +30,8 @@ pub(super) fn make_explicit(search: &mut Search<'_>, case: &Case<'_>) {
     }
     let Some(candidate) = case.prepare(&search.best) else { return };
     let Some(with_draws) = with_legs(case, &search.best, &candidate.built.config) else { return };
-    // Draws also decide service times and coordinators, which a step cannot set.
+    // Prefer the version without the steps' `draws` fields. They may still be needed, because they also fix service
+    // times and coordinators, which `legs` cannot set.
     if search.take_first([passes::without_draws(with_draws.clone()), with_draws]).is_none() {
         return;
     }
@@ -40,7 +41,8 @@ pub(super) fn make_explicit(search: &mut Search<'_>, case: &Case<'_>) {
     passes::remove_faults(search);
     remove_legs(search);
     round_leg_delays(search);
-    // A lost leg in place of a lossy link must not make it look as if the property were guaranteed.
+    // Undo the simplifications if the result still depends on its seed, or if they changed the property's guarantee.
+    // Replacing a lossy link by one scripted message loss must not make the property look guaranteed.
     if case.guarantee_for(&search.best) != case.guarantee_for(&with_all_legs) || depends_on_seed(case, &search.best) {
         search.revert_to(with_all_legs);
     }
@@ -136,7 +138,7 @@ impl Observer for FateLog {
             // No need to script this loss, since the cut will drop the message again.
             MessageFate::Lost(DropReason::Cut) => return,
         };
-        // A script names the receiver of a request and the sender of a response.
+        // A step's `legs` identify a message by its replica, which receives a request but sends a response.
         let is_response = matches!(header.leg, Leg::WriteAck | Leg::ReadResponse | Leg::ClientResponse)
             || matches!(message, Message::RepairAck { .. });
         let replica = if is_response { header.from } else { header.to };

@@ -17,7 +17,8 @@ use crate::scenario::spec::{
 /// Replaces `chaos` with script steps for the faults of this run. The steps have no names, since random faults are not
 /// measurement windows.
 ///
-/// A ring of majorities needs several cuts that begin and end together. Otherwise the run is identical, event by event.
+/// The run stays identical, event by event, with one exception: a `majorities_ring` partition becomes several cuts that
+/// begin and end together.
 pub fn without_chaos(spec: &Spec, built: &Built) -> Spec {
     let mut spec = spec.clone();
     if let Some(chaos) = spec.chaos.take() {
@@ -101,8 +102,9 @@ fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action
     }]
 }
 
-/// Rewrites a ring of overlapping majorities as a few two-sided cuts. Each cut separates one node from those of its
-/// unreachable nodes that no earlier cut covers. Other cuts are returned unchanged.
+/// Rewrites a `majorities_ring` partition, in which each node reaches only its nearest neighbours, as a few two-sided
+/// cuts. Each cut separates one node from the nodes that it cannot reach, except for pairs that an earlier cut covers.
+/// Other partitions are returned unchanged.
 fn to_two_sided_cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
     let mut unreachable: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     for spec in specs {

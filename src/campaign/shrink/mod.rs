@@ -127,7 +127,8 @@ pub fn shrink(
     }
     search.allow(budget.saturating_sub(search.runs + FINAL_PASS_RUNS));
     delays::make_explicit(&mut search, case);
-    // With explicit delays, operations that only shifted the random draws of other operations can be removed.
+    // Some operations were needed only because they changed the random delays of others. Now that the delays are
+    // written out, they can be removed.
     is_smallest &= sequences::remove_sequences(&mut search);
     is_smallest &= delays::remove_redundant_faults(&mut search, case);
     search.allow(FINAL_PASS_RUNS.min(budget));
@@ -337,7 +338,7 @@ pub(crate) fn find_violation(
     is_last_resort: &dyn Fn(&Expectation) -> bool,
 ) -> Result<Option<(Target, Spec)>, String> {
     let mut single = single.clone();
-    // Shrinking replaces the values that these fields describe.
+    // Drop metadata about the original file, such as where its values came from, since shrinking replaces those values.
     single.origins.0.clear();
     single.addresses.0.clear();
     single.regression = None;

@@ -15,7 +15,7 @@ use crate::scenario::spec::{
     OrUnlimited, RetryRule, Ring, Routing, Selector, Spec, Step,
 };
 
-/// Repeatedly shortens the run to the fewest eighths of its duration with which it still fails.
+/// Tries 1/8, 2/8, ... 7/8 of the run's duration and keeps the shortest that still fails. Repeats until none does.
 pub(super) fn shorten_run(search: &mut Search<'_>) {
     while let Some(end) = search.best.duration {
         let ends = (1..8).map(|eighths| Span(end.0 / 8 * eighths)).filter(|end| end.0 > 0);
@@ -152,7 +152,8 @@ fn with_group_count(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), c
     spec
 }
 
-/// Removes nodes, first from the ring as it is, and then from a ring on which a busy key keeps its preference list.
+/// Removes nodes. That can move keys to other owners and hide the failure, so a second attempt first pins the
+/// preference list of one of the most used keys.
 pub(super) fn remove_nodes(search: &mut Search<'_>, case: &Case<'_>) {
     if !lists_each_node(&search.best) && !search.take(NameTable::of(&search.best).listed(&search.best)) {
         return;
@@ -267,7 +268,7 @@ fn endpoint_selectors(action: &mut Action) -> impl Iterator<Item = &mut Selector
     ends.into_iter().flatten()
 }
 
-/// Tries constant network delays, and steps without `draws`.
+/// Tries constant network delays, and removing the steps' `draws` fields, which pin their random delays.
 pub(super) fn simplify_network(search: &mut Search<'_>) {
     let best = search.best.clone();
     let constant = [1_000_000, 5_000_000, 250_000].map(|ns| {
@@ -320,7 +321,7 @@ pub(super) fn simplify_config(search: &mut Search<'_>, case: &Case<'_>) {
         // Removing these fields would only increase a group's work.
         ["", "clients", _, "arrival" | "keys" | "operations" | "count" | "mix" | "stop", ..] => false,
         ["", "network" | "measure" | "windows" | "keys" | "clients", _, ..] => true,
-        // These are switched off instead.
+        // Removing these fields would restore their defaults, so they are switched off below instead.
         ["", "cluster", "hints" | "read_repair" | "anti_entropy"] => false,
         ["", "cluster", _, ..] => may_change,
         _ => false,

@@ -44,7 +44,8 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
     };
     let mut scripted = Spec { clients: Vec::new(), ..spec.clone() };
     for (step, op) in &recorder.op_by_step {
-        // Scripted clients are renumbered, so pin the random draws that their steps had.
+        // Random delays depend on the operation's ID, which changes when clients are added to the script. Set `draws`
+        // so that each existing step keeps its delays.
         scripted.script[*step as usize].draws.get_or_insert_with(|| draws_label(*op));
     }
     for request in recorder.requests.iter().filter(|request| !request.op.is_scripted()) {
@@ -77,8 +78,8 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
     Some(scripted)
 }
 
-/// Extends the duration to cover all requests. An operation may send its second request after the planned end, when no
-/// script step would begin.
+/// Extends the duration so that the run, including its time to settle, lasts until all requests have begun. An
+/// operation may send its second request after the planned end, but a script step that late would never run.
 fn extend_duration(spec: &mut Spec, recorder: &Recorder) {
     let last = recorder.requests.iter().map(|request| request.began_at.0).max();
     if let (Some(duration), Some(last)) = (&mut spec.duration, last) {
@@ -86,7 +87,8 @@ fn extend_duration(spec: &mut Spec, recorder: &Recorder) {
     }
 }
 
-/// Returns the value of `draws` that gives a step the same random draws as this request.
+/// Returns the value for a step's `draws` field, such as `session 2#17`, that gives the step the same random numbers as
+/// the request `op`.
 fn draws_label(op: OpId) -> String {
     let session = op.session().0 + 1;
     let number = op.number();
@@ -164,8 +166,9 @@ impl StepBuilder<'_> {
 
     /// Returns whether a get and its put must remain a single update.
     ///
-    /// A put of the merged value would hide the items that a merge policy dropped. Under last write wins, a put may
-    /// overwrite a value that it has not read, while an update may not.
+    /// Separate steps would change what the checker sees in two cases. If a merge policy dropped items, a plain put of
+    /// the merged value would hide that. Under last write wins, a plain put is entitled to overwrite a value that it
+    /// has not read, while an update is not.
     fn is_update(&self, get: &Request) -> bool {
         let has_put = || self.first_requests.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
         let has_timestamps = self.config.node.versioning.scheme == Scheme::LastWriteWins;

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn result_is_one_minimal() {
+    fn result_has_no_removable_item() {
         for seed in 0..50u64 {
             // The list fails if it has any three of these numbers.
             let needed: Vec<u64> = (0..40).filter(|n| (n * 7 + seed) % 5 == 0).collect();

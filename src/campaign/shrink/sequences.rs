@@ -1,7 +1,8 @@
 //! The last pass over operations, which tries to delete every sequence of consecutive operations.
 //!
-//! Delta debugging tries only halves, quarters and so on. It stops early where operations can only be removed together,
-//! and it deletes an operation together with all those that wait for it.
+//! The earlier passes use delta debugging, which misses some reductions. It tries only halves, quarters and so on, so
+//! it can overlook operations that must be removed together. It also cannot delete an operation without deleting those
+//! that wait for it.
 
 use std::collections::BTreeSet;
 

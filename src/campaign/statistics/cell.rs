@@ -29,7 +29,7 @@ pub(crate) enum MissingReason {
     TooFewSamples,
     /// The duration had not ended when the run did.
     NeverEnded,
-    /// So many operations failed that the latency falls among them.
+    /// So many operations failed that the latency has no value: over 1 % for P99, or over half for a mean.
     TooManyFailures,
 }
 
@@ -71,7 +71,7 @@ pub(crate) struct Cell {
     pub failure_rate: f64,
     /// The failure rate, if it is large enough to mention and the value includes the time that failed operations took.
     pub included_failure_rate: Option<f64>,
-    /// For a harm or a success rate, what it would mean if no operation had the harm.
+    /// For a harm or a success rate, whether a count of zero harmed operations is guaranteed or merely observed.
     pub meaning_if_zero: Option<ZeroMeaning>,
     /// The runs that a mean or median omits because they had no such event, such as a recovery.
     pub omitted_runs: usize,
@@ -105,12 +105,12 @@ impl Cell {
         }
     }
 
-    /// Creates the cell for a latency that falls among failed operations.
+    /// Creates the cell for a latency that has no value because too many operations failed.
     pub fn from_failure_rate(failure_rate: f64) -> Cell {
         Cell { failure_rate, ..Cell::missing(MissingReason::TooManyFailures, Statistic::Pooled) }
     }
 
-    /// Returns the failure rate, if this latency falls among failed operations.
+    /// Returns the failure rate, if it is so high that this latency has no value.
     pub fn dominant_failure_rate(&self) -> Option<f64> {
         (self.value == Err(MissingReason::TooManyFailures)).then_some(self.failure_rate)
     }
@@ -153,7 +153,8 @@ impl Cell {
         Cell { value: self.value.map(|rate| 1.0 - rate), interval, range, ..self }
     }
 
-    /// Attaches the failure rate to a latency. The rate replaces the value if that falls among the failed operations.
+    /// Attaches the failure rate to a latency. The rate replaces the value if too many operations failed, such as over
+    /// 1 % for P99.
     pub fn with_failures(self, metric: &Metric, failure_rate: f64) -> Cell {
         let is_unknown = self.value == Err(MissingReason::NeverEnded) && self.lower_bound.is_none();
         let is_reached = failure_rate > 0.0 && (is_unknown || falls_among_failures(metric, failure_rate));
@@ -172,8 +173,8 @@ impl Cell {
     }
 }
 
-/// Returns the reason why a run may have nothing to measure. `run_value` looks up metrics of the whole run, and
-/// `scoped_value` those of the scope in question.
+/// Returns why a metric may have no value in a run: its mechanism was off, or none of its events occurred. `run_value`
+/// looks up metrics of the whole run, and `scoped_value` those of the queried window, clients or nodes.
 pub(crate) fn find_missing_reason(
     metric: &Metric,
     run_value: &dyn Fn(&Metric) -> Option<f64>,
@@ -194,7 +195,8 @@ pub(crate) fn find_missing_reason(
     }
 }
 
-/// Returns whether so many operations failed that a latency has no value. A mean is treated like the median.
+/// Returns whether so many operations failed that a latency has no value, such as over 1 % for P99. A mean is treated
+/// like the median, so it has no value if over half failed.
 pub(crate) fn falls_among_failures(metric: &Metric, failure_rate: f64) -> bool {
     let has_failures = metric.distribution().is_some_and(Distribution::includes_failures);
     failure_rate == 1.0 || has_failures && failure_rate > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12

@@ -9,11 +9,12 @@ use crate::measure::share::{design_effect, student_t_critical};
 /// The tail probability of a 95 % interval.
 pub const TAIL_95: f64 = 0.025;
 
-/// With fewer seeds, two-valued latencies (a timeout or not) give wrong verdicts far more often than the confidence
-/// level allows.
+/// The minimum number of seeds for a statistical verdict. With fewer, a latency that takes one of two values (a timeout
+/// or not) gives wrong verdicts far more often than the confidence level allows.
 pub const MIN_SEEDS: usize = 5;
 
-/// Events in fewer runs than this say little about how bad a bad run can be.
+/// The number of runs that must have an event for its interval to be reliable. Fewer say little about how bad a bad run
+/// can be.
 pub const MIN_RUNS_WITH_EVENTS: usize = 10;
 
 /// A value and its confidence interval. One run gives no interval.
@@ -61,7 +62,7 @@ pub fn mean_and_error(values: &[f64]) -> (f64, f64) {
 /// Estimates the mean of a non-empty slice, with a Student's t interval.
 pub fn mean(values: &[f64], tail: f64) -> Estimate {
     let (value, error) = match values {
-        // Rounding must not move a constant across a limit that it lies on.
+        // Return a constant value exactly. Summing could round it to the wrong side of a limit that it equals.
         [first, rest @ ..] if rest.iter().all(|value| value == first) => (*first, 0.0),
         _ if values.contains(&f64::INFINITY) => (f64::INFINITY, 0.0),
         _ => mean_and_error(values),
@@ -116,7 +117,8 @@ pub(crate) fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
 }
 
 /// Returns the upper confidence limit for the fraction of slow operations. Uses the smaller of two effective sample
-/// sizes: that of the `slow` operations and that of the nearly slow ones in `near`.
+/// sizes: that of the `slow` operations and that of `near`, which also counts nearly slow ones. Slow operations come in
+/// rare bursts that all runs may miss, while nearly slow ones are common enough to show how much runs vary.
 pub(crate) fn slow_fraction_upper_limit(
     fraction: f64,
     slow: &[EventCount],
@@ -156,7 +158,8 @@ mod tests {
 
     #[test]
     fn median_interval_matches_sign_test() {
-        // Of 10 values, at most one lies below the median with probability 11/1024, and at most two with 56/1024.
+        // Of 10 values, at most one lies below the true median with probability 11/1024, which is under 2.5 %. For at
+        // most two it is 56/1024, which is over. So the interval drops one value at each end, and runs from 2 to 9.
         let values = [10.0, 1.0, 9.0, 2.0, 8.0, 3.0, 7.0, 4.0, 6.0, 5.0];
         assert_interval(median(&values, TAIL_95), [5.5, 2.0, 9.0]);
         assert_eq!(median(&values[..5], TAIL_95).interval, Some((0.0, f64::INFINITY)));
@@ -164,7 +167,9 @@ mod tests {
 
     #[test]
     fn variance_between_runs_decides_the_effective_sample_size() {
-        // The squares about the mean of 5 add up to 1,370, so the design effect is 10/9 · 1,370 / 49.75 = 30.597.
+        // The squared deviations from the mean count of 5 add up to 1,370. Independent operations would have a variance
+        // of 10,000 · 0.005 · 0.995 = 49.75, so the design effect is 10/9 · 1,370 / 49.75 = 30.597. With the t
+        // correction for 10 runs, the size is 10,000 / 30.597 · (1.960 / 2.262)² ≈ 245.3.
         let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| EventCount { count, operations: 1_000 });
         let effective_size = effective_sample_size(&runs, TAIL_95).expect("there are several runs");
         assert!((effective_size - 245.34).abs() < 0.01, "{effective_size}");

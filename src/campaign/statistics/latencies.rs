@@ -137,7 +137,8 @@ mod tests {
         let mixed = RankedLatencies { ok: &SparseHistogram::of(&stats), failed: 0 };
         assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(4_000_001, include_boundary)), [1, 1]);
         assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(4_000_000, include_boundary)), [11, 11]);
-        // Few values are known only to the precision of their histogram bucket.
+        // The single sample of 1,000,000 ns is known only to the precision of its histogram bucket, so
+        // `include_boundary` decides whether it counts.
         assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(1_000_001, include_boundary)), [12, 11]);
     }
 }

@@ -55,7 +55,8 @@ fn interval_rank(count: usize) -> (usize, f64) {
     for _ in 0..count {
         term /= 2.0;
     }
-    // Start with zero heads: the minimum is the end of the interval even if its level is too low.
+    // Start at rank 0, where the interval runs from the minimum to the maximum. That interval is used even if its
+    // confidence level is under 95 %.
     let mut rank = 0;
     let mut tail = term;
     let mut cumulative = term;
@@ -86,8 +87,8 @@ pub fn neighbours(loaded: &Loaded) -> Vec<(u32, u32, usize)> {
         .iter()
         .map(|setting| setting.values.iter().map(|value| value.value.label()).collect())
         .collect();
-    // The latest setting seen on each line along an axis. Settings are ordered by their points, so it is the nearest
-    // one.
+    // Maps the labels on all axes but one to the last setting seen with those labels. Settings are ordered by their
+    // points, so that setting is the nearest predecessor on the remaining axis.
     let mut last: BTreeMap<(&[String], &[String]), u32> = BTreeMap::new();
     let mut pairs = Vec::new();
     for (setting, labels) in loaded.settings.iter().zip(&labels) {
@@ -142,8 +143,9 @@ mod tests {
 
     #[test]
     fn ten_seed_interval_excludes_min_and_max() {
-        // The values range over 0 … 900 and the differences over 1 … 10. The interval is ranks 2 to 9 of ten, and
-        // misses the median if ten tosses give at most one head or at most one tail.
+        // The values of `b` range over 0 … 900, but the differences only over 1 … 10. The interval runs from the 2nd to
+        // the 9th difference. It misses the true median if at most one difference lies below it or at most one above
+        // it, each with probability 11/1024.
         let b: Vec<Option<f64>> = (0..10).map(|seed| Some(f64::from(seed) * 100.0)).collect();
         let a: Vec<Option<f64>> = (0..10).map(|seed| Some(f64::from(seed) * 101.0 + 1.0)).collect();
         assert_eq!(

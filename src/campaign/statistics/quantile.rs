@@ -18,13 +18,13 @@ pub(crate) struct PooledQuantile<'a> {
     q: f64,
     samples_needed: u64,
     pub latencies: RankedLatencies<'a>,
-    /// The pooled quantile; `None` if it falls among failed operations.
+    /// The pooled quantile; `None` if too many operations failed for it to have a value.
     estimate: Option<u64>,
     /// For each run, the operations that are slower than the estimate.
     above: Vec<EventCount>,
     /// For each run, the operations in `above` and those that are nearly as slow.
     near: Vec<EventCount>,
-    /// The lowest and the highest quantile of any run; `u64::MAX` if it falls among failed operations.
+    /// The lowest and the highest quantile of any run. `u64::MAX` means that too many of the run's operations failed.
     range: (u64, u64),
     has_outlier_seeds: bool,
 }
@@ -64,7 +64,8 @@ impl<'a> PooledQuantile<'a> {
             .map(|ns| OUTLIER_FACTOR.saturating_mul(ns.max(1)))
             .filter(|threshold| run_quantile >= *threshold)
         {
-            // The tail of a few samples is noise, unless most of them are that slow.
+            // A high quantile of only a few samples is noise. Such a run is an outlier only if its median is that slow
+            // too.
             self.has_outlier_seeds |=
                 operations >= self.samples_needed || run.quantile(0.5).is_none_or(|ns| ns >= threshold);
         }
@@ -74,9 +75,9 @@ impl<'a> PooledQuantile<'a> {
         self.latencies.quantile(q).map_or(f64::INFINITY, |sample| self.distribution.to_metric_unit(sample))
     }
 
-    /// Returns the confidence interval. The upper end allows for bursts that the runs missed, which would make the
-    /// estimate too low. It is infinite if they may have missed all bursts, so that even the slowest sample is too
-    /// fast.
+    /// Returns the confidence interval. Its upper end allows for bursts of slow operations that the runs missed, which
+    /// would make the estimate too low. That end is infinite if the runs may have missed all bursts, because the true
+    /// quantile may then exceed even the slowest sample.
     pub fn interval(&self, tail: f64) -> Option<(f64, f64)> {
         let above = effective_sample_size(&self.above, tail)?;
         let near = effective_sample_size(&self.near, tail)?;
@@ -98,8 +99,8 @@ impl<'a> PooledQuantile<'a> {
         self.to_latency_cell_with(metric, || self.to_cell(tail))
     }
 
-    /// Like [`PooledQuantile::to_latency_cell`], for a caller that may already have the plain `cell`. Intervals are
-    /// expensive.
+    /// Like [`PooledQuantile::to_latency_cell`], but calls `cell` instead of `PooledQuantile::to_cell`. A caller that
+    /// already has that cell can thus avoid computing its expensive interval again.
     pub fn to_latency_cell_with(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
         let failures = EventCount { count: self.latencies.failed, operations: self.latencies.total_count() };
         let has_samples = failures.operations >= self.samples_needed;

@@ -1,5 +1,5 @@
-//! Estimates the ratio of a metric between two settings, with an interval that uses the correlation between equal
-//! seeds.
+//! Estimates the ratio of a metric between two settings. Runs with the same seed are correlated, which the confidence
+//! interval takes into account.
 //!
 //! The interval is derived from those of the two values, so it inherits their skew and their unbounded ends.
 //!
@@ -17,8 +17,8 @@ use crate::measure::Metric;
 /// The maximum number of seed groups in the jackknife, since each replicate pools all histograms again.
 const MAX_JACKKNIFE_GROUPS: usize = 20;
 
-/// Histograms round each of two percentiles by up to 0.2 %. That error is the same in all seeds, so they cannot show
-/// it.
+/// The factor by which the interval for a ratio of percentiles is widened at each end. Histograms round each of the two
+/// percentiles by up to 0.2 %. That error is the same in all seeds, so the variation between seeds does not reveal it.
 const ROUNDING_FACTOR: f64 = 1.004;
 
 /// Estimates the ratio of the subject's runs to the baseline's. `reduce` returns the value of a set of runs, with its
@@ -37,7 +37,7 @@ pub(crate) fn ratio(
     if statistic == Statistic::Median {
         return median_paired_ratio(runs, &|runs| reduce(runs, false));
     }
-    // A count that was always 0 says nothing about how often it is non-zero.
+    // Give no interval if the subject was 0 in every run, since that says nothing about how often it is non-zero.
     let interval = subject.interval.filter(|(_, high)| *high > 0.0).zip(baseline.interval).map(
         |((a_low, a_high), (b_low, b_high))| {
             let correlation = correlation(runs, &|runs| reduce(runs, false));
@@ -81,7 +81,7 @@ fn run_value(reduce: &dyn Fn(&[RunContribution]) -> Cell, run: &RunContribution)
 fn correlation(runs: [&[RunContribution]; 2], reduce: &dyn Fn(&[RunContribution]) -> Cell) -> f64 {
     let seeds = Vec::from_iter(BTreeSet::from_iter(runs.into_iter().flatten().map(|run| run.seed)));
     let groups = runs.iter().map(|side| side.len()).fold(MAX_JACKKNIFE_GROUPS, usize::min);
-    // Any two points lie on a line.
+    // Two points always lie on a line, so their correlation would be a meaningless ±1.
     if groups <= 2 {
         return 0.0;
     }
@@ -141,7 +141,8 @@ mod tests {
 
     #[test]
     fn constant_baseline_gives_student_t_interval() {
-        // The mean is 14, its standard error 2 / √3, and t with two degrees of freedom 4.3027.
+        // The mean is 14, its standard error is 2 / √3, and Student's t with two degrees of freedom is 4.3027. Dividing
+        // by the constant baseline of 2 gives 7 ± 4.3027 / √3.
         let (value, interval) = ratio_cell("hints.created", &[12.0, 14.0, 16.0], &[2.0; 3]).estimate().unwrap();
         let ((low, high), half_width) = (interval.unwrap(), 4.3027 / sqrt(3.0));
         assert!(

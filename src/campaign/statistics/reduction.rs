@@ -16,7 +16,8 @@ use crate::measure::{Metric, MetricValue};
 pub(crate) struct RunContribution {
     pub seed: u64,
     pub value: MetricValue,
-    /// A lower limit on the value, for a latency percentile that counts a quick failure as fast.
+    /// A lower bound for a latency percentile in a run with failures. `value` may be too low, because it counts an
+    /// operation that failed quickly as fast.
     pub floor: Option<f64>,
     /// The denominator of a fraction, a rate or a mean.
     pub weight: Option<f64>,
@@ -83,7 +84,8 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunContribution], rule: ReduceOpti
             Cell::missing(MissingReason::NoEvent, statistic)
         }
         _ if with_data.is_empty() => Cell::missing(MissingReason::NoData, statistic),
-        // The runs in which the value is unknown are those with the stalest reads.
+        // If a run had reads but no value, some were so stale that the writes they missed were no longer tracked.
+        // Pooling only the other runs would be too optimistic.
         _ if matches!(metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..))
             && runs.iter().any(|run| run.is_absent() && run.weight > Some(0.0)) =>
         {
@@ -116,7 +118,8 @@ fn min_max(values: &[f64]) -> Option<(f64, f64)> {
     if values.len() > 1 { low.zip(high) } else { None }
 }
 
-/// Reduces the per-run values. Only a maximum can be pooled this way.
+/// Reduces the runs using only each run's value. `Statistic::Pooled` takes the largest value, so it is valid here only
+/// for a maximum.
 fn reduce_values(metric: &Metric, runs: &[RunContribution], statistic: Statistic, rule: ReduceOptions) -> Cell {
     // A missing count means zero, since results omit a count that a run had no occasion to measure. The exception is
     // lasting divergence, which is omitted when it is unknown.
@@ -201,7 +204,8 @@ fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptio
     let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|fraction| *fraction <= 1.0);
     let distance_to_limit = if is_fraction { value.min(1.0 - value) } else { value };
     let tail = rule.tail.unwrap_or(TAIL_95);
-    // Without any event, it is unknown how events cluster in runs. A verdict includes a note about that.
+    // Without any event, it is unknown how events cluster in runs, so there is no interval. A verdict (`rule.tail` is
+    // set) gets one anyway, and adds a note about that.
     let interval = if rule.skip_intervals || distance_to_limit <= 0.0 && rule.tail.is_none() {
         None
     } else if is_fraction {
@@ -215,7 +219,8 @@ fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptio
         let residuals = pairs().map(|(run_value, weight)| value + (run_value - value) * weight * count / total_weight);
         mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
     };
-    // Closed-loop clients send the most in their fast seeds, which then outweigh the others.
+    // Compare with the unweighted mean of the runs. Closed-loop clients send the most operations in their fast runs,
+    // which can then outweigh the slow runs in the pooled value.
     let has_outlier_seeds = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * distance_to_limit + 1e-12;
     Some(Cell { range: min_max(&values), has_outlier_seeds, ..Cell::new((value, interval), Statistic::Pooled) })
 }
@@ -234,7 +239,8 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
     let runs: Vec<(u64, &Samples)> =
         parts.iter().map(|run| Some((run.seed, run.samples.as_ref()?))).collect::<Option<_>>()?;
     let pooled_samples = Samples::pooled(&runs);
-    // The runs' values reflect what their samples do not: that quorums overlap, or that one group would hide another.
+    // The runs' own values are also consulted below, because they reflect two things that the samples do not: that
+    // overlapping quorums rule out stale reads, and that one client group's reads would hide another's.
     let all_runs_equal = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
     if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &pooled_samples) {
         let has_reads = |run: &RunContribution| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
@@ -273,7 +279,8 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
     Some(Cell { lower_bound: lower_bound.filter(|lower_bound| lower_bound.is_finite()), ..cell })
 }
 
-/// Builds the cell for a time until visible. `pooled` is its value from the pooled reads of all runs.
+/// Builds the cell for the time until a write is visible to reads. `pooled` is that time, computed from the reads of
+/// all runs together.
 fn visibility_cell(pooled: MetricValue, runs: &[&RunContribution]) -> Cell {
     let at_least = |lower_bound| Cell { lower_bound, ..Cell::missing(MissingReason::NeverEnded, Statistic::Pooled) };
     let has_only_lower_bounds = runs.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
@@ -298,8 +305,8 @@ fn fresh_fraction_interval(runs: &[(u64, &Samples)], after: Span, fraction: f64,
     Some(clopper_pearson(fraction, effective_sample_size(&fresh, tail)?, tail))
 }
 
-/// Returns a lower bound for a pooled quantile that falls among unfinished durations. The samples do not record how
-/// long those had lasted.
+/// Returns a lower bound for a pooled quantile that has no value because too many durations had not ended when their
+/// runs did. The samples do not record how long those had lasted.
 fn quantile_lower_bound(
     runs: &[&RunContribution],
     distribution: Distribution,

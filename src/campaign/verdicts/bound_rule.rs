@@ -95,7 +95,8 @@ fn client_subset(query: &Query, client: String, label: String, is_binding: bool)
     ClientSubset { query: Query { narrow, ..query.clone() }, label, is_binding }
 }
 
-/// Returns the operation class whose counts make up a fraction, or whose failures rank last in a percentile.
+/// Returns the kind of operation that a success rate, stale fraction or latency is about. Returns `None` for other
+/// metrics, and for latencies that exclude failed operations.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match metric.row() {
         Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
@@ -244,7 +245,8 @@ fn replace_judgements(judgements: &mut [Judgement], expectation: u32, revised: V
 fn is_no_better(regional: &Judgement, worst: &Judgement, metric: &Metric) -> bool {
     let severity =
         |judgement: &Judgement| judgement.value.map(|value| if metric.is_more_better() { -value } else { value });
-    // On a tie the region wins, because naming it is more informative, as when failures reach both percentiles.
+    // On a tie, prefer the region's judgement, because naming the region is more informative. Ties occur, for example,
+    // when failures make both percentiles infinite.
     (regional.verdict, severity(regional)) >= (worst.verdict, severity(worst))
 }
 
@@ -264,7 +266,8 @@ impl ClientRuns<'_> {
             .iter_mut()
             .filter(|judgement| judgement.verdict == Verdict::Broken && judgement.broken_by.is_none())
         {
-            // No single run explains a violated mean or median.
+            // These judgements are on a mean or median over the runs, so there is no single run whose values would
+            // supply the reason.
             if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.query).is_some() {
                 judgement.because = "failed operations reach the percentile".into();
             };

@@ -53,10 +53,11 @@ record! {
     pub(crate) struct Omission {
         /// The omitted expectation, step, setting or results directory.
         pub what: String,
-        /// The settings in which it has no verdict, if it has one in others.
+        /// The settings that lack a verdict. Empty if the omission applies to all settings.
         pub settings: Vec<String> [Sparse],
         pub because: String,
-        /// `design`, `user`, `invalid`, or `none` if it makes the result inconclusive.
+        /// The kind of cause: `design` if the command cannot evaluate it, `user` if the user excluded it, `invalid` for
+        /// an invalid setting, or `none` if there is no acceptable cause, which makes the result inconclusive.
         pub excuse: OmissionKind,
     }
 }

@@ -1,4 +1,5 @@
-//! Evaluates `"all"`, exempting the properties that a [late write](crate::campaign::runs::late_writes) can violate.
+//! Evaluates the expectation `"all"`, which asserts every guaranteed property. A run with a [late
+//! write](crate::campaign::runs::late_writes) is exempt from the properties that such a write can violate.
 
 use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check;

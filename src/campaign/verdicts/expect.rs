@@ -177,7 +177,8 @@ fn without_ignored_window(mut query: Query) -> Query {
     query
 }
 
-/// Returns the names of the selected nodes, or the selector's own terms if a name is selected in only some settings.
+/// Returns the names of the nodes that `selector` selects in any setting. If a node is selected in one setting but not
+/// in another, returns the selector's terms instead, such as `rack:a`, for each run to resolve.
 fn resolve_nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
     let Some(selector) = selector else { return Ok(None) };
     let (mut names, mut unselected): (Vec<String>, BTreeSet<String>) = Default::default();

@@ -35,7 +35,8 @@ fn non_comparative_query(expectation: &Expectation) -> Option<&Query> {
     }
 }
 
-/// Returns the query that counts a metric's events, if the expectation is an upper limit on such a metric.
+/// For an upper limit on a metric that has a value only if some event occurs, returns the query that counts those
+/// events. For example, the age of stale reads gives the number of stale reads.
 fn event_count_query(expectation: &Expectation) -> Option<Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     if !bounds.iter().all(|bound| matches!(bound.kind, BoundKind::Below | BoundKind::AtMost)) {
@@ -144,8 +145,8 @@ impl<'a> RelevantRuns<'a> {
         self.included.get(&setting).map_or(IncludedRun { seed, absence: None }, |included| included[seed as usize])
     }
 
-    /// Maps a judgement's run index back to all runs. Also sets the reason of an inconclusive verdict if no run had a
-    /// fault, or if none of some run's faults ended.
+    /// Converts `judgement.broken_by` from an index among the included runs to one among all runs. Also sets the reason
+    /// of an inconclusive verdict if no run had a fault, or if some run had only faults that never ended.
     pub fn remap_judgement(&self, judgement: &mut Judgement) {
         let Some(included) = self.included.get(&judgement.setting) else { return };
         judgement.broken_by = judgement.broken_by.map(|seed| included[seed as usize].seed);

@@ -1,7 +1,7 @@
 //! Decides, for all commands, what a sampled (scaled-down) run can show.
 //!
-//! A sampled run can violate a bound. It cannot meet one with a metric that it does not measure, an imprecise value, or
-//! a count of zero that no guarantee backs.
+//! A sampled run can show that a bound is violated. It cannot show that a bound is met if it does not measure the
+//! metric, if the value is imprecise, or if it merely saw none of an event that the configuration allows.
 
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::facts::RunFacts;
@@ -13,7 +13,8 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::spec::{DistSpec, Spec};
 
-/// The rule of three: if no event was seen, up to three are expected at 95 % confidence.
+/// The statistical rule of three: if no event was seen, the expected number of events may still be as high as three, at
+/// 95 % confidence.
 const MAX_UNSEEN_EVENTS: f64 = 3.0;
 
 /// The reason why a sampled run cannot show that a bound is met.
@@ -35,7 +36,7 @@ pub enum SampleBasis {
     NoQueues,
     /// Too few events, or keys with too few writes.
     Imprecise,
-    /// Only the absence of an event that the configuration allows.
+    /// The run saw no event, but the configuration allows the event, so a larger run might have one.
     NoEvent,
     /// The number of simulated operations, none of which failed.
     NoFailure(f64),
@@ -57,7 +58,8 @@ impl SamplingCaveat {
             _ if runs.is_empty() || requires_harm => None,
             _ if runs.contains(&SampleBasis::Imprecise) => Some(SamplingCaveat::Imprecise),
             _ if runs.contains(&SampleBasis::LightLoad) => Some(SamplingCaveat::PossibleOverload),
-            // Faults fail the same fraction of sampled operations, so enough of them can confirm a limit below 100 %.
+            // No operation failed. Faults fail the same fraction of operations in a sample as at full load, so this
+            // confirms a success rate below 100 % if there were enough operations: 3,000 for 99.9 %.
             Some(operations) if !is_lower || (1.0 - limit) * operations < MAX_UNSEEN_EVENTS => {
                 Some(SamplingCaveat::NoneSeen)
             }
@@ -106,7 +108,8 @@ impl SampledQuery {
         let sample_factor = spec.sample?.into();
         let is_ruled_out = guaranteeing_property(&query.metric)
             .is_some_and(|property| spec.is_guaranteed_for(query.narrow.client.as_deref(), property));
-        // An automatically sampled drill comes with one at full load, which would reveal an overload.
+        // A drill that was scaled down automatically is accompanied by a drill at full load, which would reveal an
+        // overload. So only a user's own `sample` can hide one.
         let may_overload =
             caveats_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
         Some(SampledQuery { query: query.clone(), sample_factor, is_ruled_out, may_overload })

@@ -68,8 +68,8 @@ pub(crate) fn unconfirmed_properties<'a>(
     .collect()
 }
 
-/// Drops the inconclusive judgements of sampled cases on a full-load metric, provided that an unsampled case other than
-/// the baseline covers it.
+/// Drops the inconclusive judgements of scaled-down (sampled) test cases on a metric that needs the full load, such as
+/// a latency. Does so only if the expectation also applies to a full-load case other than the baseline.
 pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], judgements: &mut Vec<Judgement>) {
     let can_evaluate =
         |&number: &u32| sampled_setting(loaded, number).is_none() && case_name(loaded, number) != BASELINE;

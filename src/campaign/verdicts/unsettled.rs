@@ -14,7 +14,8 @@ fn is_replica_property(property: Property) -> bool {
     matches!(property, Property::Convergence | Property::NewestWriteWins)
 }
 
-/// Returns the fact for lasting divergence, which has no value if replicas differ while a write or repair is in flight.
+/// Returns the fact that counts the keys whose replicas stay different. It has no value if replicas differ while a
+/// write or repair is still in flight, which shows that the cluster had not settled.
 fn lasting_divergence_fact() -> Fact {
     Fact::ValueForBound(Query { metric: Metric::DivergentKeysLasting, narrow: Narrow::default() })
 }
@@ -63,7 +64,8 @@ impl Runs for SettleAwareRuns<'_> {
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         let spec = &self.loaded.settings[setting as usize].spec;
         let finding = self.runs.finding(setting, seed, property);
-        // A script without load, such as a regression test, deliberately chooses when it is checked.
+        // A scenario without client groups, such as a regression test, ends at a deliberately chosen time, so its
+        // violations stand.
         if matches!(finding, Finding::Violated { .. })
             && !spec.clients.is_empty()
             && is_settle_too_short(spec, property, &RunRef { runs: self.runs, setting, seed })

@@ -1,7 +1,7 @@
 //! Detects named properties that held only because no run could have violated them.
 //!
-//! If failed operations removed the opportunity, the verdict is inconclusive. If the workload never offers one, the
-//! scenario field `untested` decides, and the reason says that nothing was tested.
+//! If the operations that could have violated the property all failed, the verdict is inconclusive. If the workload has
+//! no such operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
 
 use super::decision::Decision;
 use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};

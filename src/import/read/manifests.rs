@@ -19,7 +19,8 @@ const ALTERNATIVE_HINT: &str =
 const MAX_NODES: usize = 4_096;
 
 pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
-    // Helm values have no `kind`. Two keys are required, because a single key could be a word in an email.
+    // Recognise a manifest by any of these pairs of keys, because a single key could be a word in an email. The last
+    // two pairs are for Helm values, which have no `kind`.
     let pairs = [("apiVersion", "kind:"), ("kind", "spec:"), ("racks", "members:"), ("cassandra", "datacenters:")];
     let keys: Vec<&str> = pairs
         .iter()
@@ -134,7 +135,8 @@ impl ManifestReader<'_> {
             }
         }
         self.add_settings(&entries, datacenter, 0)?;
-        // K8ssandra's operator sets 16 tokens. A standalone data centre has Cassandra's default, which is one.
+        // Mark the settings of a standalone data centre as complete, so that an omitted `num_tokens` gets Cassandra's
+        // default of one. That does not apply under K8ssandra's operator, which sets 16 tokens.
         if let Some(settings) = self.contents.settings.last_mut() {
             settings.is_complete |= cluster.is_none() && datacenter.get("configSecret").is_none();
         }

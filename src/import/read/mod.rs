@@ -66,7 +66,8 @@ impl Contents {
     /// Returns an error if something in the file is malformed.
     pub fn add_file(&mut self, file: &str, text: &str) -> Result<(), InputError> {
         let previous_count = self.item_count();
-        // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
+        // Each reader marks the lines that it has used. The settings reader runs last, because it parses the lines that
+        // the other readers leave.
         let mut paste = Paste::new(file, text)?;
         manifests::read(&mut paste, self)?;
         self.histograms.extend(nodetool::read(&mut paste)?);

@@ -65,7 +65,8 @@ pub struct NodeTable {
     pub is_effective: bool,
     /// Whether rows were elided with dots.
     pub has_gap: bool,
-    /// The token on a line of its own above the rows of `ring`, which repeats the last one.
+    /// The token that `nodetool ring` prints on a line of its own above the rows. It repeats the token of the last row,
+    /// so it reveals truncated output.
     pub last_token: Option<i128>,
     pub rows: Vec<NodeRow>,
 }
@@ -154,7 +155,8 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     Ok(NodeTables { status, ring })
 }
 
-/// Returns the text after `Datacenter:`. Rows are recognised after any prefix, so their heading must be too.
+/// Returns the text after `Datacenter:`. Other text may precede that word, because the rows below the heading are also
+/// recognised after a prefix.
 fn data_centre_heading(line: &str) -> Option<&str> {
     let (before, name) = line.split_once("Datacenter:")?;
     let is_comment = before.trim_start().starts_with('#');
@@ -234,7 +236,7 @@ fn parse_header(words: &[&str]) -> Option<Vec<Column>> {
     }
     let is_status = has(Column::Letters) && has(Column::Rack) || has(Column::Load) && has(Column::HostId);
     if is_status && !has(Column::Letters) {
-        // Markdown and mail programs swallow the two hyphens.
+        // The header of the status column is `--`, which Markdown and mail programs may remove.
         columns.insert(0, Column::Letters);
     }
     is_status.then_some(columns)

@@ -94,7 +94,8 @@ fn begins_statement(line: &str) -> bool {
     }
 }
 
-/// Returns whether a line begins with a YAML key. In a cassandra-stress profile, a statement ends with its block.
+/// Returns whether a line begins with a YAML key. A cassandra-stress profile embeds CQL in YAML, and there the next key
+/// ends a statement.
 fn is_yaml_key(line: &str) -> bool {
     line.trim_start()
         .split_once(':')
@@ -113,7 +114,7 @@ fn tokenize(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputErr
     while let Some(line) = paste.lines.get(index) {
         let is_open = lexer.closer.is_some();
         let has_ended = !is_open && lexer.tokens.last().is_none_or(|(token, _)| *token == Token::Symbol(';'));
-        // The last semicolon is often lost in copying.
+        // A final semicolon is often lost in copying, so also stop where another statement or other content begins.
         if index > first
             && (has_ended
                 || line.kind != LineKind::Unused
@@ -223,7 +224,8 @@ impl Parser<'_> {
             options.extend(self.parse_option(&location)?);
             has_more = self.eat_keyword("and");
         }
-        // Prose may follow a statement that has lost its semicolon.
+        // Tolerate leftover tokens, since prose may follow a statement that has lost its semicolon. But an `=` among
+        // them indicates an option that was not parsed.
         if let Some((_, index)) = self.tokens.first()
             && self.tokens.iter().any(|token| token.0 == Token::Symbol('='))
         {
@@ -244,7 +246,8 @@ impl Parser<'_> {
         let mut depth = 1;
         let mut has_counter = false;
         while depth > 0 {
-            // The type follows the name, and a column may be called `counter`.
+            // Match `counter` only after another word, where it is a column's type. A column may also be named
+            // `counter`.
             has_counter |= matches!(self.tokens, [(Token::Word(_) | Token::Quoted(_), _), (Token::Word(kind), _), ..] if kind == "counter");
             let ((token, _), rest) = self.tokens.split_first()?;
             depth += i32::from(*token == Token::Symbol('(')) - i32::from(*token == Token::Symbol(')'));

@@ -182,7 +182,7 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
     Ok(())
 }
 
-/// Returns whether this key identifies a configuration file.
+/// Returns whether this YAML key shows that the text around it is `cassandra.yaml` or `scylla.yaml`.
 pub(super) fn is_setting(key: &str) -> bool {
     affects_model(key) || key == "cluster_name" || SCYLLADB_ONLY.contains(&key) || CASSANDRA_5_ONLY.contains(&key)
 }

@@ -14,9 +14,9 @@ pub struct Property {
     pub location: SourceLine,
 }
 
-/// Reads the properties in the order of their lines. Only an output that has a YCSB marker between its shell prompts is
-/// read. If that output holds other content too, a line must be a marker or contain `=`, since Java would accept any
-/// line as a property.
+/// Reads the properties in line order. The paste is split into sections at shell prompts, and a section is read only if
+/// it has a property that is typical of YCSB. Java would accept any line as a property, so in a section that also has
+/// other content, a line counts only if it is such a typical property or uses `=`.
 pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
     let mut found = Vec::new();
     let mut start = 0;

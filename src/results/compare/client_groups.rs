@@ -35,8 +35,8 @@ fn have_same_workload(old: &ClientGroup, new: &ClientGroup) -> bool {
 
 type GroupMatcher = fn(&ClientGroup, &ClientGroup) -> bool;
 
-/// Predicates for matching two groups, the most reliable first. The flag says whether any match is acceptable when
-/// several old groups qualify.
+/// Predicates for matching an old group with a new one, the most reliable first. If the flag is true, the first old
+/// group that qualifies is taken. If it is false, the match must be unambiguous.
 const MATCHERS: [(GroupMatcher, bool); 4] = [
     (differ_only_in_name, true),
     (|old, new| have_same_workload(old, new) && old.location == new.location, false),

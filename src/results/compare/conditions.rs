@@ -31,7 +31,8 @@ pub(super) struct TestConditions {
     pub only_settle_differs: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
-    /// Two regions that are swapped between the old and new drills, as `region:NAME`.
+    /// If the old and new drills target different but equivalent regions, these two regions, as `region:NAME`. Each is
+    /// then compared with the other rather than with itself.
     pub swapped_regions: Option<[String; 2]>,
     /// The old and the new `settle`, if both scenarios can be read.
     pub settle: Option<[Span; 2]>,
@@ -86,8 +87,8 @@ impl TestConditions {
         self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_measurable_after(*settle))
     }
 
-    /// Names a difference in test conditions that could have made this metric worse. For example, siblings and ages
-    /// grow with the length of a run.
+    /// Names a difference in test conditions that could have made this metric worse. For example, sibling counts and
+    /// the age of stale data grow with the length of a run.
     pub fn find_confounder(&self, metric: &Metric) -> Option<&'static str> {
         match self.settle {
             _ if self.duration_differs => Some("other duration"),
@@ -106,7 +107,8 @@ impl TestConditions {
             || rows.iter().filter(is_repair_row).any(|measurement| measurement.row.verdict <= Undecided);
         for measurement in rows.iter_mut().filter(|measurement| measurement.row.lost_guarantee.is_none()) {
             let confounder = match (measurement.row.verdict, self.describe_differences()) {
-                // A fault often harms a fixed number of operations, which more load dilutes.
+                // A fault often harms a fixed number of operations, so more load lowers the rate without any real
+                // improvement.
                 (Better, _)
                     if self.has_more_load
                         && !self.duration_differs
@@ -161,8 +163,9 @@ pub(super) fn has_random_faults(spec: &Spec) -> bool {
     has_chaos || spec.failures.is_some()
 }
 
-/// Returns an undecided row if the user made either side a scaled-down sample and the simulated scenario changed. No
-/// change is known to be harmless: even a throttle or timeout can fill a queue that a sample does not have.
+/// Returns an undecided row if the scenario changed and the user asked for either side to be sampled, that is, to
+/// simulate only some of its operations. A sampled run has no queues, so it cannot show that a change is harmless: even
+/// a new throttle or timeout could fill a queue at full load.
 pub(super) fn undecided_if_sampled(sides: [&ComparisonSide<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
     let specs @ [old, new] = [settings[0].spec.as_ref()?, settings[1].spec.as_ref()?];
     if !sides.into_iter().zip(specs).any(|(side, spec)| is_sampled(spec) && is_sample_chosen_by_user(side)) {

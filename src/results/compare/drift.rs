@@ -3,7 +3,8 @@
 use crate::measure::Metric;
 use crate::measure::humanize::{percent, with_unit};
 
-/// The main client-visible metrics. Among all metrics, some rare counter would always change the most.
+/// The main client-visible metrics. The summary prefers these, because otherwise the largest relative change would
+/// always be in the counter of some rare event.
 const MAIN_METRICS: [&str; 9] = [
     "get.latency.p50",
     "get.latency.p99",

@@ -8,7 +8,8 @@ use crate::results::error::StoredError;
 use crate::results::reader::Table;
 use crate::scenario::policies::HASH_PREFIX;
 
-/// The keys of messages that depend on how results were produced, such as from shards, or on the scenario's location.
+/// The JSON keys that are not compared. Their text depends on how the results were produced (for example, merged from
+/// shards) or on the scenario's path.
 const CONTEXT_DEPENDENT_KEYS: [&str; 2] = ["notices", "replay"];
 
 /// The key of a journal line's checksum. It covers all preceding lines, so it would repeat any difference in them.
@@ -142,7 +143,8 @@ impl FileDiff {
     }
 }
 
-/// Returns whether a field describes what happened in the runs. A policy's hash does not: even a comment changes it.
+/// Returns whether a field describes what happened in the runs. A policy's hash does not, since even editing a comment
+/// in the policy's code changes it.
 fn is_outcome_field(key: &str, value: &Json) -> bool {
     let is_policy_hash = key.starts_with(HASH_PREFIX) && value.is_string();
     !CONTEXT_DEPENDENT_KEYS.contains(&key) && key != CHECKSUM_KEY && !is_policy_hash

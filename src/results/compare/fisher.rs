@@ -2,8 +2,8 @@
 
 use crate::kernel::math::{exp, ln};
 
-/// Returns the one-sided p-value: the probability that at least `affected[1]` of the affected runs are new, if the
-/// sides do not differ. Both arrays are `[old, new]`.
+/// Returns the one-sided p-value: the probability that at least `affected[1]` of all affected runs would be on the new
+/// side by chance, if the sides did not differ. Both arrays are `[old, new]`.
 pub(super) fn fisher_p_value(affected: [usize; 2], runs: [usize; 2]) -> f64 {
     let mut ln_factorials = vec![0.0];
     for number in 1..=runs[0] + runs[1] {

@@ -15,8 +15,9 @@ use crate::scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
-/// Threats whose appearance counts as a lost guarantee even if the property was not guaranteed before. For example,
-/// with timestamps no read is sure to be fresh, but going from QUORUM to ONE is still a loss.
+/// A threat is a reason why a property can be violated. If one of these threats appears, a guarantee counts as lost
+/// even if the property was not guaranteed before. For example, a store that orders writes by timestamp never
+/// guarantees fresh reads, but going from QUORUM to ONE is still a loss.
 const CRITICAL_THREATS: [(Property, &[Threat]); 2] = [
     (Property::Regular, &[Threat::PartialQuorums, Threat::LevelsMiss, Threat::SloppyQuorums]),
     (Property::AcksAreHonest, &[Threat::EarlyAcks]),
@@ -36,11 +37,12 @@ impl Weakening<'_> {
     }
 }
 
-/// Returns the guarantees that the new scenario loses even if both sides run at the same speeds. Maps an index into
-/// `clients` and a property to the reason for the loss.
+/// Returns the guarantees that the new scenario loses even if both sides have the same machine and network speeds. The
+/// key is an index into each list in `clients` and a property, and the value is the reason for the loss.
 ///
-/// Queues are unbounded, so even a very fast CPU invalidates any timing argument. That is not a protocol change, and it
-/// must not hide one either.
+/// Some guarantees rest on a bound on how long a request takes. Queues are unbounded, so any CPU time, however short,
+/// removes that bound. Such a change of speed is not a protocol change, and must not hide one either. The sides are
+/// therefore compared at the old speeds, at the new speeds and with ideal timing.
 pub(super) fn lost_guarantees(
     specs @ [old, new]: [&Spec; 2],
     clients: &[Vec<Option<&str>>; 2],
@@ -78,7 +80,7 @@ pub(super) fn find_weakening<'a>(
     new: &'a PropertyGuarantee,
     faults_differ: bool,
 ) -> Option<Weakening<'a>> {
-    // For an old format with an unreadable scenario, it is unknown which reasons are new.
+    // Old formats store no reasons. If their scenario is unreadable too, we cannot tell which reasons are new.
     if !old.guaranteed && old.reasons.is_empty() {
         return None;
     }
@@ -88,9 +90,11 @@ pub(super) fn find_weakening<'a>(
         return Some(Weakening::Lost(&reason.text));
     }
 
-    // Ignore the threat of late writes here: it is nearly always present, and would hide the loss of other guarantees.
+    // Ignore the threat of late writes (versions left by a failed or duplicated write) here. It is nearly always
+    // present, so counting it would hide the loss of a guarantee for any other reason.
     let other_reasons: Vec<_> = old.reasons.iter().filter(|reason| !is_late_write_threat(reason)).collect();
-    // The other threats to honest acknowledgements only prevent the checker from verifying them.
+    // For `AcksAreHonest`, only `EarlyAcks` (handled above) is a real loss. Its other threats merely prevent the
+    // checker from verifying the property.
     if property == Property::AcksAreHonest || other_reasons.iter().any(|reason| reason.origin == Origin::Configuration)
     {
         return None;
@@ -116,7 +120,8 @@ pub(super) fn find_weakening<'a>(
     None
 }
 
-/// Returns the kind of threat. Levels and counts are two notations for the same quorums, so their threats share a kind.
+/// Returns the kind of threat. Consistency levels (such as ONE) and counts (such as R=1) are two notations for the same
+/// quorums, so `LevelsMiss` is treated as `PartialQuorums`.
 fn threat_kind(reason: &Reason) -> String {
     reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name())
 }
@@ -132,7 +137,8 @@ fn is_late_write_threat(reason: &Reason) -> bool {
 
 /// Returns the client groups whose read quorums no longer intersect some group's write quorums, by property and reason.
 ///
-/// Threats cannot show this if other quorums on the same keys never intersected, as with `local_quorum` in two regions.
+/// Comparing threats would miss this if other quorums on the same keys never intersected, as with `local_quorum` in two
+/// regions. The old scenario then already has the threat.
 pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Property, &'static str), Vec<&'a str>> {
     let before = Quorums::new(old);
     let after = Quorums::new(new);
@@ -174,8 +180,8 @@ pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
     }
 }
 
-/// Returns the hint window if clients delete and the tombstone lifetime was reduced below it. An outage that hints used
-/// to cover can then undo a delete.
+/// Returns the hint window, if clients delete and the change reduced the tombstone lifetime to less than that window.
+/// An outage that hints used to cover can then undo a delete.
 pub(super) fn newly_unsafe_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
     let window = hint_window_beyond_tombstones(new)?;
     let is_new = hint_window_beyond_tombstones(old).is_none() && has_lower_limit(Threat::TombstonesExpire, [old, new]);
@@ -187,7 +193,7 @@ fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
     (tombstone_lifetime(spec)? < window).then_some(window)
 }
 
-/// Returns a note for each new or earlier-acting threat that the runs are too short to trigger.
+/// Returns a note for each threat that the runs are too short to trigger, if it is new or now takes effect sooner.
 pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     let within_runs = new.threats();
     let [old_long_run, new_long_run] = [old, new].map(|spec| spec.threats().including_long_term());
@@ -219,8 +225,8 @@ fn threat_limits(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
     }
 }
 
-/// Returns the old and new W of the client group with the lowest W among those whose W fell. Only a run that loses a
-/// disk would show the cost of that change.
+/// Finds the client groups whose write quorum W fell, and returns `[old W, new W]` for the one with the lowest new W.
+/// Only a run that loses a disk would show the cost of that change.
 pub(super) fn reduced_write_quorum(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
     let [old_names, new_names] = [old, new].map(NameTable::of);
     let clients = match_groups(old, new).into_iter().map(|pair| pair.map(Some)).chain([[None; 2]]);
@@ -230,8 +236,9 @@ pub(super) fn reduced_write_quorum(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
     copies.filter(|[old, new]| new < old).min_by_key(|[_, new]| *new)
 }
 
-/// Returns the label and the old and new counts if keys have fewer replicas, or else fewer regions with replicas. Fewer
-/// replicas need less repair, so runs that lose neither several disks nor a region would show only gains.
+/// If each key has fewer replicas than before, returns a row label and the `[old, new]` counts. Otherwise does so if
+/// fewer regions hold replicas. Runs would show such a change only as a gain (less to repair), unless they lose several
+/// disks or a region.
 pub(super) fn reduced_replication(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 2])> {
     let replicas = [old, new].map(|spec| ReplicationFactors::new(spec, &NameTable::of(spec)));
     let copies = replicas.each_ref().map(|replicas| replicas.replica_counts(None).n);
@@ -239,7 +246,8 @@ pub(super) fn reduced_replication(old: &Spec, new: &Spec) -> Option<(&'static st
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
 
-/// Counts the mechanisms that deliver missed writes to a replica without a request for their keys.
+/// Counts the enabled mechanisms, out of hints and periodic anti-entropy, that deliver a missed write to a replica even
+/// if no client accesses the key.
 pub(super) fn count_background_repairs(spec: &Spec) -> u32 {
     let has_hints = spec.cluster.hints.as_on().is_some();
     let has_anti_entropy = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());

@@ -76,8 +76,9 @@ impl<'a> SettingIndex<'a> {
         index
     }
 
-    /// Finds the match for a setting of the other side. A drill's label depends on the ring, so its region is tried
-    /// first. A place without its own drill falls back to the plain `NAME`.
+    /// Finds the match for a setting of the other side. The target in a drill's label (`NAME:PLACE`) depends on the
+    /// ring, so drills are matched by their target's region first, and then by label. If neither matches, the drill
+    /// labelled just `NAME` is used.
     fn find_match(&self, setting: &StoredSetting) -> Option<&'a StoredSetting> {
         let plain = normalized_values(setting);
         let candidates = self.0.get(&plain)?;
@@ -108,8 +109,8 @@ fn drill_region(setting: &StoredSetting) -> Option<String> {
     if setting.values.contains_key(DRILL_AXIS) { target_region(setting.spec.as_ref()?) } else { None }
 }
 
-/// Returns the target regions of two drills if they differ and both scenarios have both regions. Only one of several
-/// equivalent regions is drilled, and the ring determines which.
+/// Returns the target regions of two drills if they differ and both scenarios have both regions. This can happen
+/// because a drill targets only one of several equivalent regions, and the ring determines which.
 fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
     let targets = [drill_region(settings[0])?, drill_region(settings[1])?];
     if targets[0] == targets[1] {
@@ -124,8 +125,8 @@ fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
     Some(targets.map(|target| format!("{REGION_PREFIX}{target}")))
 }
 
-/// Rewrites old axis values in the new side's spelling of the same quantity, so that their settings match. Spellings
-/// present on both sides are kept, and each value is matched at most once.
+/// Rewrites old axis values in the new side's spelling of the same quantity (such as `500us` to `0.5ms`), so that their
+/// settings match. Spellings present on both sides are kept, and each value is matched at most once.
 pub(super) fn unify_axis_spellings([old, new]: &mut [Vec<StoredSetting>; 2]) {
     let [old_values, new_values] =
         [&*old, &*new].map(|settings| BTreeSet::from_iter(settings.iter().flat_map(|setting| setting.values.clone())));

@@ -101,7 +101,8 @@ pub(super) fn metric_changes(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) 
     shifts
 }
 
-/// Returns a metric's value in one subset of a run. A cost is zero if its mechanism was off or idle.
+/// Returns a metric's value in one subset of a run. A missing cost metric counts as zero if the mechanism that it
+/// measures was off or idle.
 fn compared_value(run: &StoredRun, subset_values: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
     let value = find_value(subset_values, metric);
     if value.is_some() || metric.direction() != Direction::Descriptive {
@@ -182,7 +183,7 @@ impl MetricChange {
     }
 
     /// Returns the factor by which the metric changed in the direction of `mean_change`. For a count, this is the
-    /// smaller of the total and per-operation factors.
+    /// factor for the total or the factor for the count per operation, whichever is smaller.
     pub fn factor(&self) -> f64 {
         let (better, worse) = if self.mean_change > 0.0 { (0, 1) } else { (1, 0) };
         if self.never_ended[worse] > self.never_ended[better] {

@@ -55,7 +55,8 @@ pub enum ChangeVerdict {
     #[default]
     Undecided,
     Better,
-    /// Only new runs had a transient harm, and it was rare enough that their different seeds can explain it.
+    /// Only new runs had a harm that is not permanent, such as stale reads, and it was so rare that it may be due to
+    /// chance, for example to different seeds.
     TooRare,
     /// The difference is within the noise or the tolerance, which does not imply equality.
     NoChangeSeen,
@@ -109,8 +110,9 @@ record! {
         pub(crate) is_permanent_harm: bool [Sparse],
         /// `fraction`, `ms`, `per_s`, `count` (mean per run), `number`, or `guarantee` for a row without values.
         pub unit: String,
-        /// The value over the paired runs, as shown in tables. If failures reach a percentile, this is the percentile
-        /// of the successes. A duration that never ended in some run is infinite, or `null` in JSON.
+        /// The value over the paired runs, as shown in tables. If so many operations failed that a percentile falls
+        /// among the failures, this is the percentile of the successful operations. A duration that never ended in some
+        /// run is infinite, or `null` in JSON.
         pub old: Option<f64>,
         pub new: Option<f64>,
         /// For a harm, the number of paired runs in which it occurred.
@@ -145,7 +147,8 @@ record! {
 }
 
 impl Change {
-    /// Sets the displayed values from each side's table cell. The test may have used others, such as per-run means.
+    /// Sets the displayed values from each side's table cell. The significance test may have used different values,
+    /// such as the means of per-run values.
     fn set_display_values(&mut self, cells: [Cell; 2]) {
         let sides = [(&mut self.old, &mut self.old_cell), (&mut self.new, &mut self.new_cell)];
         for ((value, stored), cell) in sides.into_iter().zip(cells) {
@@ -324,7 +327,8 @@ impl Changes {
         Ok(changes)
     }
 
-    /// Adds the rows of one setting. `test_counts` holds the numbers of second-tier tests across all settings.
+    /// Adds the rows of one setting. `test_counts` is the sum of `SecondTier::test_counts` over all settings, which is
+    /// needed to correct for multiple tests.
     fn add_rows(
         &mut self,
         mut comparison: SettingComparison<'_>,

@@ -24,7 +24,8 @@ use crate::measure::share::student_t_critical;
 
 /// A new run is an outlier if it is this many times worse than the worst old run.
 const OUTLIER_FACTOR: f64 = 3.0;
-/// For a transient harm, an outlier must also exceed this rate, or the count below. Small amounts vary with the seed.
+/// For a harm that is not permanent, an outlier must also exceed this rate, or `MIN_OUTLIER_COUNT` if the harm is a
+/// count. Smaller amounts vary from seed to seed.
 const MIN_OUTLIER_RATE: f64 = 0.01;
 const MIN_OUTLIER_COUNT: f64 = 10.0;
 /// Under faults, a few new failures are tolerated if at most one in this many runs has any.
@@ -33,7 +34,8 @@ const RUNS_PER_TOLERATED_FAILURE: usize = 20;
 pub(super) const MUCH_SLOWER_FACTOR: f64 = 2.0;
 /// A percentile is compared only if at least this many operations lie beyond it.
 const MIN_TAIL_SAMPLES: f64 = 10.0;
-/// Failures shift a percentile once they make up this fraction of the operations beyond it.
+/// Failed operations count as slow once they make up this fraction of the operations beyond a percentile. For P99, that
+/// means a failure rate above 0.1 %.
 const TAIL_FAILURE_FRACTION: f64 = 0.1;
 /// Recovery is detected only at this interval, so smaller differences are meaningless.
 pub(super) const RECOVERY_RESOLUTION_MS: f64 = 100.0;
@@ -125,7 +127,8 @@ impl<'a> PairedRuns<'a> {
     }
 
     fn harm_row(&self, kind: CheckHarmKind) -> Option<Measurement> {
-        // A rate over a whole drill would seem to contradict the rates measured from its fault onward.
+        // For drills, report the rarer harms as counts. Their rate would cover the whole drill, and so would seem to
+        // contradict the main rates, which are measured from the fault onward.
         let is_count =
             kind.declaration().denominator == Denominator::StoredData || self.are_drills && !kind.is_headline();
 
@@ -177,7 +180,8 @@ impl<'a> PairedRuns<'a> {
 
     /// Returns whether a new run has a harm that no old run has, or far more of it.
     fn has_harm_outlier(&self, kind: CheckHarmKind, is_count: bool) -> bool {
-        // Whether a later write masks a lost one is random, so treat both as one harm.
+        // A lost write counts as masked if a later write happens to hide the loss. That is random, so treat lost and
+        // masked writes as one harm.
         let losses = [CheckHarmKind::LostWrites, CheckHarmKind::MaskedWrites];
         let kinds = if losses.contains(&kind) { &losses[..] } else { &[kind] };
         let run_events = |run: &StoredRun| harm_events(run, kinds, is_count);
@@ -187,7 +191,7 @@ impl<'a> PairedRuns<'a> {
         // With equal seeds, a new harm is caused by the change. With different seeds it may be random.
         let mut same_seeds = self.pairs.iter().zip(&events).filter(|([old, new], _)| old.seed == new.seed);
         let is_new = worst_old == 0.0 && same_seeds.any(|(_, [_, new])| new.count > 0);
-        // Any timing change affects whether a fault hits an in-flight operation.
+        // Tolerate rare failures under faults: any change in timing can make a fault hit an in-flight operation.
         let harmed_runs = self.runs[1].iter().filter(|run| is_harmed(run, kind)).count();
         let is_bad_luck = kind == CheckHarmKind::FailedOperations
             && self.both_have_faults
@@ -250,7 +254,8 @@ impl<'a> PairedRuns<'a> {
             let mut harmed =
                 self.runs.map(|runs| runs.iter().filter_map(run_events).filter(|events| events.count > 0).count());
             let mut runs = self.runs.map(<[_]>::len);
-            // Some seeds are harmed regardless of the change, so unpaired seeds count only for a new harm.
+            // Some seeds are harmed regardless of the change, and would bias the test if only one side ran them. So if
+            // the old side has this harm too, count only the paired runs.
             if harmed[0] > 0 && runs[0] != runs[1] {
                 harmed = [measurement.row.old_runs_with, measurement.row.new_runs_with].map(Option::unwrap_or_default);
                 runs = [self.pairs.len(); 2];
@@ -317,7 +322,8 @@ impl<'a> PairedRuns<'a> {
         let longest_old = self.runs[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
         let outlier = self.find_outlier(finite_time, OUTLIER_FACTOR * longest_old);
         measurement.add_outlier(outlier, |ms| format!("{}, worst old {}", duration_ms(ms), duration_ms(longest_old)));
-        // If few runs have a fault or recover, more seeds are unlikely to give this row a verdict.
+        // If few runs have a fault or recover from it, few pairs have this duration. Drop the row in that case, since
+        // more seeds are unlikely to give it a verdict.
         let has_enough_seeds = measurement.row.seeds >= MIN_SEEDS.min(self.pairs.len());
         if measurement.has_outlier || has_enough_seeds { Some(measurement) } else { None }
     }
@@ -377,8 +383,8 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Builds the row for one percentile. A single run has too few operations for its own percentile, so the test
-    /// compares each run's fraction of slow operations. As in tables, failures count as slow if they shift the
-    /// percentile.
+    /// compares each run's fraction of slow operations. As in tables, failed operations count as slow if there are
+    /// enough of them to shift the percentile.
     pub fn latency_row(&self, op: usize, q: f64, pools: [&LatencyPool; 2]) -> Option<Measurement> {
         let failed = pools.map(|pool| pool.failed as f64 / (pool.ok.count + pool.failed).max(1) as f64);
         let failures_reach = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= MIN_TAIL_SAMPLES);
@@ -397,13 +403,15 @@ impl<'a> PairedRuns<'a> {
             Some(RankedLatencies { ok, failed: *failed }.quantile(q).map_or(success_ms, |ns| ns as f64 / 1e6))
         });
         let values = [old?, new?];
-        // If failures reach a side's percentile, its successes say nothing about where that percentile lies.
+        // Operations count as slow above the geometric mean of the two percentiles. If one side's percentile falls
+        // among its failed operations, its successes say nothing about where it lies, so use the other side's.
         let threshold_ms = match failures_reach {
             [true, false] => values[1],
             [false, true] => values[0],
             _ => values.into_iter().filter(|ms| ms.is_finite()).reduce(|old, new| sqrt(old * new))?,
         };
-        // Rare failure storms have high variance, and slower successes reveal them with fewer seeds.
+        // If both percentiles fall among failures and the successes got slower, test only the successes. The failures
+        // come in rare storms and vary greatly between runs, so testing them would take more seeds.
         let tests_successes = failures_reach == [true; 2] && values[1].is_finite() && values[1] > values[0];
         let slow = SlowThreshold { op, above_ms: threshold_ms, includes_failed: counts_failures && !tests_successes };
 
@@ -453,8 +461,9 @@ impl<'a> PairedRuns<'a> {
         self.pairs.iter().filter_map(|[old, new]| Some((new.seed, [value(old)?, value(new)?]))).collect()
     }
 
-    /// Returns the value and seed of the worst new run, if new runs exceed `limit`. More runs tend to have a worse
-    /// maximum, so unpaired runs count only if significantly many exceed the limit.
+    /// Returns the value and seed of the worst new run, if new runs exceed `limit`. One paired run above the limit is
+    /// enough. Unpaired runs count only if significantly many exceed it, since a side with more runs tends to have a
+    /// worse maximum by chance.
     fn find_outlier(&self, value: impl Fn(&StoredRun) -> Option<f64>, limit: f64) -> Option<(f64, u64)> {
         let exceeds = |run: &StoredRun| value(run).is_some_and(|value| value > limit);
         let is_paired = self.pairs.iter().any(|[_, new]| exceeds(new));

@@ -44,7 +44,7 @@ pub(super) struct StoredRun {
     /// For a drill with a fault, its timeline and the number of real operations per simulated one.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
-    /// All metrics, for the second tier.
+    /// All metrics, for the tests in `second_tier`.
     pub metrics: MetricsBySubset,
     /// The raw data from which table cells are computed.
     pub record: Rc<(Row, Distributions)>,
@@ -53,7 +53,8 @@ pub(super) struct StoredRun {
 impl StoredRun {
     /// Creates a run from its metrics alone.
     pub fn from_metrics(seed: u64, digest: &str, metric_value: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
-        // Keys that may still be repaired are not a harm, but more of them after the same time are still worse.
+        // Compare all keys that differ at the end, not only those that differ permanently. Keys that may still be
+        // repaired are not a harm, but having more of them after the same time is still worse.
         let divergent_keys = metric_value(&Metric::DivergentKeysEnd);
         let compared_value = |metric: &Metric| {
             if *metric == Metric::DivergentKeysLasting { divergent_keys } else { metric_value(metric) }
@@ -158,8 +159,9 @@ fn latency_pools(latencies: &Distributions, window: Option<&str>, client: Option
 /// Counts a harm in an old and a new drill, from the fault until the shorter drill ends. Returns `None` if the
 /// timelines lack the harm.
 ///
-/// Each drill ends soon after its own recovery, so separate windows would favour a change that only declares recovery
-/// sooner. If the new recovery outlasts the old drill, its additional harm counts too.
+/// Each drill ends soon after its own recovery, so counting each to its own end would favour a change that merely
+/// declares recovery sooner. If the new drill is still recovering when the old one ends, its harm is counted until it
+/// has recovered.
 pub(super) fn events_over_common_period(kind: CheckHarmKind, [old, new]: [&StoredRun; 2]) -> Option<[EventCount; 2]> {
     let (old, new) = (old.drill.as_ref()?, new.drill.as_ref()?);
     let common_end = old.0.load_ends.min(new.0.load_ends);

@@ -23,7 +23,7 @@ use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
 use crate::measure::share::student_t_critical;
 
-/// The probability of a false "worse" in a whole table.
+/// The accepted probability that any second-tier row in the whole table is called worse by chance.
 const ALPHA: f64 = 0.01;
 const MIN_TOLERANCE: f64 = 0.25;
 /// A metric that has doubled is undecided if its p-value, before the correction for multiple tests, is below this.
@@ -33,8 +33,8 @@ const UNDECIDED_ALPHA: f64 = 0.001;
 #[derive(Default)]
 pub(super) struct SecondTier {
     candidates: Vec<Candidate>,
-    /// The numbers of tests of descriptive and of client-visible metrics. Metrics with equal differences count as one
-    /// test.
+    /// The number of significance tests, as `[descriptive metrics, client-visible metrics]`. Metrics with identical
+    /// differences count as one test.
     pub test_counts: [usize; 2],
 }
 
@@ -201,8 +201,9 @@ impl SecondTier {
 }
 
 impl Candidate {
-    /// Returns whether the table cells contradict the per-run values. Per-run values count a failure with the time that
-    /// it took, and their mean may change while the pooled value does not.
+    /// Returns whether the table cells contradict a verdict that is based on per-run values. They can for two reasons:
+    /// a per-run latency counts a failed operation with the time that it took, whereas a cell ranks it last; and the
+    /// mean over runs may change while the value pooled over all operations does not.
     fn is_contradicted(&self, verdict: ChangeVerdict) -> bool {
         let Some(cells) = self.cells else { return false };
         let tail = self.shift.metric.quantile().map(|q| 1.0 - q);
@@ -218,8 +219,8 @@ impl Candidate {
         }
     }
 
-    /// Returns the weight for choosing the metric that represents a family. The largest change wins, but a window or
-    /// client group needs a clear lead over the whole run.
+    /// Returns the weight for choosing the metric that represents a family. The largest change wins, but restricting a
+    /// metric to a window or to a client group costs 10 % each, so that the whole run is preferred.
     fn weight(&self) -> f64 {
         let OperationSubset { window, clients } = &self.shift.subset;
         self.shift.mean_change.abs() * (1.0 - 0.1 * window.iter().chain(clients).count() as f64)
@@ -251,7 +252,8 @@ fn has_only_higher_rate(shift: &MetricChange, pairs: &[[&StoredRun; 2]], min_fac
         _ => OpClass::from_latency_metric(metric).map(|(op, _)| op),
     };
     let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * ops_ratio <= min_factor };
-    // A small change in a rate can make a percentile jump, so count the slow operations of the whole runs.
+    // A small change in the rate of slow operations can make a percentile jump, so it cannot be scaled by `ops_ratio`.
+    // Instead, compare the numbers of slow operations in the whole runs.
     let threshold_ns = (1e6 * sqrt(old * new)) as u64;
     let slow = [0, 1]
         .map(|side| pairs.iter().map(|pair| count_slow_operations(pair[side], op, threshold_ns)).sum::<u64>() as f64);
@@ -307,7 +309,8 @@ fn describe_change(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVe
 mod tests {
     use super::*;
 
-    /// Builds a tier whose metrics have significantly tripled or fallen to a third.
+    /// Builds a tier from `(metric, has_risen)` pairs. Each metric has either tripled or fallen to a third, and the
+    /// change is significant.
     fn build_tier(changes: &[(&str, bool)]) -> SecondTier {
         let candidate = |&(name, has_risen): &(&str, bool)| {
             let metric = Metric::all().iter().find(|metric| metric.to_string() == name).expect(name).clone();
@@ -340,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn row_is_hidden_only_by_equally_bad_row_in_family() {
+    fn row_is_hidden_only_if_its_family_has_an_equally_bad_row() {
         let tier = build_tier(&[("get.latency.p999", true)]);
         let median_row = |verdict| Measurement {
             family: tier.candidates[0].family.clone(),

@@ -59,7 +59,8 @@ pub(super) struct SettingComparison<'a> {
     pub conditions: TestConditions,
     /// The number of run pairs.
     pub pair_count: usize,
-    /// The first-tier rows. Their verdicts are set later, because they depend on the size of the whole table.
+    /// The rows of the main metrics, as opposed to `second_tier`. Their verdicts are set later, because the
+    /// significance level depends on the number of rows in the whole table.
     pub rows: Vec<Measurement>,
     pub second_tier: SecondTier,
     /// An undecided row for each client group that changed and cannot be compared.
@@ -186,8 +187,8 @@ impl<'a> SettingComparison<'a> {
                     None => sides[side].latency_quantile(self.settings[side].index, kind, q),
                 });
                 let row = match &pooled {
-                    // If the new side has no such operations, samples are not the problem, so fall through to an
-                    // untested row.
+                    // If the new side has no such operations at all, "too few operations" would be the wrong
+                    // explanation, so fall through to a row without a significance test.
                     [Some(old), Some(new)] if new.ok.count + new.failed > 0 => pairs.latency_row(op, q, [old, new]),
                     // Without a test, noise in the far tail would look like a change.
                     _ if q > 0.99 => continue,
@@ -328,7 +329,8 @@ impl<'a> SettingComparison<'a> {
         if let Some((measure, counts @ [old, new])) = reduced_replication(old, new) {
             add_loss(measure, counts, format!("each key has fewer {measure}, {new} instead of {old}"));
         }
-        // Requests repair the few keys of a scenario much sooner than those of a real cluster.
+        // Losing all background repair is worse even if the runs do not show it. A scenario has few keys, so client
+        // requests repair them much sooner than they would in a real cluster.
         let counts @ [old_repairs, new_repairs] = [old, new].map(count_background_repairs);
         if old_repairs > 0 && new_repairs == 0 {
             let reason = "without hints and anti-entropy, a replica lacks a missed write until its key is repaired by \
@@ -481,7 +483,8 @@ fn measure_name(property: Property) -> &'static str {
     CheckHarmKind::from_property(property).map_or(property.name(), CheckHarmKind::words)
 }
 
-/// Narrows the groups that lose a guarantee to those that suffered its harm in a new run, or else to those that could.
+/// Chooses which of the `groups` that lose a guarantee to name: those that suffered the corresponding harm in a new
+/// run, or else those whose operations could suffer it, or else all of them.
 fn affected_groups<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &PairedRuns<'_>) -> Vec<&'a str> {
     let mut harmed = Vec::new();
     let mut exposed = Vec::new();

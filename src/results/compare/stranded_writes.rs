@@ -1,4 +1,5 @@
-//! Makes lost writes comparable with results from before version 0.14, which did not count stranded writes as lost.
+//! Makes lost writes comparable with results from before version 0.14, which did not count stranded writes as lost. A
+//! write is stranded if only non-owners hold it, and no mechanism will deliver it to an owner.
 
 use std::rc::Rc;
 

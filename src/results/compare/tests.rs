@@ -12,7 +12,7 @@ use crate::campaign::statistics::estimate::EventCount;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::results::reader::Results;
 
-/// Returns one run per entry of `counts`, which lost that many of its `operations` writes.
+/// Returns one run per entry of `counts`. Each run has `operations` writes, and the entry is how many were lost.
 fn runs_with_lost_writes(first_seed: u64, counts: &[u64], operations: u64) -> Vec<StoredRun> {
     let run = |(&count, seed)| StoredRun {
         seed,
@@ -57,9 +57,10 @@ fn loss_in_unpaired_run_is_reported() {
     assert_eq!((change.verdict, change.worst_seed), (Undecided, Some(7)));
 }
 
-/// 17 of 20 against 16 of 80 would be significant, but the paired runs have 17 against 16.
+/// Harm in 17 of 20 new runs against 16 of 80 old runs would be significant. But only the 20 paired seeds count, and
+/// among those it is 17 against 16.
 #[test]
-fn unpaired_seeds_do_not_make_equal_pairs_worse() {
+fn unpaired_seeds_do_not_turn_no_change_into_worse() {
     let harmed = |runs: u64, total: u64| {
         runs_with_lost_writes(1, &(0..total).map(|run| u64::from(run < runs)).collect::<Vec<_>>(), 1_000)
     };
@@ -121,7 +122,8 @@ fn simulate_runs(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<Sto
         .unwrap()
 }
 
-/// Returns the percentages of tables that are worse and undecided. The two sides of a setting get different seeds.
+/// Resamples `resamples` comparisons, and returns the percentages whose overall verdict is `[worse, undecided]`. The
+/// two sides of a setting get different seeds.
 fn verdict_rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64; 2] {
     let mut rng = Stream::new(1, Purpose::Merge, 0);
     // None of these scenarios settles.

@@ -60,7 +60,8 @@ pub(super) struct Measurement {
     pub harmed_runs_p_value: Option<f64>,
     /// Whether a drill's lower count is due only to its shorter runs.
     pub is_due_to_shorter_runs: bool,
-    /// Whether the new runs have fewer operations and not significantly more harmed or slow ones, whatever the rate.
+    /// Whether only the rate may have risen: the new runs have fewer operations in total, and not significantly more
+    /// harmed or slow ones.
     pub has_only_higher_rate: bool,
     /// For a rate of harmed or slow operations, whether their count per run has not risen significantly.
     pub has_no_more_events: bool,
@@ -110,8 +111,8 @@ pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64;
     Some(values)
 }
 
-/// Returns the values whose change a reason reports, and a qualifier to append. The test used the per-run `means`, so
-/// the cells replace them only if they show at least half of that change.
+/// Returns the `[old, new]` values to quote in a verdict's reason, and a qualifier to append. The table `cells` are
+/// preferred, but only if they show at least half of the change in the per-run `means`, which the test used.
 pub(super) fn reported_values(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
     let Some(cells) = cells else { return (means, "") };
     let change = |[old, new]: [f64; 2]| if old == new { 0.0 } else { (new - old).abs() / (new + old) };
@@ -178,14 +179,15 @@ impl Measurement {
         let mut trend = self.compute_trend([old, new], tolerance);
         let failing_cells = self.cells.filter(|cells| cells.iter().any(|cell| cell.dominant_failure_rate().is_some()));
         if let Some(cells) = failing_cells {
-            self.rank_failures_last(&mut trend, cells, [old, new], mean, tolerance);
+            self.adjust_trend_for_failures(&mut trend, cells, [old, new], mean, tolerance);
         }
 
         if trend.is_worse && (mean > margin || self.harms_more_runs(alpha)) {
             self.row.reason_is_size = trend.is_relative;
             return (Worse, self.worse_reason(trend));
         }
-        // A percentile at the edge of a slow mode can double by chance.
+        // If about 1 % of operations are much slower than the rest, P99 can double by chance. So a doubled percentile
+        // that misses the corrected significance level is only undecided.
         let has_doubled = self.percentile.is_some()
             && new > MUCH_SLOWER_FACTOR * old
             && mean > student_t_critical(TAIL_95, degrees_of_freedom) * error;
@@ -233,8 +235,16 @@ impl Measurement {
         trend
     }
 
-    /// Adjusts `trend` so that a percentile that failures reach is never better, however fast the successes are.
-    fn rank_failures_last(&self, trend: &mut Trend, cells: [Cell; 2], [old, new]: [f64; 2], mean: f64, tolerance: f64) {
+    /// Adjusts `trend` for percentiles that fall among the failed operations. If the new one does, it is never better,
+    /// however fast the successful operations are.
+    fn adjust_trend_for_failures(
+        &self,
+        trend: &mut Trend,
+        cells: [Cell; 2],
+        [old, new]: [f64; 2],
+        mean: f64,
+        tolerance: f64,
+    ) {
         let [before, after] = cells;
         let failures_reach = after.dominant_failure_rate().is_some();
         let has_more_failures = self.exceeds(after.failure_rate, before.failure_rate, tolerance);

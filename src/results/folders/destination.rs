@@ -118,7 +118,8 @@ impl FolderRequest<'_> {
             return first_free;
         }
 
-        // Other commands may have changed the lower-numbered folders since these runs were interrupted.
+        // Search all numbered folders for the interrupted sweep. It need not be in the first free one, since other
+        // commands may have changed the lower-numbered folders in the meantime.
         let interrupted =
             existing_folders(parent, &name).into_iter().find(|path| has_matching_journal(path, runs.provenance));
         interrupted.unwrap_or(first_free)

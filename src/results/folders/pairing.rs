@@ -1,7 +1,8 @@
 //! Pairs up the results in two folders for comparison.
 //!
-//! A folder's numeric suffix does not show whether it is current, since a reverted scenario writes to its first folder
-//! again. Neither does its modification time, which copies and checkouts change.
+//! The highest-numbered folder (such as `sweep-2`) is not necessarily the current one: if an edit to the scenario is
+//! reverted, its results go to `sweep` again. Modification times do not help either, since copies and checkouts change
+//! them.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -146,7 +147,7 @@ impl ScenarioResults<'_> {
             return true;
         }
 
-        // Unpaired new results may be the current ones.
+        // The pairing is ambiguous if new results that have no partner may be the current ones.
         let paired: Vec<_> = matching.pairs.iter().map(|(_, new)| new).collect();
         for results in &matching.only_new {
             let is_covered = paired.iter().any(|other| other.has_same_origin(results));
@@ -186,7 +187,8 @@ impl ScenarioResults<'_> {
     }
 }
 
-/// Returns the results that a command can select individually. A side's root would select all of them.
+/// Returns the results that can be selected individually by passing their path to `compare`. This excludes results in
+/// the root folder of a side that has several, since that path selects all of them.
 fn addressable_results<'a>(side: &'a [Candidate<'a>]) -> Vec<&'a Candidate<'a>> {
     side.iter().filter(|results| side.len() == 1 || results.path != results.root).collect()
 }
@@ -218,13 +220,15 @@ impl Candidate<'_> {
         SuiteFolder(self.root).result_status(self.path, self.scenario) == ResultStatus::Current
     }
 
-    /// Returns whether either may have superseded the other. Folders that the user named are separate experiments.
+    /// Returns whether either of the two results may be an outdated version of the other. Results in folders that the
+    /// user named never are, since they are separate experiments.
     fn conflicts_with(&self, other: &Candidate<'_>) -> bool {
         if self.has_same_origin(other) || self.path.parent() != other.path.parent() {
             return false;
         }
         match (self.kind(), other.kind()) {
-            // Two commands may legitimately run one file with different options, as `choose` always does.
+            // Results of different commands conflict only if their inputs differ. Different options are fine: `choose`,
+            // for example, always runs a scenario file with options of its own.
             (Some(kind), Some(other_kind)) => kind == other_kind || !self.has_same_inputs(other),
             (None, _) | (_, None) => false,
         }

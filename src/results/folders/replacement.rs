@@ -21,7 +21,8 @@ pub(crate) const FORCE: &str = "--force";
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Permission<'a> {
     OverwriteAll,
-    /// Only results of the same runs. A refusal suggests `force_advice`, which must target exactly this folder.
+    /// Only results of the same runs. `force_advice` holds the options that the error message suggests for overwriting
+    /// anyway, and they must target exactly this folder.
     SameRuns {
         force_advice: &'a str,
     },
@@ -34,8 +35,8 @@ pub(in crate::results) struct FolderContents<'a> {
     manifest: Option<ManifestFile>,
     /// The files of earlier results, manifest first. They would be stale next to new ones.
     pub files_to_remove: Vec<String>,
-    /// Whether the folder is empty apart from the leftovers of an interrupted command, or that command was for the
-    /// same runs and so was already allowed to write here.
+    /// Whether the folder can be treated as empty. This holds if it has only the leftovers of an interrupted command.
+    /// It also holds if that command was for the same runs, since it was already allowed to write here.
     is_effectively_empty: bool,
     has_interrupted_sweep: bool,
 }
@@ -87,7 +88,8 @@ impl<'a> FolderContents<'a> {
         Ok(())
     }
 
-    /// Backs up another build's results, unless they may be overwritten. Returns that build and the backup's path.
+    /// Backs up the folder's results if another build produced them from the same scenario, unless `permission` allows
+    /// overwriting everything. Returns that build and the backup's path.
     pub fn back_up_other_build(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
         let Some(manifest) = &self.manifest else { return Ok(None) };
@@ -150,7 +152,8 @@ pub(crate) fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advi
     OutputError { path: path.into(), reason }
 }
 
-/// Returns whether a file belongs to the finished results in its folder, which could not be opened without it.
+/// Returns whether `path` is one of the files of the finished results in its folder. Those results could not be opened
+/// if it were overwritten.
 pub(crate) fn is_result_file(path: &Path) -> bool {
     let manifest = read_raw_manifest(path.parent().unwrap_or(Path::new("")));
     manifest["scenario_hash"].is_string() && listed_files(&manifest).iter().any(|name| path.ends_with(name))

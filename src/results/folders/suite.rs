@@ -10,7 +10,8 @@ use super::names::is_named_after;
 use crate::results::files::{OutputError, replace};
 use crate::results::manifest::MANIFEST;
 
-/// The file listing each folder that a suite has written since the last `--force`. If it is missing, none is outdated.
+/// The file that lists each folder that a suite has written since the last `--force`. If the file is missing, no folder
+/// counts as outdated.
 pub(crate) const LIST: &str = "renewed.txt";
 
 /// The `--out` folder of a suite.

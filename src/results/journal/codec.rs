@@ -1,4 +1,5 @@
-//! Encodes a run as a line of a journal and decodes it again. Numbers are packed in the order of the metric vocabulary.
+//! Encodes a run as a line of a journal and decodes it again. Metric values are stored without their names, in the
+//! order that the journal's first line lists.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Encodes the value of a fact in a journal line. The journal's first line names the facts.
+//! Encodes the value of a fact in a journal line. A fact is something other than a metric that a verdict needs to know
+//! about a run, such as whether its queues kept growing. The journal's first line names the facts.
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use serde_json::{Value as Json, json};

@@ -1,4 +1,5 @@
-//! Decodes the facts in journals up to format 13, which stored them among the answers under synthetic queries.
+//! Decodes the facts in journals up to format 13. These had no `facts` field: each fact was encoded as a made-up metric
+//! query, and its value was stored in `answers` with the values of the real queries.
 
 #![allow(deprecated, reason = "it reads a released format")]
 
@@ -23,7 +24,7 @@ pub(super) fn decode_answers_and_facts(
     stored: Vec<MetricValue>,
     row: &Row,
 ) -> Option<(Vec<MetricValue>, Vec<FactValue>)> {
-    // The first formats have neither names nor facts.
+    // The earliest formats do not name their answers and store no facts, so the values match by position.
     if layout.schema.answers.is_none() && stored.len() == checks.queries.len() {
         return Some((stored, vec![FactValue::NotStored; checks.facts.len()]));
     }

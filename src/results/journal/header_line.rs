@@ -55,11 +55,13 @@ pub(super) struct Schema {
     pub format: Format,
     pub columns: Vec<String>,
     pub window_columns: Vec<String>,
-    /// The queries that expectations use; `None` if the journal does not name them.
+    /// The queries that expectations use, whose values a line stores as `answers`; `None` if the journal does not name
+    /// them.
     pub answers: Option<Vec<String>>,
     /// The other facts that verdicts need; `None` if the journal does not name them.
     pub facts: Option<Vec<String>>,
-    /// The properties that expectations use; `None` if the journal does not name them.
+    /// The properties that expectations use, whose results a line stores as `findings`; `None` if the journal does not
+    /// name them.
     pub findings: Option<Vec<String>>,
 }
 

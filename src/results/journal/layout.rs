@@ -75,7 +75,8 @@ impl Layout {
 
     fn answer_index(&self, names: &[String], query: &Query) -> Option<usize> {
         let index = index_of(names, &query_name(query));
-        // Builds before format 13 ignored the window for metrics that now measure windows on request.
+        // Some metrics are now measured per window on request. Builds before format 13 ignored the window for these,
+        // and stored the value under the whole-run name.
         if index.is_none() && (self.schema.format as u8) < 13 && query.metric.has_windows_on_request() {
             let whole_run = Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
             return index_of(names, &query_name(&whole_run));
@@ -128,11 +129,12 @@ impl Layout {
     }
 }
 
-/// Matches findings that a release stored by position to the `wanted` property names.
+/// Returns a finding for each `wanted` property, given findings that an old release `stored` without names.
 ///
-/// `released` lists that release's properties, of which it checked those that the scenario requested. Under `"all"` it
-/// may have considered more or fewer of them guaranteed than this build does. A property then has several possible
-/// positions, and is inconclusive unless the findings at all of them are `Held`.
+/// `released` lists that release's properties in storage order, but it stored findings only for those that the scenario
+/// requested. If the scenario requested `"all"` guaranteed properties, the release may have checked more or fewer than
+/// this build does. A property then has several possible positions in `stored`, and is inconclusive unless the findings
+/// at all of them are `Held`.
 fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
     let shared: Vec<usize> = (0..released.len()).filter(|index| wanted.contains(&released[*index].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {
@@ -183,12 +185,12 @@ mod tests {
     fn finding_with_ambiguous_position_is_inconclusive() {
         let released = ["a", "b", "c", "d", "e"].map(String::from);
         let violated = || Finding::Violated { violations: 1, example: String::new() };
-        // This build checks the release's properties, and one that the release did not have.
+        // The release checked `a` and `d`. This build also wants `new`, which the release did not have.
         assert_eq!(
             match_positional_findings(&released, &["a", "new", "d"], &[Held, violated()]),
             [Held, NOT_CHECKED, violated()]
         );
-        // The release checked one more, which lies between the first and the last.
+        // Four findings for three properties: the release also checked `b` or `d`, so `c` is second or third.
         assert_eq!(
             match_positional_findings(&released, &["a", "c", "e"], &[Held, violated(), Held, Held]),
             [Held, NOT_NAMED, Held]
@@ -197,7 +199,7 @@ mod tests {
             match_positional_findings(&released, &["a", "c", "e"], &[violated(), Held, Held, Held]),
             [violated(), Held, Held]
         );
-        // The release checked one fewer.
+        // Two findings for three properties: the release skipped one, so the violation may belong to `c` or `e`.
         assert_eq!(
             match_positional_findings(&released, &["a", "c", "e"], &[Held, violated()]),
             [Held, NOT_NAMED, NOT_NAMED]

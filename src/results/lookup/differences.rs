@@ -35,8 +35,8 @@ impl<'a> MetricReader<'a> {
 }
 
 impl PairedDifferences<'_> {
-    /// Returns the differences of a column that agree with its cells. The median difference may disagree with the
-    /// pooled one.
+    /// Returns the differences of a column that are consistent with its displayed `cells`. The stored differences are
+    /// medians over seeds, so their interval may exclude the difference between two cells that pool all seeds.
     pub fn consistent_with(&self, column: &str, cells: &[Cell]) -> Vec<PairedDifference> {
         // Files store six decimals.
         const ROUNDING: f64 = 2e-6;

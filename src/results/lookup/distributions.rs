@@ -23,8 +23,8 @@ pub(in crate::results) fn build_file(config: &RunConfig, measured: &Measured, ro
         let metric = distribution.p99();
         let clients = match distribution {
             Distribution::LatencyOk(_) | Distribution::LatencySent(_) => continue,
-            // Per-client data would double the file size, and differs from the stored percentiles only if there are
-            // failures.
+            // Without failures, store only the histogram for all clients. Per-client histograms would double the file
+            // size, and would add nothing to the percentiles that are already stored.
             Distribution::Latency(OpClass::Single(MetricOp::Ops)) if !has_failures => &clients[..1],
             Distribution::Latency(_) | Distribution::StaleAge => &clients[..],
             _ => &clients[..1],

@@ -25,8 +25,9 @@ impl<'a> MetricReader<'a> {
 
     /// Returns the windows of a setting's faults and of its recovery.
     ///
-    /// `during` covers unnamed and random faults, which have no window. It also replaces the window of a single fault,
-    /// which omits the requests that were in flight when the fault began.
+    /// The window `during` stands in for unnamed and random faults, which have no window of their own. If there is only
+    /// one fault, `during` is also preferred to that fault's window, which omits the requests that were in flight when
+    /// the fault began.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
         let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| name == "recovery");
         // A sweep that was restricted to one window has no others.

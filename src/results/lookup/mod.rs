@@ -143,8 +143,8 @@ impl<'a> MetricReader<'a> {
         let is_self_contained =
             manifest.data.is_none() && !has_references && serde_json::from_str::<serde_json::Value>(text).is_ok();
         if let ResultFiles::Sweep(sweep) = files {
-            // Every run with totals has this metric. The format version is not enough, because old shards can be
-            // merged.
+            // Every run that stores the totals of repair work also has this metric. The format version would not tell,
+            // because merging old shards produces results in the current format.
             parts.lacks_repair_totals = !sweep.runs.has(&Metric::SuspicionsAfterFault.column());
             if parts.nodes.is_empty() {
                 parts.add_windows(sweep.windows.rows().map(|row| row.text("window")));
@@ -192,7 +192,8 @@ impl<'a> MetricReader<'a> {
         Ok(slices)
     }
 
-    /// Builds the columns for `--show`. A topic needs only one of its metrics to be stored.
+    /// Builds the columns for `--show`. A name that stands for a topic (a group of metrics) is accepted if at least one
+    /// of its metrics was stored.
     pub fn requested_columns(&self, names: &[ShowEntry]) -> Result<Vec<Column>, LookupError> {
         let mut slices = Vec::new();
         let mut queries_by_name = Vec::new();
@@ -213,7 +214,8 @@ impl<'a> MetricReader<'a> {
         let is_current = manifest.format() >= 10
             && manifest.merged_by.is_none()
             && (matches!(self.files, ResultFiles::Run(_)) || self.store.contains(FINISHED));
-        // Shards, and runs that a sweep reuses, may have been asked to record different metrics.
+        // Require the metric in every run: shards, and runs reused from an earlier sweep, may have been asked to record
+        // different metrics.
         slice.is_present_in_some_runs && !slice.is_missing_in_some_runs
             || self.parts.stores_by_default(&slice.query) && (is_current || slice.is_stored())
             || manifest.recorded.contains(&slice.stored.to_string())

@@ -182,7 +182,8 @@ fn with_unfinished_times(mut row: Row) -> Row {
     row
 }
 
-/// Derives group and region metrics that journals before format 12 store only as the counts for drills and tables.
+/// Derives the metrics of each client group and region from their raw counts. Journals before format 12 store only
+/// those counts, which they kept for drills and tables.
 fn with_client_metrics(mut row: Row) -> Row {
     let groups = row.groups.iter().map(|group| {
         (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])

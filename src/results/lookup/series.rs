@@ -165,7 +165,7 @@ pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
         runs.iter().all(|(_, needed, run)| {
             let sums = run.chunks(*factor).map(|merged| merged.iter().map(|point| point.samples).sum::<u64>());
             let sums: Vec<_> = sums.filter(|sum| *sum > 0).collect();
-            // The load may end within the last bucket, regardless of its length.
+            // Ignore the last bucket: the load may end partway through it, so it can be sparse at any bucket length.
             sums.iter().take(sums.len().saturating_sub(1).max(1)).all(|sum| sum >= needed)
         })
     };

@@ -69,7 +69,7 @@ impl RunData<'_> {
     /// Returns the scopes of this run that contribute to a row. A run in which no random fault occurred counts as
     /// `before`.
     fn scopes(&self, window: Window, clients: &str) -> Vec<Narrow> {
-        // Membership changes have phases too.
+        // `has_phases` does not imply a fault, since membership changes have phases too.
         let has_fault = || (self.metric_value)(&Metric::FaultsHits, &Narrow::default()).is_some();
         let windows: &[Window] = match (window, self.has_phases) {
             (Window::Whole, _) | (Window::Before, false) => &[Window::Whole],
@@ -127,7 +127,8 @@ fn add_latencies(pool: &mut LatencyPool, latencies: &Distributions, class: OpCla
     has_any
 }
 
-/// Returns the latency metric for successful operations. Multi-gets have only one that includes failures.
+/// Returns the latency metric for successful operations. Multi-gets have no such metric, so for them it returns the one
+/// that includes failures.
 pub(super) fn success_latency_metric(class: OpClass, stat: Stat) -> Metric {
     class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
 }

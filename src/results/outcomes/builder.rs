@@ -21,7 +21,8 @@ const SINGLE_RUN_CLASSES: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(M
 /// A callback that receives a run's setting, metrics and latencies.
 type RunVisitor<'a> = dyn FnMut(usize, &Row, &Distributions) + 'a;
 
-/// Filters the table for the `outcomes` key. Drops rows that only other keys use, which would count operations twice.
+/// Selects the rows to store under `outcomes` in `summary.json`. Drops the rows that exist only to build other parts of
+/// the summary: they overlap the remaining rows, so operations would be counted twice.
 pub(in crate::results) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Outcome> {
     let has_phases = table.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After));
     table.retain(|outcome| match outcome.window {
@@ -59,7 +60,7 @@ pub(in crate::results) fn build_sweep_table(
 ) -> io::Result<Vec<Outcome>> {
     let compares_phases = compares_phases && aggregate.metrics().contains(&Metric::FaultsHits);
     let mut table = Vec::new();
-    if has_only_whole_runs(aggregate, pooled.len())? {
+    if has_only_whole_run_metrics(aggregate, pooled.len())? {
         table = build_whole_run_table(aggregate)?;
     } else {
         // The histograms of all settings may not fit in memory at once.
@@ -123,7 +124,7 @@ fn with_run_data(row: &Row, latencies: &Distributions, f: impl FnOnce(&RunData<'
 }
 
 /// Returns whether there are several seeds, but no phases or client groups.
-fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<bool> {
+fn has_only_whole_run_metrics(aggregate: &Aggregate, settings: usize) -> io::Result<bool> {
     for first_run in (0..settings as u32).filter_map(|setting| aggregate.setting_runs(setting).next()) {
         if !aggregate.whole_row(first_run)?.parts.is_empty() {
             return Ok(false);

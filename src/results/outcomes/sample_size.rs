@@ -7,7 +7,8 @@ use crate::measure::metrics::{OpClass, Stat};
 
 /// A percentile counts as unchanged if it differs by at most this fraction.
 const TOLERANCE: f64 = 0.1;
-/// Maxima are noisy, but growth beyond this factor indicates a stall that P99 may have just missed.
+/// A maximum counts as unchanged unless it grows by more than this factor. Maxima are noisy, but such growth indicates
+/// a stall that may have hit too few operations to show in P99.
 const STALL_FACTOR: f64 = 2.0;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,8 +56,8 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
     has_fault && outcome.latency(class, Stat::P99).value == Err(MissingReason::TooFewSamples)
 }
 
-/// Returns the highest percentile, including failures, among those for which the most outcomes have enough samples. The
-/// outcomes are compared, so they must share one.
+/// Chooses one percentile (including failures) at which to compare all `outcomes`: the one for which the most outcomes
+/// have enough samples, or the highest such percentile on a tie.
 pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
     let measured = || {
         outcomes.iter().filter_map(|outcome| outcome.operation(class)).filter(|operations| operations.has_latencies())
@@ -96,7 +97,8 @@ pub(crate) fn seeds_for_p999(
         let count = operations.count as f64;
         let (has_too_few, usable_fraction) = match basis {
             PercentileBasis::All => (count < needed, 1.0),
-            // Other seeds place other keys on the faulty nodes. If over half fail, no latency is reported anyway.
+            // Allow for twice the observed failure rate, since other seeds place other keys on the faulty nodes. Assume
+            // that at least half succeed, because otherwise no latency is reported anyway.
             PercentileBasis::Successes => (
                 count < needed || outcome.latency(class, Stat::P999).value == Err(MissingReason::TooFewSamples),
                 (1.0 - 2.0 * operations.failure_rate()).max(0.5),

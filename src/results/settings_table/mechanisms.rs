@@ -44,7 +44,7 @@ pub(in crate::results) fn mechanism_columns(
         let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
         if is_needed || column.has_activity() {
             let leads = axis_metrics.iter().any(|(family, metric)| match family {
-                // A sweep over load or hardware is about latency.
+                // If an axis varies the load or the hardware, latency matters most, so these columns do not come first.
                 MetricFamily::Throughput | MetricFamily::Utilization => false,
                 MetricFamily::Recovery => *metric == query.metric || column.is_about_recovery(),
                 _ => *metric == query.metric,

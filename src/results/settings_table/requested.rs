@@ -98,7 +98,8 @@ pub(in crate::results) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Colu
     hide_idle_topic_columns(slices.iter().map(Column::from_slice).collect(), &loaded.show_config.columns_by_name)
 }
 
-/// Hides idle columns that were requested only through a topic. `by_name` has the queries of each requested name.
+/// Hides the empty, zero and duplicate columns that were requested only as part of a topic (a group of metrics).
+/// `by_name` has the queries of each requested name.
 pub(in crate::results) fn hide_idle_topic_columns(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
     let mut visible = Vec::new();
     for queries in by_name {

@@ -128,7 +128,8 @@ fn sole_step_window(results: &Results) -> io::Result<Option<String>> {
     let [step] = names.filter(|name| !PHASES.contains(name)).collect::<Vec<_>>()[..] else {
         return Ok(None);
     };
-    // Operation counts would differ, since `during` also includes the last operations before the fault.
+    // Check whether the step's window covers the same time as `during` by comparing their message counts. Operation
+    // counts would differ even then, since `during` also includes the last operations before the fault.
     let messages = Metric::Messages(MessageClass::All);
     let [in_step, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &messages)));
     Ok((in_step? == during?).then(|| step.into()))

@@ -83,8 +83,8 @@ pub(crate) fn hide_idle(columns: &mut [Column]) {
     }
 }
 
-/// Returns whether a metric usually equals the previous one in its topic, because capacities are equal and each replica
-/// is sent once.
+/// Returns whether a metric usually equals the previous one in its topic. Load per capacity equals plain load if all
+/// nodes have the same capacity, and the replicas sent equal the replicas reassigned if each is sent once.
 fn may_duplicate_previous(metric: &Metric) -> bool {
     match metric.per_window() {
         Metric::MaxOverMean(kind) | Metric::LoadShare(kind) => kind == LoadKind::LoadPerCapacity,

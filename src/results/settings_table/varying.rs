@@ -10,12 +10,14 @@ use crate::measure::metrics::{MetricFamily, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
-/// Replaces `DISTINCT_RATIO` for a mechanism that an axis sets, where even a small difference is informative.
+/// The max/min ratio at which a metric distinguishes the settings, if an axis sets the mechanism that it measures. It
+/// is lower than `DISTINCT_RATIO` because even a small difference is then informative.
 const AXIS_DISTINCT_RATIO: f64 = 1.05;
 /// Added to counts before comparing them, so that 0 and 1 do not differ greatly.
 const COUNT_FLOOR: f64 = 10.0;
 
-/// Without this metric next to it, a faster failure detector looks better in every way.
+/// The suspicions of healthy nodes. It is shown whenever an axis sets the failure detector, because without it a faster
+/// detector looks better in every way.
 pub(super) const FALSE_ALARMS: Metric = Metric::SuspicionsHealthy;
 
 /// A metric that varies more between settings than between the seeds of one setting.
@@ -73,7 +75,8 @@ pub(super) fn find_axis_metrics(loaded: &Loaded, aggregate: &Aggregate) -> io::R
     for FamilyVariation { family, members } in variation_by_family(aggregate)? {
         if is_set_by_axis(family, &axis_fields) {
             let varying = members.iter().find(|member| member.is_distinguishing(true));
-            // Hashes are only a part of the cost: a shallow tree compares fewer, but sends more keys.
+            // For anti-entropy, always add the family's main metric too. The varying one may be the number of hashes,
+            // which is only part of the cost: a shallow Merkle tree compares fewer hashes, but sends more keys.
             if family == MetricFamily::AntiEntropy {
                 metrics.push((family, members[0].metric.clone()));
             }
@@ -130,7 +133,8 @@ impl MetricVariation {
         if is_on_axis {
             self.ratio >= AXIS_DISTINCT_RATIO || self.is_partial
         } else {
-            // A duration that never ends may only need a longer `settle`, which says nothing about an unrelated axis.
+            // No axis sets this mechanism, so ignore a duration that never ends in some setting. It may only need a
+            // longer `settle`, which says nothing about the axes.
             self.ratio >= DISTINCT_RATIO && (self.ratio.is_finite() || self.metric.unit() != Unit::Ms)
         }
     }
@@ -156,7 +160,7 @@ fn ratio_beyond_seed_noise(metric: &Metric, numbers: &Numbers) -> f64 {
     if all_ranges_overlap {
         return 1.0;
     }
-    // The runs' values alone suffice to choose a column.
+    // Reduce the per-run values without pooling their samples, which is accurate enough for choosing a column.
     let mut cells = Vec::new();
     for seeds in numbers {
         let values = seeds.iter().map(|number| number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));

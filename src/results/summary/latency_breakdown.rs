@@ -35,7 +35,8 @@ record! {
         pub succeeded: u64,
         /// The number of operations that failed or never ended. No band includes them.
         pub failed: u64,
-        /// All successful operations, then the slowest 10 %, 1 % and 0.1 %, as long as a band has ten operations.
+        /// The band of all successful operations, then those of the slowest 10 %, 1 % and 0.1 %. A band with fewer than
+        /// ten operations is omitted.
         pub bands: Vec<LatencyBand>,
     }
 }

@@ -277,7 +277,7 @@ record! {
         /// If an axis has cases, the case table of each candidate.
         pub cases: Vec<CaseTable> [Sparse],
         /// Totals across all runs, by metric name: failures by reason, losses by cause and the rarer harms. Zeros are
-        /// omitted, except `resurrected.lasting` next to `resurrected.items`.
+        /// omitted, except that `resurrected.lasting` is stored as 0 if `resurrected.items` is present.
         pub totals: Named<Value> [Sparse],
         /// Whether any script step has its own expectations.
         pub has_step_expectations: bool [Sparse],
@@ -393,7 +393,7 @@ record! {
 }
 
 impl Levels {
-    /// Separates the levels of client groups that differ.
+    /// The separator between the levels in `r` or `w`, if client groups use different ones.
     pub(crate) const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
 }
 
@@ -498,7 +498,8 @@ impl SettingSummary {
         format!("N={}", crate::campaign::replica_count_label(self.n, &self.per_region))
     }
 
-    /// Adds a run's `divergent_keys.end` to `keys_in_repair`, unless the run counts them as lasting.
+    /// Adds the keys that differed at the end of a run (`divergent_keys.end`) to `keys_in_repair`, unless the run
+    /// determined that they differ permanently.
     pub(in crate::results) fn count_keys_in_repair(&mut self, metric_value: impl Fn(&Metric) -> Option<f64>) {
         let Some(divergent) = metric_value(&Metric::DivergentKeysEnd) else { return };
         let total = self.keys_in_repair.get_or_insert(0);

@@ -65,8 +65,9 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
     }
 }
 
-/// Returns the transcript of a setting's script. It would dominate a small run's journal line, so it is not stored and
-/// the run is repeated. Empty if the repeated run has a different digest, as with another build.
+/// Returns the transcript of a setting's script by simulating its run again. Transcripts are not stored in the journal,
+/// since one would take up most of a small run's line. Empty if the repeated run has a different digest, as can happen
+/// with another build.
 pub(in crate::results) fn setting_transcript(
     campaign: &Campaign,
     aggregate: &Aggregate,

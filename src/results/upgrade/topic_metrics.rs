@@ -17,7 +17,7 @@ fn derive_metric(run: &SingleRunSummary, metric: &Metric) -> Option<f64> {
     let in_window = |window: &str, metric: &Metric| run.windows.get(window)?.get(&metric.column())?.as_f64();
     if let Some(count) = metric.summed_count() {
         if *metric == Metric::HintsTotal(HintTotal::PastWindow) {
-            // Runs store this count even if hints are off.
+            // Return `None` if hints were off. Runs store the `PastWindow` count even then, but not `Created`.
             run.metric(&Metric::Hints(HintCount::Created))?;
         }
         return Some(run.metric(&count)? + in_window("settle", &count).unwrap_or(0.0));

@@ -21,7 +21,8 @@ const SKEWED_CLIENTS_STREAM: u64 = 1 << 32;
 pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
     seeds.iter().any(|seed| {
         let mut builder = Builder::new(spec, *seed, files);
-        // The largest N, which limits the leaves, may be that of a client group.
+        // Build the client groups too. The largest N limits how many nodes may leave, and a group may have a larger N
+        // than the cluster.
         builder.register_keys();
         builder.register_cluster_quorums();
         builder.build_groups();
@@ -62,7 +63,8 @@ impl Builder<'_> {
         faults.steps
     }
 
-    /// Adds a client group to each skew step: one listed in `among` or, by default, one that timestamps its own writes.
+    /// Adds a random client group to each clock skew step. The group is one of those listed in `chaos.skew.among`. If
+    /// that is `all` (`targets_all`), it is one of those that timestamp their own writes.
     fn skew_clients(&self, steps: &mut [Step], occurrence: &Occurrence, targets_all: bool) {
         let versioning = &self.spec.cluster.versioning;
         let mut groups = occurrence.clients.clone();
@@ -166,7 +168,8 @@ impl Builder<'_> {
         // With "all", each fault class picks its own eligible nodes: a spare, for example, has no data to lose.
         let (among, clients) = match among.0[..] {
             [Select::All] => (None, Vec::new()),
-            // A skew is always sampled for some node, even if it will be applied only to clients.
+            // The sampler always picks a node for a skew. If only clients are selected, let it pick any node:
+            // `skew_clients` removes that node again.
             _ if class == "skew" && among.0.iter().all(|term| matches!(term, Select::Client(_) | Select::Clients)) => {
                 (None, self.resolve_selector("chaos.skew.among", among).1)
             }

@@ -44,7 +44,8 @@ pub struct FailureClass {
 pub struct Failure {
     /// The time since the start of the run.
     pub at: Span,
-    /// The index of an initial member. If it was replaced, its replacement fails.
+    /// The node that fails, as the index of an initial member. If that member has been replaced by then, its
+    /// replacement fails instead.
     pub node: usize,
     pub loses_disk: bool,
     /// The time until the node is replaced or restarted.
@@ -74,8 +75,9 @@ impl FailureClass {
         failures.entries().into_iter().map(|entry| build_failure_class(files, entry)).collect()
     }
 
-    /// Returns the step name for this class, and the random stream of the domain that starts with `first_node`. Each
-    /// class and domain has its own stream, so that settings with other nodes or rates share their random values.
+    /// Returns the step name for this class, and the id of the random stream for the failure domain whose first node is
+    /// `first_node`. Each class and domain has its own stream, so a sweep that varies the nodes or rates still draws
+    /// the same random values for it.
     fn cause_and_stream(&self, first_node: usize) -> (&'static str, u64) {
         let entry_index: u64 =
             self.name.split_once('.').and_then(|(_, entry_index)| entry_index.parse().ok()).unwrap_or(0);
@@ -245,7 +247,8 @@ impl FailureScriptWriter {
             if self.up_after[node].is_some_and(|up_after| at > up_after) {
                 nodes.push(Select::Node(self.node_name(node)));
                 self.up_after[node] = if !is_permanent { Some(until) } else { None };
-                // No step may start exactly at the end.
+                // The replacement is due 1 ns before `self.end` at the latest, because no step may start exactly at the
+                // end.
                 if is_permanent {
                     self.pending_replacements.push((until.min(self.end - Span(1)), failure.node));
                 }
@@ -258,11 +261,13 @@ impl FailureScriptWriter {
         }
     }
 
-    /// Adds the replacements that are due before `before`. A command is delayed until some member is running.
+    /// Adds a `replace` step for each replacement that is due before `before`. The command must be issued at a running
+    /// member, so it is delayed while all members are down.
     fn add_replacements_before(&mut self, before: Span) {
         while let Some(next) = (0..self.pending_replacements.len()).min_by_key(|&next| self.pending_replacements[next])
         {
-            // The member that has been running longest has the most complete view.
+            // Issue the command at the member that has been running longest, since its view of the membership is the
+            // most complete.
             let running = self.up_after.iter().enumerate().filter_map(|(node, after)| Some(((*after)?, node)));
             let Some((up_after, via)) = running.min() else { return };
             let (due, slot) = self.pending_replacements[next];
@@ -283,10 +288,11 @@ impl FailureScriptWriter {
         }
     }
 
-    /// Creates a spare modelled on the initial member of a slot, named `n3-2`, then `n3-3`.
+    /// Creates a spare with the same location and capacity as the initial member `slot`. The replacements of `n3` are
+    /// named `n3-2`, `n3-3` and so on.
     fn new_replacement(&self, slot: usize) -> NodeInfo {
         let original = &self.name_table.nodes[slot];
-        // Names have at most 64 characters.
+        // Names have at most 64 characters, so keep only 58 to leave room for the suffix.
         let mut names = (2..).map(|number| format!("{:.58}-{number}", original.name));
         let name = names.find(|name| self.name_table.node(name).is_none()).expect("there are more numbers than nodes");
         NodeInfo { name, member: false, ..original.clone() }
@@ -330,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn replacement_inherits_predecessor_failures() {
+    fn later_failures_of_a_replaced_node_hit_its_replacement() {
         assert_eq!(
             format_steps("replace", &[(1, 0, "disk", 10), (5, 0, "machine", 1), (20, 0, "disk", 10)]),
             ["1s crash n1 Lost", "11s n1 to n1-2 via n2", "20s crash n1-2 Lost", "30s n1-2 to n1-3 via n2"]

@@ -1,7 +1,8 @@
 //! Assigns ids to the keys of a run: those named in the scenario, and those that client groups generate from a count.
 //!
-//! The keys of a prefix get consecutive ids, as many as its largest group needs, so groups with the same prefix share
-//! keys. They are called `k1 …`, as nodes are `n1 …`; an entry of such a name in `keys` refers to the generated key.
+//! A generated key is named by its group's `key_prefix` and a number: `k1`, `k2` and so on. Groups with the same prefix
+//! share keys, so each prefix gets one range of ids, large enough for the group with the most keys. An entry with such
+//! a name in the `keys` section refers to the generated key.
 
 use super::Builder;
 use crate::cluster::known_keys::{FirstValue, Place};

@@ -47,7 +47,8 @@ use crate::scenario::input_error::InputError;
 const NO_FAILURES_WITHOUT_DURATION: &str =
     "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one";
 
-/// Converts an entry of [`Built::notices`] to a `Notice` with its subject, which the released type cannot store.
+/// Converts an entry of [`Built::notices`] to a `Notice`, restoring its subject from the text. That field is released
+/// API and holds only strings, so it cannot store the subject.
 pub(crate) fn typed_notice(text: String) -> Notice {
     if text == NO_FAILURES_WITHOUT_DURATION {
         Notice::from(text).with_subject(NoticeSubject::FailuresWithoutDuration)
@@ -119,7 +120,8 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         network.links.extend(builder.build_links());
     }
     let groups = builder.build_groups();
-    // While the script is built, each name resolves to the node that has its role.
+    // The `roles` section can make a node name in the script stand for a different node. Use that mapping only while
+    // the script is built.
     let mut original_ids = None;
     if let Some(role_ids) = builder.assign_roles() {
         original_ids = Some(std::mem::replace(&mut builder.node_ids_by_name, role_ids));
@@ -182,7 +184,8 @@ pub(crate) fn build_run_config(spec: &Spec, seed: u64, files: &Files) -> Result<
     run_config(spec, seed, files).map(|built| built.config).map_err(|errors| InputError::new(errors.join("\n")))
 }
 
-/// Builds a run that has a `failures` section. The generated steps are named last, since a named step is also a window.
+/// Builds a run that has a `failures` section. The generated steps get their names only after the build, because
+/// otherwise each name would define a measurement window.
 fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     let expanded = failures::expand_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
     let mut built = build_without_sampling(&expanded.spec, seed, files)?;
@@ -204,8 +207,8 @@ struct StringInterner {
 }
 
 impl StringInterner {
-    /// Interns the written values in sorted order, because the larger value wins between two writes with the same
-    /// timestamp.
+    /// Interns the values that the scenario writes. They are sorted first, so that ids compare like their strings:
+    /// between two writes with the same timestamp, the larger value wins.
     fn from_spec(spec: &Spec) -> StringInterner {
         let mut values = Vec::new();
         for (_, key) in spec.keys.iter() {

@@ -103,7 +103,8 @@ impl Builder<'_> {
     /// Adds notices for surprising delays between regions: direct links that are slower than a detour, writes that are
     /// needlessly forwarded to a remote region, and round trips that reach the peer timeout.
     pub(super) fn check_region_delays(&mut self, network: &Config) {
-        /// Shorter round trips, such as those between zones, are comparable to other delays.
+        /// The round-trip time from which another region counts as remote: 10 ms. Shorter ones, such as those between
+        /// zones, are comparable to other delays.
         const MIN_REMOTE_RTT_NS: u64 = 10_000_000;
         if network.regions < 2 {
             return;
@@ -150,7 +151,8 @@ impl Builder<'_> {
         self.notices.extend(notices);
     }
 
-    /// Returns whether a non-owner may forward a write to an arbitrary owner although one region could acknowledge it.
+    /// Returns whether a node may forward a write to an owner in any region, although the replicas in a single region
+    /// would be enough for W.
     fn forwards_writes_needlessly(&self) -> bool {
         let cluster = &self.spec.cluster;
         let regions = self.name_table.regions.len() as u32;

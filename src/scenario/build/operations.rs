@@ -83,8 +83,9 @@ impl Builder<'_> {
 
     /// Resolves a step's `draws` field to the request whose random values it reuses.
     ///
-    /// `users/2#17` is operation 17, counted from 0, of the second session of `users`. If the group is no longer in the
-    /// file, `session 7#17` refers to the seventh session across all original groups.
+    /// `users/2#17` is operation 17, counted from 0, of the second session of `users`. A scenario derived from another
+    /// may no longer have that group. It can use `session 7#17` instead, which means the seventh session across all
+    /// groups of the original.
     fn resolve_draws(&mut self, path: &str, text: &str) -> Option<OpId> {
         let parsed = parse_request_ref(text).and_then(|RequestRef { scope, session, number }| {
             let session = session.checked_sub(1)?;
@@ -121,7 +122,7 @@ struct RequestRef<'a> {
     scope: SessionScope<'a>,
     /// The 1-based session number.
     session: u32,
-    /// The request number. Each operation takes two numbers, since it may consist of two requests.
+    /// The request number. An operation may consist of two requests, so operation 17 has the numbers 34 and 35.
     number: u32,
 }
 

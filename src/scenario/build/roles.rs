@@ -9,7 +9,8 @@ use crate::network::EndpointSet;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Map, Position, Roles, Spec};
 
-/// Returns the roles that members currently have for `key`, limited to those whose names satisfy `is_included`.
+/// Returns a `roles` section that records each member's rank for `key` on the scenario's initial ring. Only members
+/// whose names satisfy `is_included` are listed.
 pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: impl Fn(&str) -> bool) -> Roles {
     let mut builder = Builder::new(spec, spec.seed.0, files);
     builder.register_keys();
@@ -49,8 +50,8 @@ impl Builder<'_> {
         nodes
     }
 
-    /// Returns the subset of `nodes` among which `node` is ranked: its region's if replication is per region, or else
-    /// all.
+    /// Returns those of `nodes` that count when `node` is ranked: the ones in its region if replication is per region,
+    /// and otherwise all of them.
     fn ranking_peers(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
         let region_of = |node: NodeId| &self.name_table.nodes[node.index()].region;
         let mut peers = nodes.to_vec();
@@ -65,7 +66,8 @@ impl Builder<'_> {
         let spec = self.spec;
         let roles = spec.roles.as_ref()?;
         let keys: Vec<_> = spec.script.iter().flat_map(|step| step.action.keys()).collect();
-        // Drills replace the script, so its roles do not apply.
+        // A drill replaces the script with one that has no keys. The roles belong to the original script, so ignore
+        // them.
         if keys.is_empty() {
             return None;
         }
@@ -83,7 +85,8 @@ impl Builder<'_> {
         for (name, place) in &roles.places.0 {
             match self.node_for_role(name, *place, &preference, &assigned) {
                 Ok(role_node) => {
-                    // Swap the two names, so that no node ends up with both.
+                    // Another name still maps to `role_node`. Give that name the node that `name` had, so that no node
+                    // ends up with two names.
                     let displaced = mapping[name];
                     *mapping.values_mut().find(|node| **node == role_node).expect("each node has a name") = displaced;
                     mapping.insert(name.clone(), role_node);
@@ -136,8 +139,9 @@ impl Builder<'_> {
         ))
     }
 
-    /// If every role is on a side, adds the remaining members to the side of the role with the last place. Such a
-    /// partition is meant to cover the whole cluster, including nodes that were added to the scenario later.
+    /// Completes a network partition whose `sides` include every node named in `roles`. The members that are on no side
+    /// join the side of the role that ranks last in the preference list. Such a partition is meant to cover the whole
+    /// cluster, including nodes that were added to the scenario later.
     pub(super) fn add_unassigned_nodes(&self, sides: &mut [EndpointSet]) {
         let Some(roles) = &self.spec.roles else { return };
         let side_of = |node: &NodeId| sides.iter().position(|side| side.nodes.contains(node));

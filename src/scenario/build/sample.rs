@@ -42,7 +42,8 @@ pub(crate) fn mean_value_size(group: &ClientGroup, files: &Files) -> f64 {
     if mean.is_finite() { mean.max(1.0) } else { 1e3 }
 }
 
-/// Returns the number of real keys per declared key, chosen so that the real keys add up to `cluster.data`.
+/// Returns the factor by which the client groups' key counts must be multiplied for their values to add up to
+/// `cluster.data` bytes. Returns 1 if `cluster.data` is not set.
 pub(crate) fn real_keys_per_declared_key(spec: &Spec, files: &Files) -> f64 {
     let mut bytes = BTreeMap::new();
     for group in &spec.clients {
@@ -70,8 +71,8 @@ fn real_key_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<
     })
 }
 
-/// Returns the scenario to simulate, with a fraction of the keys and operations. Throttles are unchanged, since nodes
-/// charge them for the real keys and hints.
+/// Returns the scenario to simulate, with a fraction of the keys and operations. Throttles are not scaled, because
+/// nodes count each simulated key or hint against them with the weight of the real ones that it represents.
 pub(crate) fn scale_down<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
     let Some(ratio) = spec.sample.filter(|sample| *sample > 1) else { return Cow::Borrowed(spec) };
     let mut scaled = spec.clone();
@@ -105,7 +106,7 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     if sample > 1 {
         apply_key_weights(spec, config, KeySample::from_spec(spec, files, sample));
         use_fixed_hedge_delays(config);
-        built.notices.extend(starved_keys_notice(config).into_iter().chain(starved_detector_notice(config)));
+        built.notices.extend(too_few_writes_notice(config).into_iter().chain(too_few_detector_requests_notice(config)));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
         scale_streaming_rate(spec, config, &mut built.notices)?;
@@ -124,23 +125,24 @@ fn apply_key_weights(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
     config.keys.set_sample(keys.strata, config.sample);
 }
 
-/// Returns whether some simulated key is written less often than a real key, because it represents fewer keys than a
-/// simulated operation represents operations.
-pub(crate) fn has_starved_keys(config: &RunConfig) -> bool {
+/// Returns whether some simulated key is written markedly less often than a real key. This happens if its weight is
+/// well below `sample`: with `sample` 100, a key that represents 10 real keys gets a tenth of a real key's writes.
+pub(crate) fn has_keys_with_too_few_writes(config: &RunConfig) -> bool {
     let mut written_strata = config.keys.strata().iter().filter(|stratum| stratum.write_rate > 0.0);
     written_strata.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
 }
 
-fn starved_keys_notice(config: &RunConfig) -> Option<String> {
-    if !has_starved_keys(config) {
+fn too_few_writes_notice(config: &RunConfig) -> Option<String> {
+    if !has_keys_with_too_few_writes(config) {
         return None;
     }
     Some("sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
 }
 
-/// Replaces percentile-based client hedging by a fixed delay, because a sample has too few reads to estimate a
-/// percentile. Samples report no latencies, so a hedge only has to be rare, and early enough to rescue a read from an
-/// unresponsive node. Coordinators estimate their delay as in a warm start.
+/// Replaces percentile-based client hedging by a fixed delay, because a sampled run has too few reads to estimate a
+/// percentile. Such a run reports no latencies, so a hedge only has to be rare, and early enough to rescue a read from
+/// an unresponsive node. Hedging by coordinators is left alone: they start with an estimated delay, as in a warmed-up
+/// cluster.
 fn use_fixed_hedge_delays(config: &mut RunConfig) {
     for index in 0..config.groups.len() {
         let Hedge::Percentile(rules) = config.groups[index].driver.hedge else { continue };
@@ -151,7 +153,7 @@ fn use_fixed_hedge_delays(config: &mut RunConfig) {
 
 /// Returns a notice if a run with faults relies only on a failure detector that counts unanswered requests, since a
 /// sample sends far fewer requests than the real load.
-fn starved_detector_notice(config: &RunConfig) -> Option<String> {
+fn too_few_detector_requests_notice(config: &RunConfig) -> Option<String> {
     let counts_requests = matches!(config.node.detector, Detector::Local { .. } | Detector::Gossiped { .. });
     let has_fault = config.steps.iter().any(|step| matches!(step.action, Action::Fault(_)));
     let has_no_fallback = config.node.coordination.peer_timeout.is_none() && config.node.reads.ask != Fanout::All;
@@ -161,8 +163,9 @@ fn starved_detector_notice(config: &RunConfig) -> Option<String> {
     Some("sample: the failure detector counts requests and gets few, so more operations fail than at full load".into())
 }
 
-/// Throttles streaming so that the simulated keys take as long to transfer as the real data. Keys of every weight are
-/// spread evenly, so it is enough to use their mean weight.
+/// Throttles streaming so that the simulated keys take as long to transfer as the real data. Simulated keys differ in
+/// how many real keys they represent (their weight), but each weight is spread evenly over the ring, so one mean weight
+/// is enough.
 fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<String>) -> Result<(), Vec<String>> {
     let sizes: Vec<f64> = config.groups.iter().map(|group| group.value_size.mean()).collect();
     let size = |key| match config.keys.first_value(KeyId(key))? {

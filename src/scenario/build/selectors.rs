@@ -1,7 +1,8 @@
 //! Resolves selectors into the nodes and clients of this run.
 //!
-//! A random selector such as `2 of rack:r1` has its own random stream, identified by the selector's index. Selectors
-//! are indexed through links, clients, script and chaos, each in file order, so no other random choice affects them.
+//! Each random selector, such as `2 of rack:r1`, has its own random stream, so no other random choice affects it. The
+//! stream is identified by counting the random selectors: first those in links, then in clients, the script and chaos,
+//! each in file order.
 
 use std::collections::BTreeSet;
 

@@ -41,7 +41,8 @@ impl Builder<'_> {
             }
             windows.push(window(name, WindowSpan::Step(index as u32)));
         }
-        // The file may already define a window named `recovery`. Chaos heals its faults only when the load ends.
+        // The file may already define a window named `recovery`. Only scripted faults get one, because chaos keeps
+        // causing faults until the load ends.
         let can_add_recovery = windows.len() < MAX_WINDOWS && windows.iter().all(|window| window.name != RECOVERY);
         if can_add_recovery && steps[..script_steps].iter().any(|step| step.action.disturbs()) {
             windows.push(window(RECOVERY, WindowSpan::Recovery));

@@ -84,7 +84,7 @@ impl<'a> Fields<'a> {
         let mut seen = vec![false; names.len()];
         for entry in entries {
             let Some(index) = names.iter().position(|name| *name == entry.name) else {
-                // Suggestions are skipped once errors are only counted, since a file may have millions of unknown
+                // Skip the costly suggestion once `cx` stores no more errors. A file may have millions of unknown
                 // fields.
                 let hint = if cx.is_full() { String::new() } else { unknown_field_hint(&entry.name, names) };
                 cx.within(&entry.name, |cx| {
@@ -162,7 +162,8 @@ fn unknown_field_hint(name: &str, fields: &[&str]) -> String {
     }
 }
 
-/// Parses the declared default of a field. Generating the schema parses every default.
+/// Parses the declared default of a field. Invalid JSON cannot go unnoticed, because generating the schema parses every
+/// default.
 #[inline(never)]
 fn parse_default(text: &str) -> Json {
     serde_json::from_str(text).expect("a default is JSON")

@@ -71,8 +71,8 @@ pub fn doc_text(lines: &[&str]) -> String {
     }
 }
 
-/// Builds the schema of an object. Each group allows exactly one of its fields if its flag is set, otherwise at most
-/// one.
+/// Builds the schema of an object. Each of `groups` is a list of mutually exclusive fields, with a flag that says
+/// whether one of them is required.
 pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool)], defs: &mut Definitions) -> Json {
     let mut properties = JsonMap::new();
     let mut required = Vec::new();

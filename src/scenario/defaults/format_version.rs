@@ -5,7 +5,8 @@
 use super::stores;
 use crate::scenario::syntax::json::{Node, Value};
 
-/// The constant defaults of version 2, by path. The default that depends on other fields is in `peer_timeout`.
+/// The constant defaults of version 2, by path. It has one more default, which depends on other fields: see
+/// `derived_defaults::peer_timeout`.
 const DEFAULTS: [(&[&str], &str); 2] = [(&["cluster", "versioning"], "dotted"), (&["untested"], "inconclusive")];
 
 pub(crate) fn is_version_2(tree: &Node) -> bool {

@@ -29,7 +29,8 @@ impl Spec {
         let Some(p99) = build::slowest_delay(self, files, 0.99) else {
             return;
         };
-        // Round to whole microseconds, so that floating-point error does not push a P99 of 25 ms to the next step.
+        // Take four times the P99 and round it up to `ROUNDING_STEP`. The P99 is first rounded to whole microseconds,
+        // so that floating-point error cannot turn 4 × 25 ms into 150 ms.
         let timeout = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(ROUNDING_STEP.0);
         let coordination = &mut self.cluster.coordination;
         // Cap at half the request timeout, which leaves the other half for a stand-in to respond.

@@ -1,4 +1,5 @@
-//! Derives the default of `write_coordinator` for writes with a local consistency level, which allows only one value.
+//! Derives the default of `write_coordinator`. Writes with a local consistency level, such as `local_quorum`, are valid
+//! only with the value `contacted`.
 
 use crate::protocol::config::WriteCoordinator;
 use crate::protocol::level::Scope;
@@ -15,7 +16,8 @@ pub(crate) fn derive_default(spec: &mut Spec, tree: &Node) {
     {
         return;
     }
-    // Only validation knows whether any write actually uses that level.
+    // A local level may be configured without any write using it. Only validation can tell, so run it and look for the
+    // error.
     let mut errors = Errors::default();
     rules::check(spec, tree, &mut errors);
     if errors.problems().iter().any(|problem| problem.path == WRITE_COORDINATOR) {

@@ -50,10 +50,11 @@ pub(crate) fn warn_unused_seed(tree: &Node, sweep: &Sweep, bases: &SourceMap, cx
     }
 }
 
-/// A value, or an axis's assignment to one path, that has not survived in any combination so far.
+/// A value that an axis has overwritten in every combination seen so far. It was written directly in a file, or set by
+/// another axis.
 struct ShadowedValue<'a> {
     path: String,
-    /// The value, or `Err` with the name of the axis.
+    /// The value as written in the file, or `Err` with the name of the axis that sets it.
     source: Result<&'a Node, &'a str>,
     /// The index of the file that defines it. Bases have higher indices.
     file: usize,

@@ -77,7 +77,8 @@ fn subject_and_verb(selector: &Selector, [singular, plural]: [&str; 2]) -> Strin
 }
 
 fn describe_crash(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, String) {
-    // A node without power does not reject requests, so real clients would wait for it.
+    // Mention it if clients notice a power failure immediately, because that is unrealistic. A node without power does
+    // not reject requests, so real clients would wait for it.
     let is_detected_immediately = spec.clients.iter().any(ClientGroup::detects_failures_immediately);
     let mut details = Vec::new();
     if crash.announced {

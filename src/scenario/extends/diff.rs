@@ -26,7 +26,8 @@ fn diff_objects(base: &Map<String, Json>, target: &Map<String, Json>, shapes: &S
             (Some(Json::Object(old)), Json::Object(new)) => {
                 Some(diff_objects(old, new, &shapes.field(name))).filter(|fields| !fields.is_empty())?.into()
             }
-            // `on` would keep the settings of the base, so each of them is removed.
+            // The target's `"on"` means default settings, but in an extending file `"on"` keeps those of the base. Set
+            // each of them to `null` instead.
             (Some(Json::Object(old)), Json::String(word)) if word == "on" => {
                 diff_objects(old, &Map::new(), &shapes.field(name)).into()
             }

@@ -131,8 +131,8 @@ pub(crate) fn resolve_extends(source: Arc<dyn Source + Send>) -> Arc<dyn Source 
     Arc::new(MergedSource { inner: source, text, bases })
 }
 
-/// Adds the defining file to each error about a conflict with an inherited field, which the user does not see in their
-/// own file.
+/// If an error message mentions a field that is inherited from a base, appends the name of that base. The user would
+/// not find the field in their own file.
 pub(super) fn annotate_inherited_fields(tree: &Node, source: &dyn Source, errors: &mut Errors) {
     let Some(Ok(bases)) = source.bases() else { return };
     errors.rewrite_messages(|Problem { origin, path, message }| {
@@ -339,7 +339,9 @@ fn retain_fields(
     }
 }
 
-/// Replaces each `on` in `layer` that preserves the base's settings with an empty object, which merges as a no-op.
+/// Handles each mechanism that the extending file (`layer`) sets to `"on"` and that has settings in `base`. If `rule`
+/// keeps the settings, `"on"` is replaced by an empty object, so that merging leaves them unchanged. Otherwise a notice
+/// is added.
 fn resolve_switches(
     (base, locations): (&mut Node, &mut LocationTree),
     layer: &mut Node,
@@ -388,7 +390,8 @@ fn rebase_data_files(node: &mut Node, is_file: bool, path: &str) {
     }
 }
 
-/// Removes the `origins` entries of values that `layer` replaces: a replaced value is no longer, say, measured.
+/// Removes the entries of the base's `origins` section for values that `layer` replaces. That section records how each
+/// value was obtained, such as by measurement, which is no longer true of its replacement.
 fn forget_replaced_origins(base: &mut Node, locations: &mut LocationTree, layer: &Node) {
     fn leaves(node: &Node, path: &str, out: &mut Vec<String>) {
         match &node.value {
@@ -424,7 +427,8 @@ pub(super) fn are_different_variants(shapes: &SchemaCursor, left: &str, right: &
 
 /// Returns whether the fields of both objects belong to the same variant.
 fn are_same_variant(shapes: &SchemaCursor, left: &[Entry], right: &[Entry]) -> bool {
-    // A map can have thousands of arbitrary names, such as keys. They count as variants only if it allows just one.
+    // Comparing all pairs would be slow for a map with thousands of user-defined names, such as `keys`. Such names can
+    // be variants only if the schema allows just one field, so skip them otherwise.
     let is_choice = shapes.keyword_values("maxProperties").any(|max| max == 1);
     let [left, right] = [left, right].map(|entries| {
         entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()).collect::<Vec<_>>()
@@ -476,7 +480,8 @@ fn merge(
             for (entry, entry_locations) in entries.into_iter().zip(layer_locations.children) {
                 let name = name_of(&entry);
                 let candidates = unmatched.entry(name.clone()).or_default();
-                // A base may remove a percentile under one spelling and set it under another.
+                // Prefer the entry with the same spelling. A base can have two entries for one percentile: `null` under
+                // one spelling, and a value under another.
                 let same_spelling = candidates.iter().position(|&position| base_entries[position].name == entry.name);
                 let target = match same_spelling {
                     Some(index) => Some(candidates.remove(index)),
@@ -498,7 +503,8 @@ fn merge(
                     }
                 }
             }
-            // The extending file's list also disables unlisted fault classes that the base configures.
+            // A `faults` list in the extending file disables every fault class that it omits, even one that has
+            // settings in the base.
             if has_own_list && short_forms::unlisted_class(base_entries).is_some() {
                 expand_faults(base_entries, locations);
             }

@@ -162,8 +162,9 @@ impl FileLoader<'_> {
                     Ok(values) => values,
                     Err(error) => return self.report_errors(path, file, error.into()),
                 };
-                // Programs that build runs without the public API may inspect the lists of samples, so only caching
-                // sources share them.
+                // A distribution with shared samples holds a reference in place of its list of samples. Programs that
+                // build runs without the public API may inspect that list, so share samples only if the source caches
+                // parsed files.
                 if self.source.parsed_files().is_some() {
                     values.init_shared();
                 }

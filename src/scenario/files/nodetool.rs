@@ -185,7 +185,8 @@ fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<
     Ok(rows)
 }
 
-/// Returns whether the table continues past an unrecognised line, because that line or the next has a row's numbers.
+/// Returns whether the table continues past the unrecognised line at `index`, that is, whether that line or the next
+/// has about as many numbers as a table row.
 fn table_continues(paste: &Paste<'_>, index: usize, width: usize) -> bool {
     let lines = paste.lines[index..].iter().filter(|line| !line.text.is_empty()).take(2);
     lines.take_while(|line| parse_header(&line.text).is_none()).any(|line| {
@@ -248,6 +249,7 @@ pub fn percent_to_fraction(percent: f64) -> f64 {
 
 /// Parses the percentile tables in `text`, and ignores everything else.
 pub fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
-    // The quick test comes first because a table of samples may exceed the line limit of a `Paste`.
+    // Look for the header word before building a `Paste`: the text may be a long table of raw samples, which would
+    // exceed the line limit of a `Paste`.
     if text.contains("Percentile") { read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }
 }

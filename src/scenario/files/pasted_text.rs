@@ -6,7 +6,7 @@ use std::fmt;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
-/// The maximum number of lines: enough for two listings of the largest ring that a scenario may have.
+/// The maximum number of lines: enough for two `nodetool ring` listings of the largest ring that a scenario may have.
 const MAX_LINES: usize = 1 << 21;
 
 /// A source location: a file and a line.
@@ -164,7 +164,7 @@ fn split_prompt(line: &str) -> Option<(&str, &str)> {
     let prompt_text = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).map_or(head, |(_, rest)| rest);
     let first = prompt_text.split(' ').next().unwrap_or("");
     let is_prompt = match symbol {
-        // In YAML this begins a comment.
+        // Not a prompt: the line is a YAML comment, or begins with a YAML key.
         _ if head.starts_with('#') || first.ends_with(':') => false,
         '#' if prompt_text.is_empty() => false,
         // An arrow such as `->` is not a prompt.

@@ -53,8 +53,9 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
     Ok(Parsed { value: points, notices: sheet.notices })
 }
 
-/// Keeps only the last row of each repeated tail fraction. A percentile spectrum such as HdrHistogram's halves the tail
-/// until its rounded fractions repeat. Other duplicates are kept, since they reveal that a table has several series.
+/// Keeps only the last of several rows that have the same fraction above 0.99. Tools such as HdrHistogram print
+/// fractions ever closer to 1, until they are equal after rounding. Other duplicates are kept, since they reveal that a
+/// table has several series.
 pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, point: impl Fn(&P) -> (f64, V)) {
     const TAIL: f64 = 0.99;
     if rows.first().is_some_and(|first| point(first).0 < TAIL) && rows.is_sorted_by_key(&point) {

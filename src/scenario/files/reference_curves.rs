@@ -164,7 +164,8 @@ fn layout_from_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Colu
     })
 }
 
-/// Returns the rows without trailing summary rows. A curve may be called `mean`, but then it has several rows.
+/// Returns the rows without trailing summary rows, such as `mean`. A label that occurs in several rows is not a
+/// summary, but the name of a curve.
 fn rows_without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<TableLine<'a>> {
     let mut rows: Vec<TableLine<'a>> = sheet.rows().collect();
     let is_total = |row: &TableLine<'_>, column: usize| {
@@ -235,7 +236,8 @@ fn parse_curves(
 struct NumberColumn {
     index: usize,
     name: String,
-    /// The amount that a bare 1 represents, if the heading has a unit.
+    /// The unit in the heading, if any, as the amount by which numbers without a unit are multiplied. For example, a
+    /// heading in seconds gives 1,000 ms.
     unit_amount: Option<Amount>,
     context: ParseContext,
 }

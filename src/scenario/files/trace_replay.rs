@@ -11,7 +11,8 @@ use crate::scenario::spec::{Arrival, ClientGroup, Mix, TraceArrival, TraceConten
 use crate::scenario::values::scalars::SignedSpan;
 use crate::workload::config::{OperationKind, Trace as Replayed, TraceRow};
 
-/// A trace with more keys than this is assumed to share keys with all other clients.
+/// The maximum number of keys that the summary of a trace lists. A trace with more keys is assumed to share keys with
+/// all other clients.
 const MAX_LISTED_KEYS: usize = 1_000;
 
 pub(super) fn summarize(trace: &Trace) -> TraceContents {
@@ -100,9 +101,9 @@ impl TimedTrace {
         SkippedCounts { early: count_before(start.0), late: self.rows.len() - count_before(stop.0) }
     }
 
-    /// Adapts a group to its trace: the group gets one session per client of the trace, and a different `count` in the
-    /// file is an error. A trace that lies entirely after the group's active time, as one with dates does, is shifted
-    /// to the group's start.
+    /// Adapts a client group to its trace. The group gets one session per client of the trace, and a different `count`
+    /// in the scenario is an error. If the whole trace would come after the group has stopped, as happens when its
+    /// times are calendar dates, it is shifted to the group's start.
     pub(super) fn adapt_group(
         &self,
         group: &mut ClientGroup,

@@ -90,7 +90,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn single_removes_sweep_from_setting() {
+    fn spec_single_drops_sweep_and_keeps_setting_values() {
         let text = r#"{ "version": 1, "name": "x", "cluster": { "nodes": 5, "hints": null },
             "script": [ { "name": "a", "at": "1s", "inspect": { "node": "n1" } }, null ],
             "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 9, 3] } ] } }"#;
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn without_resets_optional_fields_and_rejects_required() {
+    fn spec_without_resets_optional_fields_but_not_required_ones() {
         let text = r#"{ "version": 1, "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
             "script": [ { "at": "1s", "client": "ann", "get": { "key": "K", "r": 1 } } ] }"#;
         let spec = load(&Memory::new("x.json", text), &[]).expect("it is a scenario").base;

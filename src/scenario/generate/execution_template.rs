@@ -25,7 +25,8 @@ pub(crate) enum ExpectedOutcome<'a> {
 }
 
 impl ExecutionTemplate {
-    /// Creates the template. Each message takes `hop`, and background work takes `slow`. `spec` is the decoded `draft`.
+    /// Creates the template. `hop` is the delay of a message within a region, and `slow` is the longer delay of hints,
+    /// transfers and buffered disk writes. `spec` is the decoded form of `draft`.
     pub fn new(draft: &Draft<'_>, spec: &Spec, hop: Span, slow: Span) -> ExecutionTemplate {
         let pick_fields = |from: &Json, fields: &[&str]| -> Json {
             fields.iter().filter_map(|field| Some((*field, from.get(field)?.clone()))).collect()
@@ -36,11 +37,13 @@ impl ExecutionTemplate {
             json["cluster"].pointer_mut(parent).and_then(Json::as_object_mut).map(|fields| fields.shift_remove(field));
         }
         let storage = &spec.cluster.storage;
-        // A write stays in the buffer for as long as the disk write takes.
+        // Service times were removed above, but a write stays in the buffer only for as long as its disk write takes.
+        // So keep a slow disk write if there is a buffer.
         if storage.buffer.as_on().is_some() && storage.write != DistSpec::Constant(Span::ZERO) {
             json["cluster"]["storage"]["write"] = slow.encode();
         }
-        // Slow legs let a restarted node be read before it has its hints, and a joined node before it has its ranges.
+        // Delay the messages (legs) that carry hints and transfers. A read can then reach a restarted node before its
+        // hints do, and a joined node before its ranges do.
         let names = NameTable::of(spec);
         let slow_legs =
             [("hint", spec.cluster.hints.as_on().is_some()), ("transfer", names.nodes.iter().any(|node| !node.member))];

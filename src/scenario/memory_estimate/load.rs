@@ -45,7 +45,8 @@ struct RequestTiming {
     latency: f64,
     /// How long after the response its coordinator still waits for other regions.
     linger_time: f64,
-    /// The reciprocal of the cluster's maximum throughput in requests per second.
+    /// The cluster's capacity that one request uses, in seconds. Its reciprocal is the maximum number of requests per
+    /// second.
     busy_time: f64,
 }
 
@@ -99,7 +100,8 @@ impl<'a> LoadModel<'a> {
         let busy_time = (reads + fan_out - 1.0) * read.busy_time + writes * write.busy_time;
 
         let max_rate = 1.0 / if group.one_at_a_time { busy_time.max(latency) } else { busy_time };
-        // Little's law. Open-loop arrivals above the maximum rate become backlog, which is not counted.
+        // Requests in flight are the rate times their duration (Little's law). Open-loop arrivals above the maximum
+        // rate become backlog, which is not counted.
         let concurrency_at = |rate: f64| rate.min(max_rate) * (latency + linger_time);
         let (arrivals, concurrent) = match &group.arrival {
             Arrival::Open(open) => {
@@ -190,8 +192,8 @@ impl<'a> LoadModel<'a> {
             }
             None => (rows_before(stop) - rows_before(group.start)) as f64,
         };
-        // Sampling blocks of rows keeps this fast, since it runs for each setting of a sweep. Sampling single rows
-        // could alias with a periodic pattern.
+        // Count writes in only a sample of the rows, since this runs for each setting of a sweep. Use blocks of 100
+        // rows, because every n-th row could be unrepresentative of a periodic trace.
         let sampled_rows = || trace.rows.chunks(100).step_by(trace.rows.len() / 2_000 + 1).flatten();
         let writes = sampled_rows().filter(|row| row.operation != OperationKind::Get).count();
         Some((rows, writes as f64 / sampled_rows().count().max(1) as f64))

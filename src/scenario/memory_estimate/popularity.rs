@@ -3,7 +3,7 @@
 use crate::kernel::math;
 use crate::scenario::spec::{ClientGroup, KeyChoice};
 
-/// The number of ranks that `scrambled` hashes onto the keys.
+/// The number of popularity ranks in a Zipf distribution with `scrambled` set. The ranks are hashed onto the keys.
 const SCRAMBLED_RANKS: f64 = 1e10;
 
 /// Bands of roughly equally popular keys, each as a key count and a fraction of the operations.
@@ -23,7 +23,8 @@ impl Popularity {
         })
     }
 
-    /// Returns the number of operations that leave state behind, if at most `per_key` operations on each key do.
+    /// Returns how many of `operations` remain if at most `per_key` are counted for each key. With `per_key` = 1, this
+    /// estimates the number of distinct keys that they use.
     pub fn capped_operations(&self, operations: f64, per_key: f64) -> f64 {
         self.0.iter().map(|(keys, fraction)| (keys * per_key).min(operations * fraction)).sum()
     }

@@ -87,8 +87,8 @@ fn mentioned_topic(text: &str) -> Option<Topic> {
     })
 }
 
-/// Returns the intended metric if `path` spells its statistic differently, such as `median` for `p50`. The most similar
-/// name would be a different statistic.
+/// Returns the intended metric if `path` spells its statistic differently, such as `median` for `p50`. A search for the
+/// most similar spelling would suggest the wrong statistic.
 fn with_canonical_statistic(path: &str) -> Option<Metric> {
     let (family, suffix) = path.rsplit_once('.')?;
     let suffix = suffix.to_lowercase().replace('_', ".");

@@ -26,8 +26,8 @@ const OPERATORS: [(&str, BoundKind); 8] = [
     ("=", BoundKind::Equals),
 ];
 
-/// Shorthand for a bound on stale reads. It is not an alias of the property `regular`, which a sweep does not assert
-/// where quorums do not overlap.
+/// Shorthand for `stale.reads = 0`. It is not an alias of the property `regular`, because a sweep skips that property
+/// in settings whose read and write quorums do not overlap.
 pub(crate) const NO_STALE_READS: &str = "no_stale_reads";
 
 /// Parses a bound or a property name into the JSON form of an expectation.

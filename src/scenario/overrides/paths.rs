@@ -22,8 +22,9 @@ use crate::scenario::values::containers::member_name;
 
 pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
 
-/// Sets the value at `path`, where `null` removes it. `schema` describes the omitted fields along the path. The value's
-/// provenance becomes "given", regardless of the old value's entry in `origins`.
+/// Sets the value at `path`, where `null` removes it. `schema` supplies the defaults of omitted fields along the path.
+/// If the scenario's `origins` section says how the old value was obtained, that entry is removed, so the new value
+/// counts as given by the user.
 ///
 /// # Errors
 /// Returns a message that names the segment at which the path cannot be followed.
@@ -38,7 +39,8 @@ pub(crate) fn set_explicit(tree: &mut Node, path: &str, mut value: Node, schema:
     set_normalized(tree, &path, value, schema)
 }
 
-/// Sets the value at `path`, keeping the replaced value's entry in `origins`.
+/// Like `set_explicit`, but keeps the entry in the scenario's `origins` section that says how the old value was
+/// obtained, such as measured or assumed.
 pub(crate) fn set_keeping_provenance(
     tree: &mut Node,
     path: &str,
@@ -57,13 +59,15 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
             .allowed("field names with dots, like cluster.replication.r"));
     }
     let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
-    // In version 1, `*` matches the schema's default variant even if the store has a different one.
+    // If the file omits a choice, `*` matches its default variant. In version 2, that default may come from the store.
+    // In version 1, it is always the schema's.
     let with_defaults = if segments.contains(&"*") && format_version::is_version_2(tree) {
         Some(format_version::with_defaults(tree))
     } else {
         None
     };
-    // A field that exists only in the schema's default variant still selects that variant.
+    // Use the default variant from `with_defaults` only if it has the field that follows `*`. Otherwise `*` falls back
+    // to the schema's default variant.
     let has_remaining_path = |form: &Node, index: usize| {
         form.as_text().is_none_or(|form| {
             is_field(schema, &[&segments[..index], &[form], &segments[index + 1..]].concat().join("."))
@@ -173,8 +177,8 @@ fn expand_shorthand(
             Value::Map(vec![Entry { name: "name".into(), origin, node: name }])
         }
         form if segment == "*" || segment == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
-        // A file may spell out a default variant, which can be replaced. A variant set by an axis must stay, or the
-        // point's label would be wrong.
+        // The path names a different variant than the current one. Replace a variant from the file, which may just
+        // spell out the default. Keep one that an axis has set, or the point's label would be wrong.
         form if matches!(origin, Origin::File { .. }) && [form, segment].iter().all(is_form) => Value::Map(Vec::new()),
         form if is_field(schema, &format!("{parent}.{form}.{segment}")) => {
             let error = InputError::new(format!("`{parent}` is {form:?}, so the path needs that name"));

@@ -91,7 +91,8 @@ impl SwitchRule {
     }
 }
 
-/// Wraps a source so that `on` resets settings, as in releases before 0.14. Its bases are not merged in yet.
+/// Wraps a source so that `on` resets settings, as in releases before 0.14. It returns the scenario's own text, from
+/// before any base files were merged in.
 pub(crate) struct LegacySwitchSource(pub Arc<dyn Source + Send>);
 
 impl Source for LegacySwitchSource {

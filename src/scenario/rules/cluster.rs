@@ -167,7 +167,8 @@ fn check_replication(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Replication { n, r, w, read_level, write_level, .. } = spec.cluster.replication;
     let is_regional = spec.cluster.replication.per_region.is_some();
-    // Consistency levels and per-region replication are validated separately.
+    // Check only plain counts here. Consistency levels and per-region replication are validated in `levels`, so a level
+    // is replaced by 1, which is always valid.
     let count_to_check = |count: u32, level: Option<Level>| if level.is_some() { 1 } else { count };
     if !is_regional || n > 0 {
         check_quorum(rules, "cluster.replication", n, count_to_check(r, read_level), count_to_check(w, write_level));
@@ -475,7 +476,8 @@ fn find_unreachable_region(regions: usize, edges: impl Iterator<Item = (usize, u
     reached.iter().position(|reached| !reached)
 }
 
-/// Checks distributions for misplaced delay-only forms, mixtures without weight, and infinite means.
+/// Checks distributions for mixtures whose weights are all 0, for infinite means, and for `by_leg` or `published` in
+/// anything but a network delay.
 fn check_distributions(rules: &mut RuleChecker<'_>) {
     for (path, dist, is_delay) in outermost(rules.spec, &rules.step_paths) {
         if let DistAt::Duration(dist) = dist {

@@ -36,7 +36,8 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
 
 fn check_rate(rules: &mut RuleChecker<'_>, path: &str, mtbf: Option<Span>, afr: Option<Fraction>) {
     rules.require_nonzero(format!("{path}.mtbf"), mtbf.unwrap_or(Span::MAX));
-    // Squared weights must stay within floating-point range.
+    // `nines` squares the statistical weights that it derives from this rate, and a smaller rate could take them out of
+    // floating-point range.
     if let Some(Fraction(afr)) = afr.filter(|afr| afr.0 < 1e-9) {
         rules.fail(format!("{path}.afr"), format!("too small (got {afr}, allowed at least 1e-9)"));
     }

@@ -292,8 +292,8 @@ fn check_reads(rules: &mut RuleChecker<'_>) {
     }
 }
 
-/// Warns about a fault that starts before the hedge delay is first computed. A warmed-up coordinator knows its latency
-/// percentile, but a new one waits for half the timeout.
+/// Warns about a fault that starts before coordinators first compute their hedge delay from a latency percentile. Until
+/// then they hedge only after half the timeout, unlike the coordinators of a cluster that has been running.
 fn warn_fault_before_hedge_warmup(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, warm: false, .. }) =

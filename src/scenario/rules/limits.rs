@@ -22,7 +22,8 @@ const MAX_REPEATED_FAULTS: u64 = 1 << 20;
 /// The maximum number of client groups.
 const MAX_GROUPS: usize = 4_096;
 
-/// Returns whether the lists are short enough for the rules that take quadratic time. Reports an error if not.
+/// Returns whether the lists of regions and client groups are short enough to validate, since some rules take quadratic
+/// time. Reports an error if not.
 pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> bool {
     let node_regions: BTreeSet<&Name> = match &spec.cluster.nodes {
         Nodes::Count(_) => BTreeSet::new(),

@@ -133,8 +133,8 @@ impl RuleChecker<'_> {
         node
     }
 
-    /// If `name` is a role that matches no node, suggests a node that has no role. Each such role gets a different
-    /// node.
+    /// If `name` appears in `roles` but is not the name of a node, suggests a node that `roles` does not use yet. Each
+    /// such name gets a different suggestion.
     fn suggest_node_for_role(&self, name: &str) -> Option<&str> {
         let places = &self.spec.roles.as_ref()?.places;
         let mut orphans = places.0.iter().filter(|(role, _)| self.name_table.node(role).is_none());
@@ -201,7 +201,8 @@ impl RuleChecker<'_> {
     }
 }
 
-/// Returns the selector prefix that would make `name` valid, if it is not the name of a node.
+/// Returns the prefix that the user probably forgot, such as `rack` for `r1` in place of `rack:r1`. Returns `None` if
+/// `name` is a node, or if no prefix fits.
 fn missing_prefix(names: &NameTable, name: &str, allow_clients: bool) -> Option<&'static str> {
     if names.node(name).is_some() {
         return None;

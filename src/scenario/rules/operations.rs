@@ -8,7 +8,7 @@ use crate::protocol::config::{Fanout, ReadOrder};
 use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::scenario::spec::*;
 
-/// The maximum number of operations, beyond which a session could not number them.
+/// The maximum number of operations in a run, 2^32. A session could not assign numbers to more.
 pub(in crate::scenario) const MAX_OPERATIONS: f64 = 4_294_967_296.0;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
@@ -104,8 +104,8 @@ fn check_workload(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     }
 }
 
-/// Warns about a shared coordinator: one that sees the reads of all sessions chooses replicas far better than
-/// independent clients could.
+/// Warns if the sessions of a `client_driven` group share one coordinator that ranks replicas adaptively. It sees the
+/// reads of all sessions, so it chooses replicas far better than independent clients could.
 fn warn_shared_coordinator(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let reads = &rules.spec.cluster.reads;
     let is_adaptive = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);

@@ -301,7 +301,8 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
     }
 }
 
-/// Returns whether a step, if named, defines a window. Membership changes, repairs and all faults except wipes do.
+/// Returns whether a step defines a measurement window, provided that it has a name. Membership changes, repairs and
+/// all faults except wipes do.
 pub(in crate::scenario) fn defines_window(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
@@ -352,7 +353,8 @@ fn check_window_exists(rules: &mut RuleChecker<'_>, path: &str, name: &str) {
     let steps = spec.script.iter().filter(|step| defines_window(step)).filter_map(|step| step.name.as_deref());
     let built_in = RESERVED_WINDOWS.into_iter().chain(["recovery"]);
     let known: Vec<&str> = built_in.chain(steps).chain(spec.windows.names()).collect();
-    // Cases have different scripts, so `cases::check` verifies that one of them has the window.
+    // In a sweep over `cases`, each case may have its own script, and the window need exist in only one of them.
+    // `cases::check` verifies that.
     if known.contains(&name) || spec.has_cases() {
         return;
     }

@@ -64,8 +64,8 @@ fn check_durations(rules: &mut RuleChecker<'_>) {
     }
 }
 
-/// The maximum time by which repeated steps may extend a run that has no `duration` and must simulate gossip or
-/// repairs.
+/// The maximum time from the first to the last repetition of a step. It applies only if the run has no `duration`, and
+/// would have to simulate gossip or anti-entropy for all that time.
 const MAX_REPEAT_SPAN: Span = Span::from_secs(365 * 86_400);
 
 fn has_background_work(spec: &Spec) -> bool {
@@ -311,7 +311,8 @@ fn apply_membership_change(
 ) {
     let Some(node) = rules.name_table.node(name) else { return };
     let state = &mut node_states[node];
-    // A refused command may be issued again.
+    // Unless commands are forced, the cluster may have refused the earlier command for this node, so a script may
+    // repeat it.
     let may_be_refused =
         state.changed_by.is_some() && rules.spec.cluster.membership.commands != AdminCommandPolicy::Forced;
     if state.member == member && !state.uncertain && !may_be_refused {

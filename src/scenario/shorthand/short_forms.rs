@@ -18,7 +18,8 @@ use crate::scenario::syntax::schema_cursor::SchemaCursor;
 /// The maximum number of axes in a sweep.
 pub(crate) const MAX_AXES: usize = 256;
 
-/// The action types that can be abbreviated to the value of one field, each with that field.
+/// The schema types of actions that have a short form, each with the field that the short form sets. For example,
+/// `"crash": "n1"` means `"crash": { "nodes": "n1" }`.
 const ACTIONS: [(&str, &str); 6] = [
     ("Crash", "nodes"),
     ("NodesOnly", "nodes"),
@@ -76,7 +77,8 @@ fn without_brackets(path: &str) -> String {
 }
 
 /// Returns the path that an override or axis actually sets. A short form abbreviates one field of an object, so it sets
-/// only that field of the existing object: `keys=1000` keeps a Zipf distribution.
+/// only that field of the existing object. For example, if `keys` is a Zipf distribution, `keys=1000` sets
+/// `keys.zipf.count`.
 pub(crate) fn target_path(value: &Node, path: &str, tree: &Node, schema: &Json) -> String {
     let normalized = normalize::normalize_path(path, schema);
     let shapes =
@@ -95,8 +97,8 @@ pub(crate) fn target_path(value: &Node, path: &str, tree: &Node, schema: &Json) 
     paths::get(tree, &normalized).and_then(field).map_or_else(|| path.into(), |field| format!("{normalized}.{field}"))
 }
 
-/// Returns whether the object containing `field`, a result of [`target_path`], has more than its short form can
-/// express.
+/// Returns whether replacing the object that contains `field` by a short form would lose something: another field, or a
+/// key distribution other than `uniform`. `field` is a result of `target_path`.
 pub(crate) fn has_other_fields(tree: &Node, field: &str) -> bool {
     let Some((parent, name)) = field.rsplit_once('.') else { return false };
     let Some(Node { value: Value::Map(entries), .. }) = paths::get(tree, parent) else { return false };
@@ -177,7 +179,8 @@ pub(crate) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
             let paths: Vec<_> = entries.iter().take(MAX_AXES).map(|entry| entry.name.clone()).collect();
             let name = |entry: &Entry| axis_name(&entry.name, paths.iter().map(String::as_str));
             let mut named: Vec<_> = entries.drain(..).map(|entry| (name(&entry), entry)).collect();
-            // JSON objects have no order, and tools that rewrite a file may change it.
+            // Sort the axes by name, so that their order does not change when a tool reorders the fields of this
+            // object.
             sort::by_key(&mut named, |(name, _)| name.clone());
             node.value = Value::List(named.into_iter().map(build_axis).collect());
         }
@@ -200,8 +203,8 @@ fn text_entry(name: &str, word: &str, origin: &Origin) -> Entry {
     Entry { name: name.into(), origin: origin.clone(), node: Node::new(Value::Text(word.into()), origin.clone()) }
 }
 
-/// Returns a fault class that has settings but is not listed in `faults`. Expanding the list would discard those
-/// settings, which a later list may still need.
+/// Returns a fault class that has settings in `chaos` but is not listed in `chaos.faults`. Expanding the list would
+/// discard those settings, which are still needed if an override or an extending file lists the class later.
 pub(crate) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
     let faults =
         &chaos.iter().find(|entry| entry.name.eq_ignore_ascii_case("faults") && entry.node.value != Value::Null)?.node;
@@ -244,7 +247,8 @@ pub(crate) fn expand_faults(chaos: &mut Vec<Entry>) {
     }
 }
 
-/// Returns whether a field of `n` is a region name. A misspelled `per_region` is not, so that it gets a suggestion.
+/// Returns whether a field of `replication.n` is a region name, as in `{ "us": 3 }`. Anything that resembles
+/// `per_region` is not, so that a misspelling of it is reported with a suggestion.
 fn is_region(field: &str) -> bool {
     field != "*" && !["per_", "perregion"].iter().any(|start| field.to_lowercase().starts_with(start))
 }

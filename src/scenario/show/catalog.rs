@@ -43,7 +43,8 @@ pub(crate) struct NameCatalog {
     /// The longest `duration`.
     pub duration: Span,
     pub durations_differ: bool,
-    /// Whether the runs of a stored sweep predate the totals of repair work, so that topics use the earlier metrics.
+    /// Whether a stored sweep comes from an older build that did not record whole-run totals of repair work. Topics
+    /// (named groups of metrics) then expand to the metrics that those builds had.
     pub lacks_repair_totals: bool,
     lacks_stored_groups: bool,
     lacks_stored_regions: bool,

@@ -65,14 +65,15 @@ pub(crate) enum XAxis {
     },
 }
 
-/// A value for each dimension of a figure that is not a sweep axis.
+/// One combination of values for the dimensions of a figure that are not sweep axes, such as region `east` and window
+/// `during`.
 pub(crate) type Split = Vec<(Dimension, String)>;
 
 /// A custom figure whose options have been resolved and validated.
 #[derive(Clone, Debug)]
 pub(crate) struct CustomFigure {
     pub y: Vec<PlottedQuantity>,
-    /// For each topic named in `y`, the indices of its metrics.
+    /// For each topic (named group of metrics) in the option `y`, the range of the field `y` that it expanded to.
     pub topics: Vec<Range<usize>>,
     pub x: XAxis,
     pub by: Option<Dimension>,
@@ -461,7 +462,8 @@ fn plots_distributions(y: &[PlottedQuantity], options: &FigureOptions) -> Result
     }
 }
 
-/// Checks that the metric supports the query's filters. A missing node is allowed, because a split may still supply it.
+/// Checks that the metric supports the query's filters. A per-node metric may still lack its node here, because
+/// splitting the figure by `node` supplies one later.
 fn check_filters(query: Query) -> Result<(), InputError> {
     match query.checked() {
         Ok(_) | Err(QueryError::NeedsNode(_)) => Ok(()),

@@ -14,7 +14,7 @@ use crate::scenario::metrics::parse_query;
 pub(crate) enum ShowEntry {
     Metric(Query),
     Topic(Topic, Narrow),
-    /// The latency breakdown.
+    /// The entry `tail`, which requests the latency breakdown for a window.
     Tail {
         window: String,
     },

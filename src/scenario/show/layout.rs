@@ -21,7 +21,7 @@ pub struct Layout {
     pub keep_text: bool,
 }
 
-/// The range of widths at which a drawing with 12-pixel text is legible and can be rendered.
+/// The range of widths, in pixels, at which a drawing with 12-pixel text is legible and can be rendered.
 const WIDTH_RANGE: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
 
 /// The default text size of a figure with an explicit width, in pixels (7 pt).

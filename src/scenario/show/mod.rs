@@ -47,11 +47,12 @@ pub(crate) struct ShowConfig {
     pub series: Vec<Query>,
     /// The metrics that runs must store in addition to the default ones.
     pub extra_metrics: Vec<Query>,
-    /// The default metrics whose histograms runs must also store, each identified by the P99 of its distribution.
+    /// The distributions whose histograms runs must store in addition to the default ones. A `Query` cannot name a
+    /// whole distribution, so each is represented by the query for its P99.
     pub extra_histograms: Vec<Query>,
     /// Whether runs record the latency breakdown, for a table or a figure.
     pub records_tail: bool,
-    /// The windows whose breakdown is printed.
+    /// The windows for which the latency breakdown is printed.
     pub tail_windows: Vec<String>,
 }
 
@@ -176,7 +177,8 @@ impl ShowConfig {
         for query in new_queries {
             push_unique(&mut queries, query);
         }
-        // For these series, a run keeps the load or level of every node until it ends.
+        // A series of a balance metric, or of a per-node gauge such as the hints held, needs one value per node and
+        // bucket until the run ends. So count at least one series per node against the limit.
         let is_per_node = |query: &Query| {
             query.metric.is_of_balance() || query.metric.has_nodes() && query.metric.has_windows_on_request()
         };

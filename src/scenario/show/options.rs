@@ -54,7 +54,8 @@ record! {
         pub(crate) y_axis: Option<String> [Sparse],
         pub(crate) medians: bool [Sparse],
         pub(crate) tail: bool [Sparse],
-        /// This and the fields below exist since format 12.
+        /// The kind of figure, such as `bars`. This field and those below it were added in version 12 of the results
+        /// format.
         pub(crate) kind: Option<String> [Sparse],
         /// The axes and values of the baseline.
         pub(crate) baseline: Vec<(String, String)> [Sparse],
@@ -88,7 +89,8 @@ impl FigureOptions {
         Some(FigureOptions { figure: None, y, tail: true, ..self.clone() })
     }
 
-    /// Replaces each axis path in the options with the axis name. `axes` holds `(name, path)` pairs.
+    /// Replaces each reference to a sweep axis by its field path, such as `cluster.replication.r`, with the name of the
+    /// axis. `axes` holds `(name, path)` pairs.
     pub(crate) fn resolve_axis_paths(&mut self, axes: &[(String, String)]) {
         let filter_axes = self.only.iter_mut().chain(&mut self.baseline).map(|(axis, _)| axis);
         for path in self.x.iter_mut().chain(&mut self.by).chain(filter_axes) {

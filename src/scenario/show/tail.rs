@@ -7,7 +7,8 @@ use crate::scenario::input_error::InputError;
 
 pub(crate) const TAIL: &str = "tail";
 
-/// Returns the window that `text` selects, or `None` if it does not name the breakdown.
+/// Parses `tail` or `tail in WINDOW`, and returns the window, which defaults to `all`. Returns `None` for any other
+/// name.
 pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
     let Ok((name, mut narrow)) = Narrow::split(text) else { return Ok(None) };
     if !name.eq_ignore_ascii_case(TAIL) {

@@ -53,8 +53,8 @@ pub trait Source: Sync {
     fn is_before_0_11(&self) -> bool {
         false
     }
-    /// Returns whether the scenario was stored by release 0.11, which applied version 2's rule for short forms to the
-    /// axes of every file.
+    /// Returns whether the scenario was stored by release 0.11. In that release, a short form in an axis set only the
+    /// field that it abbreviates, even in a version 1 file. Later releases do that only in version 2.
     #[doc(hidden)]
     fn is_of_0_11(&self) -> bool {
         false

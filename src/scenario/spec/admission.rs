@@ -22,8 +22,8 @@ impl AdmissionLimits {
     pub(crate) const NONE: AdmissionLimits =
         AdmissionLimits { limit: OrUnlimited(None), queue: OrUnlimited(None), timeout: OrNever(None) };
 
-    /// Returns the maximum time from a request's arrival to its reply, given the `timeout` that starts at its
-    /// admission.
+    /// Returns the maximum time from a request's arrival to its reply, or `None` if it is unbounded. `timeout` is the
+    /// coordinator's timeout, which starts only at admission and so does not cover time in the queue.
     pub(crate) fn max_latency(&self, timeout: Option<Span>) -> Option<Span> {
         let may_wait = self.limit.0.is_some() && self.queue.0 != Some(0);
         if may_wait { self.timeout.0 } else { timeout.or(self.timeout.0) }

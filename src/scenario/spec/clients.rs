@@ -324,7 +324,8 @@ object! {
     }
 }
 
-/// A data type's keyword, description, constructor and sibling merge rules by keyword. The first rule is the default.
+/// One variant of the `data` field: its keyword, its description, its constructor, and its rules for merging siblings,
+/// each with a keyword. The first rule is the default.
 type DataVariant = (&'static str, &'static str, fn(MergeRule) -> Data, &'static [(&'static str, MergeRule)]);
 
 const SET: &str = "set";

@@ -161,7 +161,8 @@ impl DriverKind {
             DriverKind::Java3 => {
                 UnresponsiveLimits { max_in_flight: Some(1_024), ..after(30, timeout.unwrap_or(Span::ZERO)) }
             }
-            // The driver's thread polls every 30 s, so the heartbeat is sent after 30 to 60 s. Its timeout is 30 s.
+            // The driver's thread polls every 30 s, so the heartbeat is sent after 30 to 60 s of silence, or 45 s on
+            // average. Adding the heartbeat's timeout of 30 s gives 75 s.
             DriverKind::Python => after(75, Span::ZERO),
         }
     }

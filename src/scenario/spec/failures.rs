@@ -199,7 +199,8 @@ impl Failures {
         self.disk.as_ref().map_or_else(|| self.loses_disks(), |disk| disk.repair == Repair::Replace)
     }
 
-    /// Returns one placeholder action, without any nodes, for each kind of action that the failures may cause.
+    /// Returns one placeholder action, without any nodes, for each kind of action that the failures may cause. This
+    /// lets a test for actions in the script, such as "is there a crash?", cover `failures` too.
     pub fn placeholder_actions(&self) -> impl Iterator<Item = Action> {
         let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
         let mut actions = Vec::new();

@@ -559,8 +559,8 @@ impl Storage {
             || self.stops_on_error && matches!(action, super::Action::DiskError(_))
     }
 
-    /// Returns the number of workers for reads and for writes, which are one pool without stages. `None` means
-    /// unlimited.
+    /// Returns the number of workers for reads and for writes; `None` means unlimited. Unless `workers_per` is
+    /// `"stage"`, both numbers describe the same shared pool.
     pub(crate) fn read_write_workers(&self) -> [Option<u32>; 2] {
         [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |workers| workers.0)]
     }

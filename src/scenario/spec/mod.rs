@@ -201,8 +201,8 @@ impl Decode for Version {
     }
 }
 
-/// The file representation of `version`, and whether the peer timeout is derived from the delays. A file cannot set
-/// that flag.
+/// The file representation of `version`. The flag is `Spec::derives_peer_timeout`, which a file cannot set: it is false
+/// after decoding, and loading sets it if the peer timeout is derived from the delays.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct VersionRepr(Version, bool);
 

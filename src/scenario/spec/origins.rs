@@ -46,8 +46,9 @@ impl Spec {
         assumed.map(|(path, _)| path).filter(|path| is_delay(path)).collect()
     }
 
-    /// Marks the delays that `tree` leaves at their defaults as assumed, if it describes a real cluster, that is, if it
-    /// has a store or origins. In any other scenario, the defaults are part of a hypothetical experiment.
+    /// Marks each delay that `tree` leaves at its default as assumed, but only if the scenario describes a real
+    /// cluster, which is taken to mean that it has a `store` or `origins` field. In any other scenario, the defaults
+    /// are part of a hypothetical experiment.
     pub(crate) fn mark_default_delays_assumed(&mut self, tree: &Node) {
         let is_set = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
         if self.expanded_store.is_none() && !is_set("origins") {
@@ -65,7 +66,8 @@ fn is_within(path: &str, ancestor: &str) -> bool {
     path.strip_prefix(ancestor).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// Removes the origins that an override of `path` invalidates, so that the new value counts as given.
+/// Removes the entries of the scenario's `origins` field that an override of `path` makes obsolete. The new value then
+/// counts as given by the user, rather than as assumed or measured.
 pub(crate) fn invalidate_origins(tree: &mut Node, path: &str) {
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else {
         return;
@@ -78,7 +80,8 @@ pub(crate) fn invalidate_origins(tree: &mut Node, path: &str) {
     let mut kept = entries.clone();
     kept.retain(|entry| {
         let canonical = path_lookup::canonical_path(tree, &entry.name);
-        // Overriding one delay says nothing about the other delays in `network` or `cluster.storage`.
+        // Keep an entry that covers several delays, such as `network` or `cluster.storage`, if only one field within it
+        // is overridden. The entry still applies to the other delays.
         let has_several_delays =
             DELAYS_WITH_DEFAULTS.iter().any(|delay| *delay != canonical && is_within(delay, &canonical));
         !(is_within(&canonical, &changed) || is_within(&changed, &canonical) && !has_several_delays)

@@ -17,7 +17,7 @@ impl<'a> Draft<'a> {
         sweep::combination_with_rules(index, axes, (&self.tree, &|axis| self.axis_rules(axis)), &self.schema, cx)
     }
 
-    /// Returns each combination of axis points with its [`labels`], as a scenario without `sweep` and `expect`.
+    /// Returns each combination of axis points with its `axis_labels`, as a scenario without `sweep` and `expect`.
     pub(crate) fn combinations(&self) -> impl Iterator<Item = (Vec<String>, Draft<'a>)> {
         let base = self.decode_base();
         (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |index| {

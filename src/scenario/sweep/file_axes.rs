@@ -34,7 +34,8 @@ impl FileAxes {
             .is_none_or(|axes| axes.iter().any(|original| original.name == axis.name && original.path == axis.path))
     }
 
-    /// Returns the points of the file's axes that the same-named axes in `axes` lack, formatted like `r=1`.
+    /// Returns the points that overrides have removed from the file's axes, formatted like `r=1`. `axes` are the axes
+    /// after the overrides.
     pub fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
         self.0.iter().flatten().filter_map(|original| points_dropped_from(axes, original)).flatten().collect()
     }

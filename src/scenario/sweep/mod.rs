@@ -59,7 +59,8 @@ pub(crate) fn original_axis_name(axis: &str) -> &str {
 /// Finds the axis that `name` refers to among the axis names in results. `name` may be the name in the scenario file.
 pub(crate) fn find_axis<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let is_match = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
-    // A renamed axis has more suffixes than an axis to which the user gave the suffixed name.
+    // Prefer an exact match, and then the longest name. If the user has axes `seed` and `seed_axis`, the first was
+    // renamed to `seed_axis_axis`.
     axes.into_iter().filter(is_match).max_by_key(|axis| (*axis == name, axis.len()))
 }
 
@@ -252,8 +253,8 @@ pub(super) fn combination_with_rules(
             other => other.label(),
         };
         let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: label.into() };
-        // Cases and alternative fits keep the provenance of the value that they replace: twice an assumed load is still
-        // assumed.
+        // An axis of cases, or an axis `fit` of alternative fitted models, keeps the `origins` entry that says how the
+        // replaced value was obtained. For example, twice an assumed load is still assumed.
         let set = if axis.cases || axis.name.0 == "fit" && axis.points.is_some() {
             paths::set_keeping_provenance
         } else {

@@ -209,7 +209,7 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
             count => Ok(Seeds::Count(count)),
         };
     };
-    // `1...5` would otherwise end at 0.5.
+    // Strip extra dots from `last`, or `1...5` would be read as 1 to `.5`.
     let first = parse_seed(first)?;
     let last = parse_seed(last.trim_start_matches(['.', '=']))?;
     if first > last {

@@ -293,8 +293,8 @@ impl Decode for Token {
         let Ok(token) = text.parse::<i64>() else {
             return wrong(node, cx, "not a token", "a whole number −2^63 … 2^63−1");
         };
-        // A position has 64 more bits than a token. Setting them all makes the token own every key whose hash begins
-        // with it.
+        // A token has 64 bits and a position 128. Put the token in the high half and set all low bits, so that it owns
+        // every key whose hash begins with it.
         Some(Token(Position(u128::from(token as u64) << 64 | u128::from(u64::MAX))))
     }
     fn encode(&self) -> Json {

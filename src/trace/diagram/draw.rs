@@ -32,7 +32,8 @@ struct Layout<'a> {
     rows: Vec<RowLayout>,
 }
 
-/// The layout of a row: its wrapped text, its upper edge, and the y coordinate of its arrow or of its box's centre.
+/// The layout of a row: its wrapped text and its y coordinates. `anchor` is the y coordinate of the row's arrow, or of
+/// the centre of its box.
 struct RowLayout {
     lines: Vec<String>,
     top: f64,

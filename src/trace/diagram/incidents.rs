@@ -42,9 +42,11 @@ pub(super) enum IncidentKind {
 struct IncidentCollector<'a> {
     names: TraceFormatter<'a>,
     scope: &'a Scope,
-    /// Descriptions of the copies that disappear at a node. The fault that destroyed the copies removes their entry.
+    /// Descriptions of the copies that disappear, by time and node. If a fault destroyed them, `with_losses` moves them
+    /// into that fault's note. The rest get notes of their own.
     removed: BTreeMap<(SimTime, NodeId), Vec<String>>,
-    /// The crashes by time and node. A crash ends the span of a pause or of an earlier crash, but the node stays down.
+    /// The crashes by time and node. A crash ends the span of an earlier pause or crash, and that end must not be drawn
+    /// as a restart.
     crashes: BTreeSet<(SimTime, NodeId)>,
     incidents: Vec<Incident>,
 }
@@ -153,7 +155,7 @@ impl IncidentCollector<'_> {
                     self.add(span.from, Some(node), text, IncidentKind::Other);
                 }
             }
-            // Each affected node has its own span.
+            // Crashes and pauses of shown nodes are drawn from each node's own span, by `add_outage`.
             Fault::Crash { .. } | Fault::Pause { .. } if !is_elsewhere => {}
             _ => self.add_rules(span.from, span.has_ended.then_some(span.to), &self.names.action(action)),
         }

@@ -1,7 +1,7 @@
 //! Builds a sequence diagram from a few messages of a run. Time runs downwards, and each client and node is a column.
 //!
-//! A message is a horizontal arrow in the row of its arrival. It is slanted only if its sender has done something else
-//! in the meantime, so the events in each column appear in their true order.
+//! A message is normally a horizontal arrow in the row of its arrival. If its sender does something else before it
+//! arrives, the arrow is slanted instead, so that the events in each column appear in their true order.
 //!
 //! `scope` selects the content, and `draw` and `mermaid` render the diagram.
 
@@ -34,7 +34,7 @@ use scope::Scope;
 /// A gap between rows counts as a pause if it is longer than this many times the median gap.
 const PAUSE_FACTOR: u64 = 6;
 
-/// At most one pause is marked per this many rows.
+/// Limits time markers to about one for every this many rows. Only the longest pauses get one.
 const ROWS_PER_PAUSE: usize = 8;
 
 /// A sequence diagram before it is drawn.
@@ -251,8 +251,8 @@ impl<'a> DiagramBuilder<'a> {
         }
     }
 
-    /// Returns the diagram's latest earlier write to the same key that the write `later` had not seen. Returns `None`
-    /// under last write wins, where concurrency is not tracked.
+    /// Among the versions already drawn, returns the latest one of the same key that version `later` had not seen, with
+    /// its slot. Returns `None` under last write wins, where concurrency is not tracked.
     fn concurrent_predecessor(&self, later: u32) -> Option<(u32, Slot)> {
         if self.names.config.node.versioning.scheme == Scheme::LastWriteWins {
             return None;

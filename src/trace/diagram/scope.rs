@@ -142,8 +142,8 @@ impl Scope {
         self.violations = violations;
     }
 
-    /// Adds transfers, anti-entropy, hints, and the read repair of other operations. Messages that carry a version come
-    /// first, then those nearest to the violation.
+    /// Adds background messages about the diagram's keys: transfers, anti-entropy, hints, and the read repair of other
+    /// operations. If there are too many, prefers those that carry a version, then those sent nearest to the violation.
     fn add_background(
         &mut self,
         recording: &Recording,
@@ -243,8 +243,8 @@ fn client_messages(recording: &Recording, config: &RunConfig, filter: &TraceFilt
     }
     let mut messages =
         TraceFilter { kinds: vec![Kind::Messages], ..filter.clone() }.select_messages(recording, config)?;
-    // The message type cannot decide this, since a client that is its own coordinator sends its requests to the
-    // replicas.
+    // Select by endpoint and not by message type, because a client that is its own coordinator sends replica requests
+    // instead of client requests.
     let has_client = |message: &Message| message.from.as_client().or(message.to.as_client()).is_some();
     messages.retain(|index| has_client(&recording.messages[*index as usize]));
     Ok(messages)

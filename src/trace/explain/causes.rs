@@ -121,8 +121,9 @@ impl WriteTracker<'_> {
             || self.uses_timestamps() && !later.is_part && later.ended_at() > earlier.started_at
     }
 
-    /// Returns the write that displaced `write`: the first legitimate successor to replace a held copy, or else the
-    /// first displacing write that was not a successor. A copy that a fault destroyed has no replacement.
+    /// Returns the write that displaced `write` on the replicas. Prefers the first later write that was entitled to
+    /// replace it and overwrote a stored copy or hint. Otherwise returns the first one that displaced it without being
+    /// such a successor. A copy that a fault destroyed has no replacement.
     pub(super) fn replacing_write(&self, write: &TrackedOp) -> Option<&TrackedOp> {
         let replacements = write.replica_events.iter().enumerate().filter_map(|(index, (_, node, fate))| {
             let ReplicaEvent::Displaced(winner) = fate else { return None };
@@ -142,8 +143,8 @@ impl WriteTracker<'_> {
             .map(|(replacement, _)| replacement)
     }
 
-    /// Returns the write that hides `write` from a read: one that the read returns instead, although a replica gave it
-    /// `write` or would have done so.
+    /// Returns the write that hides `write` from a read. `write` reached a replica that answered the read, but lost to
+    /// this other write, either on that replica or when the responses were merged.
     pub(super) fn find_hiding_write(&self, read: &TrackedOp, write: &TrackedOp) -> Option<&TrackedOp> {
         read.quorum_replicas.iter().find_map(|node| match write.last_event(*node, read.responded_at(*node))?.1 {
             ReplicaEvent::Displaced(winner) => {
@@ -179,7 +180,8 @@ impl WriteTracker<'_> {
             return StaleReadCause::StandIn;
         }
 
-        // If a replica in the read quorum has lost the write, including it in the write quorum would not have helped.
+        // If a replica that answered the read had stored the write and then lost it, blame that loss. Overlapping
+        // quorums would not have helped.
         let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
         if read.quorum_replicas.iter().any(has_lost_write) {
             StaleReadCause::LostOutsideOverlap

@@ -50,7 +50,8 @@ impl WriteTracker<'_> {
         descriptions.collect()
     }
 
-    /// Returns a clause naming the suspected owners if stand-ins counted in their place, or an empty string.
+    /// Returns a clause such as `; n1 suspects n2` if the coordinator used stand-ins for owners that it suspected, and
+    /// an empty string otherwise.
     fn suspicion_clause(&self, operation: &TrackedOp) -> String {
         let suspects: Vec<_> = operation.suspected.iter().map(|node| self.node_name(*node)).collect();
         match operation.coordinator {

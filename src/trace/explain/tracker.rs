@@ -75,13 +75,15 @@ pub(super) struct TrackedOp {
     pub suspected: Vec<NodeId>,
     /// The replicas whose responses counted towards R or W.
     pub quorum_replicas: Vec<NodeId>,
-    /// The owners among those replicas whose read response came from a fallback vnode on the same node.
+    /// The nodes in `quorum_replicas` that own the key but answered the read as a stand-in, from another of their
+    /// vnodes.
     pub fallbacks: Vec<NodeId>,
     pub read: Vec<Version>,
     pub version: Option<Version>,
     /// The writes in the operation's context.
     pub parents: Vec<OpId>,
-    /// The latest active skew fault on the clock that timestamped the write, or else the latest that has ended.
+    /// The clock skew that affected the write's timestamp: the latest skew fault active on that clock, or else the
+    /// latest that has ended.
     pub skew: Option<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
     /// retried.
@@ -98,7 +100,7 @@ pub(super) struct ClockSkew {
     pub has_ended: bool,
 }
 
-/// A write that a node holds, with the owner if it holds a hint.
+/// A write that a node holds. If it is held as a hint, the second field is the owner that the hint is for.
 type HeldWrite = (OpId, Option<NodeId>);
 
 /// An observer that tracks the reads and writes of one key, or of all keys.

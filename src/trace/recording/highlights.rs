@@ -173,7 +173,8 @@ impl Recording {
         stranded: &StrandedCopies,
     ) {
         let mut until = self.held_until(stranded);
-        // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
+        // A version survives as long as any descendant does, so pass each lifetime on to the parents. Going from newest
+        // to oldest visits every version after all its descendants.
         for index in (0..self.versions.len() as u32).rev() {
             let created = &self.versions[index as usize];
             let first = canonical_version(self, index) as usize;

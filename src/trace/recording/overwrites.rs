@@ -40,9 +40,9 @@ impl Overwrites {
         }
     }
 
-    /// Extends each entry of `held_until` to the lifetime of the writes that legitimately overwrote it. For the first
-    /// version of each put, `held_until` gives the time until which that version or a descendant was held. A discarded
-    /// tombstone counts as held.
+    /// Makes each version count as held for as long as a write that legitimately overwrote it was held. A discarded
+    /// tombstone counts as held forever. `held_until` is indexed by version. On entry, it gives for the first version
+    /// of each put the time until which that version or a descendant was held.
     pub fn extend_lifetimes(&self, recording: &Recording, held_until: &mut [SimTime]) {
         let mut bounds = Vec::new();
         for (write, index) in recording.operations.iter().zip(0..).filter(|(write, _)| !write.is_part) {

@@ -40,7 +40,8 @@ type EventSite = (SimTime, NodeId);
 pub(crate) struct Recorder<'a> {
     config: &'a RunConfig,
     recording: Recording,
-    /// The index of each operation, keyed by its ID and by whether it is an update, which shares its ID with its get.
+    /// The index of each operation, keyed by (ID, whether it is an update). The flag is needed because an update has
+    /// the same ID as its get.
     operations: Map<(OpId, bool), u32>,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
@@ -59,8 +60,8 @@ pub(crate) struct Recorder<'a> {
     latest_lists: Vec<u32>,
     /// The intended owner of the next batch of hints that a node sends.
     next_hint_owner: Option<NodeId>,
-    /// The indices of requests to replicas, by operation, sender and receiver. Storage may delay the response to a
-    /// request.
+    /// The indices of requests to replicas, by operation, sender and receiver. They link a response to its request when
+    /// the replica sends it later, after waiting for storage.
     replica_requests: Map<(OpId, NodeId, NodeId), u32>,
     /// The index and verdict of each stale read.
     stale_reads: Vec<(u32, ReadVerdict)>,

@@ -12,7 +12,8 @@ use crate::ring::{Boundary, Config, Layout, Ring, RingKind};
 pub struct TokenHistory {
     /// The layout of the ring. Each segment ends at a token, which has the segment's number.
     layout: Layout,
-    /// The partitions of Dynamo's strategy 2, which do not end at tokens.
+    /// The equal-sized partitions, if the ring combines them with random tokens (strategy 2 in the Dynamo paper). Their
+    /// boundaries then differ from the tokens.
     partitions: Option<Layout>,
     owners: Vec<Option<NodeId>>,
     pub changes: Vec<TokenChange>,
@@ -24,8 +25,8 @@ pub struct TokenHistory {
 pub struct TokenChange {
     pub at: SimTime,
     pub token: SegmentId,
-    /// `None` if no member owns the token. As long as some owner cannot be derived from the preference lists, all
-    /// owners are `None`.
+    /// The token's new owner, or `None` if no member owns it. While the owner of any token cannot be derived from the
+    /// preference lists, this is `None` for all tokens.
     pub owner: Option<NodeId>,
 }
 
@@ -34,7 +35,8 @@ impl TokenHistory {
     pub fn new(config: &RunConfig) -> Option<TokenHistory> {
         let (layout, partitions) = match config.ring.kind {
             RingKind::Modulo => return None,
-            // Dynamo's strategy 1 generates the same tokens.
+            // This layout's segments are partitions, not tokens. A ring of plain random tokens (strategy 1 in the
+            // Dynamo paper) has the same tokens, so take them from there.
             RingKind::RandomTokensOverPartitions { per_node, .. } => {
                 let kind = RingKind::RandomTokens { per_node };
                 let boundary = Boundary::AtOrAfter;

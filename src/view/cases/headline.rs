@@ -14,7 +14,8 @@ const BASELINE: &str = "none";
 /// The smallest factor by which P99 must rise to be reported. A smaller rise may be noise.
 const MIN_P99_INCREASE: f64 = 1.25;
 
-/// Describes the worst case and any permanent damage that has no column. Returns `None` if there are no cases.
+/// Describes the worst case, followed by any permanent damage that the table of cases has no column for. Returns `None`
+/// if there are no cases.
 pub(crate) fn headline(sweep: &SweepSummary) -> Option<String> {
     let kinds = CheckHarmKind::non_headline().filter(|kind| kind.declaration().is_permanent && sweep.has_cases());
     let damage = kinds.filter_map(|kind| {
@@ -53,7 +54,8 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
         faults.clone().max_by(|(_, a), (_, b)| a.lost_writes.cmp(&b.lost_writes).then(a.compare_harm(b)))?;
     let mut sentences = Vec::new();
 
-    // Deleted data that returns is permanent damage, so the risk is reported even if no run showed it.
+    // Writes that got no hint need a repair before the tombstones expire, or deleted data can return. That damage is
+    // permanent, so report the risk even if no run showed it.
     if let Some((table, row)) = rows.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
     {
         sentences.push(format!("Deleted data can return after {}.", case_name(sweep, table, row)));
@@ -66,14 +68,15 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
     }
     sentences.push(describe_effects(table, worst));
 
-    // A single lost write outranks an outage, so the worst outage is reported as well.
+    // The ranking puts a single lost write above any outage. If another case has more failures, report it too.
     if let Some((table, row)) = faults.clone().max_by_key(|(_, row)| failures_at_full_load(row))
         && failures_at_full_load(row) > failures_at_full_load(worst)
     {
         sentences.push(format!("Greatest outage: {}. {}.", case_name(sweep, table, row), describe_failures(row)));
     }
 
-    // A single failure outranks any number of stale reads, so the highest stale read rate is reported as well.
+    // The ranking puts a single failure above any number of stale reads. If another case has a higher stale read rate,
+    // report it too.
     let shown = faults.filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest_phase(row)?)));
     let significant = shown.filter(|(.., reads)| reads.stale >= MIN_RELIABLE_EVENTS);
     if let Some((table, row, reads)) = significant.max_by(|(.., a), (.., b)| a.fraction().total_cmp(&b.fraction()))

@@ -8,7 +8,8 @@ use crate::scenario::text::escape_control_chars;
 /// The maximum number of rows listed in one sentence.
 const MAX_LISTED_ROWS: usize = 6;
 
-/// Formats a count at the cluster's real size, which is only an estimate if the run was a sample.
+/// Formats a count that is already scaled to the cluster's real size. If the run simulated only a sample of the load,
+/// the count is an estimate, so it is rounded and marked with `≈`.
 pub(super) fn format_count(number: u64, row: &CaseRow) -> String {
     if row.sample > 1 { format!("≈{}", format_two_digits(number as f64)) } else { with_commas(number) }
 }

@@ -14,7 +14,8 @@ use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_
 use crate::scenario::generate::swarm::FaultKind;
 use crate::view::check_format::{coverage_line, decision_line, inconclusive_line, totals_line, truncate_example};
 
-/// The terminal height, minus the usual notes and the throughput line that the CLI adds.
+/// The maximum number of lines in the summary: the height of a terminal, minus the usual notes and the throughput line
+/// that the CLI adds.
 const MAX_LINES: usize = 17;
 
 /// The maximum number of violations in the summary.
@@ -24,7 +25,8 @@ impl Report<'_> {
     /// Formats a summary of the check that fits on one screen.
     pub fn text(&self) -> String {
         let shown = self.seeds.violations().into_iter().take(MAX_SHOWN_VIOLATIONS);
-        // If several harms contribute to one violation, each gets its own line, so that the run counts add up.
+        // A harm needs no line of its own if it explains a violation that is shown, and occurred in at least as many
+        // runs. Otherwise several harms contribute to the violation, and each is listed, so that the run counts add up.
         let harm = |(name, runs): (&str, Vec<_>)| {
             self.harm_for_violation(name).filter(|harm| harm.runs_with >= runs.len() as u64)
         };
@@ -64,7 +66,9 @@ impl Report<'_> {
         let all_conclusive = self.seeds.inconclusive.is_empty() && self.outcome.decisions.iter().all(is_conclusive);
         match (self.outcome.verdict, omissions::inconclusive_reason(omitted)) {
             (Status::Inconclusive, Some(reason)) if all_conclusive => format!("Inconclusive: {reason}."),
-            (Status::Passed, _) => format!("{}{}.", verdict.trim_end_matches('.'), omissions::pass_qualifier(omitted)),
+            (Status::Passed, _) => {
+                format!("{}{}.", verdict.trim_end_matches('.'), omissions::passed_verdict_suffix(omitted))
+            }
             _ => verdict,
         }
     }
@@ -151,7 +155,7 @@ impl Report<'_> {
         Some(format!("No disk was lost, so durability is not tested ({}).", super::describe_remedy(&untried.remedy)))
     }
 
-    /// Returns each kind of harm in the setting where it is worst.
+    /// Returns one entry for each kind of harm: the entry of the setting in which that harm is worst.
     fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
         let by_kind = self.harms.chunk_by(|harm, other| harm.kind == other.kind);
         by_kind.filter_map(|harms| harms.iter().rev().max_by_key(|harm| harm.severity()))
@@ -287,8 +291,8 @@ fn is_about_lost_writes(expectation: &Expectation) -> bool {
 fn describe_frequency(harm: &CheckHarm) -> String {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
     let size = match harm.operations {
-        // Missed own writes are shown as a count. Their rate covers only reads after an own write, so it would seem
-        // to contradict the stale read rate.
+        // Reads that miss the client's own write are shown as a count. Their rate is relative only to reads that follow
+        // such a write, so it would seem to contradict the overall stale read rate.
         Some(operations) if harm.kind != CheckHarmKind::OwnWritesMissed => {
             format!(
                 "{} of {}s",

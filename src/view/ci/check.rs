@@ -1,5 +1,5 @@
-//! The CI reports of `check`. Each test case is a property, an expectation or a step. Its failure text lists the seeds
-//! that violated it, each with a replay command.
+//! The CI reports of `check`. Each test case is a property, an expectation or a script step. Its failure text lists the
+//! seeds that violated it, each with a replay command.
 
 use crate::campaign::nines::refers_to_nines;
 use std::collections::BTreeMap;

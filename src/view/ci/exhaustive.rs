@@ -45,7 +45,7 @@ pub(crate) fn markdown(report: &Report) -> String {
     page.list(remarks);
     let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
     first.inspect(|finding| page.code(&finding.counterexample_lines().join("\n")));
-    // The command with the most faults also writes the other tests.
+    // One command is enough: the one that searches with the most faults also writes the tests for the other findings.
     let testable = report.findings.iter().filter(|finding| finding.test_command.is_some());
     if let Some(finding) = testable.max_by_key(|finding| finding.faults) {
         page.test_commands(finding.test_command.as_slice());

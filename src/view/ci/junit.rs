@@ -78,8 +78,9 @@ impl Suite {
         Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
     }
 
-    /// Adds a case for each omission. Checks that the command cannot evaluate by design are normally skipped, but
-    /// become errors if nothing else explains an inconclusive `status`.
+    /// Adds a case for each omission, which is a requested check that got no verdict. Checks that the command cannot
+    /// evaluate by design are normally skipped cases. They become errors if `status` is inconclusive and no other case
+    /// is an error.
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
         let are_sole_cause = status == Status::Inconclusive && self.count("error") == 0;
         self.cases.extend(omissions.iter().map(|omission| match omission.excuse {
@@ -104,7 +105,8 @@ impl Suite {
         let totals = total_attributes(&[self]);
         let skipped = self.count("skipped");
         let mut out = String::new();
-        // The schema of Jenkins' xUnit allows `skipped` only on a single suite.
+        // The schema of Jenkins' xUnit plugin allows the `skipped` attribute on `<testsuite>`, but not on
+        // `<testsuites>`.
         let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals} skipped=\"{skipped}\">\n    <properties>");
         for (name, value) in [&("program".into(), program())].into_iter().chain(&self.properties) {
             let _ = writeln!(out, r#"      <property name="{}" value="{}"/>"#, escaped(name), escaped(value));

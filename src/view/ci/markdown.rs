@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn truncates_long_table_with_note() {
         let mut page = Markdown(String::new());
-        // The header has 12 bytes, and each row 10.
+        // The header has 12 bytes and each row 10, so (9,000 - 12) / 10 = 898 rows fit in `MAX_BLOCK_BYTES`.
         page.table(["a"], vec![["12345".to_string()]; 1_000]);
         assert!(page.0.matches("12345").count() == 898 && page.0.contains("and 102 more lines"), "{}", page.0);
     }

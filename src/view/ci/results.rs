@@ -111,7 +111,7 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the reason if the result is inconclusive and omissions may be the cause.
+    /// Returns the reason to report if the result is inconclusive and some requested checks got no verdict.
     fn omission_reason(&self) -> Option<&'static str> {
         if self.status != Status::Inconclusive {
             return None;
@@ -124,7 +124,7 @@ impl Report<'_> {
         match self.omission_reason() {
             Some(reason) if !is_explained_by_a_case => reason.into(),
             _ if self.status == Status::Passed => {
-                self.summarize_cases(cases) + &omissions::pass_qualifier(&self.summary.omissions())
+                self.summarize_cases(cases) + &omissions::passed_verdict_suffix(&self.summary.omissions())
             }
             _ => self.summarize_cases(cases),
         }
@@ -163,7 +163,8 @@ impl Report<'_> {
             Summary::Run(run) => run_test_cases(run),
             Summary::Sweep(sweep) => sweep_test_cases(sweep, self.is_choice, &self.replay),
         };
-        // Earlier result formats do not name the violated steps of a sweep, so a generic case carries the status.
+        // If no case explains why the command did not pass, add a generic one with that status. This happens with
+        // earlier result formats, which do not name the violated steps of a sweep.
         let is_explained = self.status == Status::Passed || self.omission_reason().is_some();
         if !is_explained && cases.iter().all(|case| case.status != Some(self.status)) {
             cases.push(TestCase::new("runs", self.status, &self.status.to_string()));

@@ -120,8 +120,8 @@ impl ScenarioReport {
         Self::skipped(file, reason)
     }
 
-    /// Creates the report of a regression test, which is skipped because searching it would only repeat the search of
-    /// its base.
+    /// Creates the report of a generated regression test, which an exhaustive check skips: searching it would only
+    /// repeat the search of the scenario that it extends.
     pub fn skipped_regression_test(file: &str) -> ScenarioReport {
         Self::skipped(file, "it is a regression test, which `run` judges")
     }
@@ -148,7 +148,7 @@ impl ScenarioReport {
         );
         let mut report =
             ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&comparison.left_out);
-        // The suite prints no other details for a scenario that passed.
+        // The suite omits the full report of a scenario that passed, so add its warnings to the lines that are printed.
         if status == Status::Passed {
             report.left_out.extend(comparison.warnings.clone());
             for row in comparison.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
@@ -174,8 +174,8 @@ impl ScenarioReport {
         ScenarioReport { counted_as, is_untested: !is_unexcused, json, ..report }
     }
 
-    /// Creates the report of a scenario that is in only one of the compared suites. A missing one may hide a
-    /// regression.
+    /// Creates the report of a scenario that is in only one of the compared suites. If it is missing from the new suite
+    /// (`is_missing`), the result is inconclusive, because that may hide a regression.
     pub fn unpaired(name: &str, is_missing: bool) -> ScenarioReport {
         let (status, counted_as, verdict) = if is_missing {
             (Status::Inconclusive, "missing in new", "missing in new: it was removed, renamed, or ended with an error")
@@ -242,7 +242,7 @@ impl ScenarioReport {
     }
 
     fn new(file: &str, status: Status, verdict: &str, suite: Suite, markdown: String) -> ScenarioReport {
-        // A scenario that passes may still lose writes.
+        // A scenario that passes may still have harms such as lost writes, so its verdict lists them.
         let is_seen =
             |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&TestCase::harm(harm, "").name));
         let harms: Vec<_> = CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen).collect();

@@ -1,4 +1,5 @@
-//! Observes events on the key of an execution that its script steps do not show, such as hints and repairs.
+//! Records what happens to an execution's key in the background, such as hints and repairs, which the script's steps do
+//! not show.
 
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Header, Interest, Observation, Observer};
@@ -142,8 +143,8 @@ impl<'a> BackgroundObserver<'a> {
         }
     }
 
-    /// Returns whether a newer write was coordinated in a later step. Concurrent updates do not count, because they
-    /// reach their replicas in any order.
+    /// Returns whether the write that created `version` had ended before the latest write began. Concurrent updates do
+    /// not count, because they reach their replicas in any order.
     fn is_outdated(&self, version: &Version) -> bool {
         let find_operation = |write: OpId| self.operations.iter().find(|operation| operation.op == parent_op(write));
         let ended =
@@ -154,7 +155,7 @@ impl<'a> BackgroundObserver<'a> {
             .is_some_and(|last| ended.is_some_and(|ended| ended < last.started_at))
     }
 
-    /// Records a forward. The first attempt is only reported if a retry follows.
+    /// Records that a node forwarded a write to another node. The first attempt is reported only if a retry follows.
     fn on_forward(&mut self, now: SimTime, header: Header, is_retry: bool) {
         let (Some(from), Some(to)) = (header.from.as_node(), header.to.as_node()) else { return };
         if !is_retry {

@@ -127,7 +127,8 @@ fn matching_node_names(
     nodes.into_iter().map(|node| scope.node_name(execution.case, node).into()).collect()
 }
 
-/// Describes the non-fault choices of an operation, as clauses to append to its sentence.
+/// Describes what the search chose for an operation apart from faults: late messages, and whether a read skips its
+/// repair. Returns clauses to append to the operation's sentence.
 fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> String {
     let legs =
         [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];

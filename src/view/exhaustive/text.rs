@@ -71,7 +71,7 @@ impl Report {
                 format!("Inconclusive: {reason}.")
             }
             _ if status == Status::Passed => {
-                format!("{}{}.", self.base_verdict().trim_end_matches('.'), omissions::pass_qualifier(omitted))
+                format!("{}{}.", self.base_verdict().trim_end_matches('.'), omissions::passed_verdict_suffix(omitted))
             }
             _ if !self.unfinished.is_empty() => {
                 let properties = truncated_list(self.unfinished.iter().map(String::as_str), 8);
@@ -103,7 +103,7 @@ impl Report {
             }
             (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
             (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
-            (Status::Passed, ..) if omissions::pass_qualifier(self.omissions()).is_empty() => {
+            (Status::Passed, ..) if omissions::passed_verdict_suffix(self.omissions()).is_empty() => {
                 format!("Passed: the stories {up_to} meet all expectations.")
             }
             (Status::Passed, ..) => format!("Passed: the stories {up_to} meet the expectations that they can judge."),

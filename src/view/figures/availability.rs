@@ -42,7 +42,7 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<FaultFailures<'a>> {
     Some(FaultFailures { window, rate: share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }
 
-/// Says "window" instead of "fault" if the scenario names windows but has no fault.
+/// Returns `during the worst fault`, or `in the worst window` if the scenario names windows but has no fault.
 fn worst_window_label<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
     if settings.into_iter().any(|setting| setting.windows.contains(&"during") || setting.numbers.parts.has_disruptions)
     {
@@ -52,7 +52,7 @@ fn worst_window_label<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -
     }
 }
 
-/// Returns a phrase for when the [`worst_failures`] of `settings` occur.
+/// Returns a phrase that says in which window the [`worst_failures`] of `settings` occur, such as `during faults`.
 pub fn failure_window_label(settings: &[&Setting]) -> String {
     let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.rate > 0.0);
     match &distinct(failing.map(|worst| worst.window))[..] {

@@ -10,8 +10,8 @@ use crate::results::summary::{SettingSummary, SweepSummary};
 const SHORT_CASE_MAX_SECS: f64 = 3_600.0;
 const STRIPS_MAX: usize = 30;
 
-/// Plots the cases of the recommended setting, or else of the first setting. Of cases with the same name, only the
-/// worst is drawn, unless the request filters on a case axis.
+/// Plots the cases of the recommended setting, or else of the first setting. If several cases have the same name, only
+/// the worst is drawn, unless the request selects cases by the value of an axis.
 pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
@@ -80,7 +80,8 @@ pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart
     })
 }
 
-/// Joins a setting's labels on the case axes if `case_axes` is set, otherwise on the other axes.
+/// Joins a setting's axis values into one label. Uses the axes that list cases, such as `drill`, if `case_axes` is
+/// true, and the other axes if it is false.
 fn axis_labels(sweep: &SweepSummary, setting: &SettingSummary, case_axes: bool) -> String {
     let values = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == case_axes);
     let labels =

@@ -72,8 +72,9 @@ pub fn finite_value(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
-/// Returns the requested latency percentile of `op`, or else the highest one available for the most settings. It covers
-/// only successes, unless `with_failures` is set or the results store no such percentile.
+/// Chooses the latency percentile of `op` to plot. Unless the user requested one, it is the one of P50, P99 and P99.9
+/// that the most settings have a value for, and the highest in a tie. It covers only successful operations, unless
+/// `with_failures` is set or the results store no such percentile.
 pub(super) fn tail_percentile<'a>(
     settings: &Settings,
     op: &'a str,
@@ -97,12 +98,14 @@ pub(super) fn tail_percentile<'a>(
     })
 }
 
-/// Returns the column of the [`tail_percentile`] including failures. Under overload, successes alone would look fast.
+/// Returns the column name of the [`tail_percentile`] that counts failed operations too. Under overload, the successful
+/// operations alone would look fast.
 pub fn tail_latency_column(settings: &Settings, op: &str, window: &str) -> Option<String> {
     tail_percentile(settings, op, window, true).map(Percentile::column_name)
 }
 
-/// Lists the settings that cannot be plotted because their percentile falls among failed operations.
+/// Returns a note listing the settings in which so many operations failed that the percentile in `column` has no value
+/// to plot. For example, P99 has none if more than 1 % fail.
 pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
     let failing = settings.list.iter().filter_map(|setting| {
         Some(format!(

@@ -105,7 +105,8 @@ pub fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
         return criteria_without_bounds(settings, visible);
     }
 
-    // Bounds say which metrics matter to the user, so only fault recovery is added.
+    // The user's bounds say which metrics matter. So apart from the standard categories and the bounds, only the
+    // metrics of recovery from faults get columns.
     let mut criteria = Vec::new();
     for category in CATEGORIES {
         let bounded = bound_criteria(visible, bounds, Some(category));
@@ -147,7 +148,8 @@ fn criteria_without_bounds(settings: &Settings, visible: &[&Setting]) -> Vec<Cri
     }
 
     let mut extra_stored = extra_columns(&settings.files.values);
-    // Quorum sizes don't configure repair, so drop the recovery columns to fit one column of a paper.
+    // R, W and N do not configure repair. If only they vary, drop the recovery columns that the user did not request,
+    // so that the figure fits in one column of a paper.
     if settings.only_quorums_vary && criteria.len() >= NARROW_COLUMNS_MAX {
         extra_stored.retain(|column| column.asked || !column.is_about_recovery());
     }
@@ -173,7 +175,8 @@ fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Optio
     outcomes::find(&settings.files.values.outcomes, setting.number, Window::During, ALL_CLIENTS)
 }
 
-/// Builds the failure columns for a single fault and for whole runs, omitting either if it would add nothing.
+/// Builds up to two columns of failure rates: one for the sweep's only fault, and one for whole runs. A column is
+/// omitted if it would add nothing.
 fn failure_criteria(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
     const KIND: HarmKind = HarmKind::FailedOperations;
     let mut cells = Vec::new();
@@ -270,7 +273,7 @@ fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredCol
     let mut lower_bounds = Vec::new();
     for setting in visible {
         let mut cell = sweep.cell(stored, setting.number);
-        // Stored columns have no intervals.
+        // The stored column has no confidence intervals, so compute them from the values of the runs.
         if settings.numbers.has_mean_intervals {
             let from_runs = settings.numbers.cell(&query, setting.number);
             if from_runs.statistic == cell.statistic {
@@ -282,7 +285,8 @@ fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredCol
             lower_bounds.push(low);
         }
     }
-    // Scale to unfinished durations too, or a quick recovery would get as long a bar as they do.
+    // Include the lower bounds of unfinished durations in the scale. They are drawn at full length, and otherwise the
+    // longest finished recovery would be too, however quick it was.
     let bar_max = lower_bounds.into_iter().chain(bar_scale_max(&cells, None, unit)).reduce(f64::max);
 
     let label = query.metric.label();
@@ -433,7 +437,8 @@ impl BoundFormat {
             return Bar { verdict, ..bar(&Cell::from_failure_rate(failed), &format_rate) };
         }
         let Some(value) = fit.value.map(|value| self.value(value)) else {
-            // The configuration cannot provide the property, so no run checks it.
+            // A bound on a property fails without a value if the configuration cannot provide that property, in which
+            // case no run checks it. The cell then says that a violation is "possible".
             let is_ruled_out = self.limit.is_none() && fit.fit == Fit::Fails;
             return Bar { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Bar::default() };
         };

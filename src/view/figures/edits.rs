@@ -48,9 +48,10 @@ pub fn parse_rename_rule(rule: &str, labels: &[String]) -> Option<(String, Strin
     };
     let mut splits = rule.rmatch_indices('=').map(|(offset, _)| (rule[..offset].trim(), rule[offset + 1..].trim()));
     splits.find_map(|(old, new)| {
-        // Rules written for a figure of medians still apply.
+        // Also try the label without "median of runs", so that a rule written for a figure of medians matches a pooled
+        // one.
         let pooled = old.replace(", median of runs", "").replace(" median of runs", "");
-        // So do rules written for a size label without a unit.
+        // Also try it with " (bytes)", so that a rule written for a size label without a unit still matches.
         let candidates = [old.to_string(), pooled, format!("{old} (bytes)")]
             .into_iter()
             .chain(possible_labels(old.split(" (").next().unwrap_or(old)));

@@ -54,7 +54,8 @@ fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
         notes.extend(unseen_zeros_note(&failure_rates).map(|limit| limit + "."));
     }
 
-    // The axis ends just beyond a single failure, since the runs cannot measure more nines.
+    // The most nines that the runs can measure are those of one failure among all operations. End the axis just beyond
+    // that.
     let x_max = 1.1 * to_nines(1.0 / max_operations as f64);
     let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, Form::Plain);
     let interval_note = if settings.seed_count_range.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };

@@ -57,7 +57,8 @@ pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
         if failed >= MIN_REPORTED_FAILURE_RATE {
             failing.push(format!("{} ({})", settings.label(setting), precise_percent(failed)));
         }
-        // Failures rank last. Otherwise a setting whose slow requests fail would look fastest.
+        // Count failed operations as slower than all others. Otherwise a setting whose slow requests fail would look
+        // fastest.
         let point = |&[x, slower]: &[f64; 2]| Point { x, y: failed + (1.0 - failed) * slower, ..setting.point() };
         let points: Vec<_> = tails[setting.number].iter().map(point).collect();
         if !points.is_empty() {
@@ -119,7 +120,8 @@ fn panels_in_order(settings: &Settings, curves: &[Curve], y: &Axis, notes: &mut 
     panels
 }
 
-/// Colours lines by `by`, or else by the last axis, and splits panels by N, or else by another axis.
+/// Draws one panel per value of N, or per value of another axis if N cannot be used. A line's colour shows its value on
+/// the axis `by`, or on the last axis if `by` names none.
 fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
     let mut axes: Vec<_> = settings.axes.iter().map(String::as_str).collect();
     let color_axis = if axes.contains(&by) { by } else { axes[axes.len() - 1] };

@@ -57,8 +57,9 @@ impl Parameter {
         self.values(settings).into_iter().map(|value| (value.clone(), with_value(&value))).collect()
     }
 
-    /// Returns whether `axis` varies this parameter. The axis must have one label per value, and must either be
-    /// labelled with the clients' levels or have the parameter's name or path.
+    /// Returns whether `axis` varies this parameter. No two labels of the axis may give the parameter the same value.
+    /// In addition, the axis must have the parameter's name or path, or its labels must be the levels that the clients
+    /// use.
     fn is_varied_by(self, settings: &Settings, axis: &str) -> bool {
         let pairs: BTreeSet<_> =
             settings.list.iter().map(|setting| (setting.value(axis), self.value_in(setting))).collect();
@@ -172,7 +173,8 @@ pub struct Latencies {
 }
 
 impl Latencies {
-    /// Chooses the requested percentile, or else the highest whose intervals all span less than a factor of 2.
+    /// Chooses the requested percentile. Without a request, chooses the highest percentile that is known precisely: in
+    /// every setting, the upper end of its confidence interval is less than twice the lower end.
     pub fn from_settings(settings: &Settings) -> Latencies {
         let kinds = Percentile::with_fallbacks("", "50");
         let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);

@@ -15,7 +15,7 @@ use crate::results::lookup::{Cell, LookupError, MissingReason};
 use crate::results::reader::SweepFiles;
 use crate::scenario::show::custom_figure::PlottedQuantity;
 
-/// The maximum number of figures for metrics that the settings affect.
+/// The maximum number of figures that are added for metrics whose values vary with the settings.
 const LEADING_FIGURES_MAX: usize = 2;
 /// The maximum number of automatic figures for metrics with expectations.
 const EXPECTATION_FIGURES_MAX: usize = 6;
@@ -79,7 +79,8 @@ pub fn figure_by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     dot_plot(settings, column, |_, _| true)
 }
 
-/// Plots one row and dot per setting. Only settings for which `is_explained` holds may get a note or an arrow.
+/// Plots one row and dot per setting. A setting without a value gets a note that says why, and an arrow if it is an
+/// unfinished duration, but only if `is_explained` returns true for it.
 fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
     let y = settings.name_axis()?;
     let quantity = PlottedQuantity::from_name(column, &[]).ok()?;
@@ -111,7 +112,8 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     }
     notes.extend(unseen_zero_note(&Vec::from_iter(&settings.list), harm_kind_for_column(column).as_slice()));
     let mut x = Axis { scale: choose_sweep_axis_scale(dots.iter().map(|point| point.x)), ..quantity.axis() };
-    // On an axis that spans only the dots, an arrow would seem close to them.
+    // An unfinished duration is drawn as an arrow at the edge. Start the axis at 0, because on an axis that spans only
+    // the dots, the arrow would seem close to them.
     if dots.len() < points.len() && x.scale == Scale::Linear {
         x.least = Some(0.0);
     }
@@ -251,8 +253,8 @@ fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
     })
 }
 
-/// Adds figures for the first metrics that the settings affect, and for fault recovery. Sweeps with R/W or load curves
-/// need none, since those already show their axis's effect.
+/// Adds figures for the first few metrics that vary with the settings, and for the time to recover from a fault. Does
+/// nothing for sweeps over R, W or the load, whose curves already show the effect of that axis.
 pub fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
@@ -264,7 +266,7 @@ pub fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| column_figure(settings, &query.metric.column(), longest.as_deref()));
     let mut figures: Vec<_> = figures.take(LEADING_FIGURES_MAX).collect();
-    // Don't lead with the cost of repair without also showing its benefit.
+    // The first figures may show what repair costs, so put its benefit, the recovery time, among them.
     if let Some(column) = recovery_column(settings)
         && let Some(recovery) = column_figure(settings, &column, longest.as_deref())
         && figures.iter().all(|figure| figure.name != recovery.name)

@@ -60,8 +60,8 @@ const RUN_FIGURES: &[(&str, RunFigureBuilder)] = &[
     ("load", node_load::figure),
 ];
 
-/// The figures for a sweep over cases. The other figures compare whole runs, whose rates would depend on each case's
-/// length.
+/// The figures for a sweep over cases, such as drills. The other figures are left out, because they compare rates over
+/// whole runs, and those would depend on how long each case lasts.
 const CASE_FIGURES: &[(&str, SweepFigureBuilder)] = &[
     ("drills", |sweep| into_drawings(cases::figure(sweep.files, sweep.request), Drawing::Strips)),
     CURVES_BY_PHASE,

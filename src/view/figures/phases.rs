@@ -86,8 +86,8 @@ fn select_percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Sta
     QUORUM_OPS.map(|class| requested.or(sample_size::common_percentile(outcomes, class)))
 }
 
-/// Returns whether there are updates and failures reach both the read and the write P99.9. An update's write fails if
-/// its read does, so the write consistency level may not be the cause.
+/// Returns whether the outcome has updates, and so many reads and writes failed that neither has a P99.9. An update's
+/// write fails if its read does, so the write consistency level may not be the cause.
 fn updates_may_fail_on_read(outcome: &Outcome) -> bool {
     outcome.has_updates
         && QUORUM_OPS.into_iter().all(|class| outcome.tail_latency(class, Stat::P999).dominant_failure_rate().is_some())

@@ -196,7 +196,8 @@ fn grid_axis(
     axis
 }
 
-/// Formats a row's or column's latency, or its failure rate if failures reach the percentile in any of its settings.
+/// Formats the latency of a row or column. If one of its settings has so many failures that the percentile has no
+/// value, formats the failure rate instead.
 fn format_margin(tails: &[Cell]) -> String {
     if let Some(failed) = format_failure_range(tails.iter().filter_map(|tail| tail.dominant_failure_rate())) {
         return format!(

@@ -41,7 +41,8 @@ pub fn figure(settings: &Settings) -> Option<Scorecard> {
     })
 }
 
-/// Returns the scorecard under the name of a trade-off figure that has no data, since scripts rely on that file.
+/// Returns the scorecard, renamed to `name`, as a substitute for a trade-off figure that has no data. Users' scripts
+/// rely on that figure's file to exist.
 pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
     let mut card = settings.frontier.and_then(|_| figure(settings))?;
     card.notes.push("This is the scorecard, because curves need an axis on R or W, stale reads and latencies.".into());
@@ -72,7 +73,8 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], index: us
         }
         (None, Some(other)) => {
             let name = settings.find(other.setting).map_or_else(|| other.name.clone(), |better| settings.label(better));
-            // A bare value such as `nothing` would read as a part of the sentence.
+            // Add the axis name to a bare value. With the value `nothing`, for example, "dominated by nothing" would be
+            // misread.
             let name = match &settings.label_headings()[..] {
                 [axis] if !name.contains('=') => format!("{axis}={name}"),
                 _ => name,

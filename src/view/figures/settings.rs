@@ -93,8 +93,8 @@ pub(crate) fn window_query(metric: Metric, window: &str) -> Query {
     Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
 }
 
-/// Returns an axis name for a title. A last path segment such as `every` says too little, so it is expanded to its
-/// path.
+/// Returns an axis name for a title. If the name is only the last segment of a field's path, such as `every`, it says
+/// too little, so the whole path is returned, without `cluster.`.
 pub(super) fn qualified_axis_name(numbers: &MetricReader, axis: &str) -> String {
     let name = original_axis_name(axis);
     match numbers.parts.axis_paths.iter().find(|(known, _)| known == axis) {
@@ -156,7 +156,8 @@ fn quorum_labels(setting: &SettingSummary, levels: &[String; 3]) -> [String; 3] 
     })
 }
 
-/// Returns the dimensions other than axes that name lines: the clients' R and W, and `N/R/W`.
+/// Returns three more dimensions that can name a line besides the sweep's axes, each with its values: the R and the W
+/// that clients use, and `N/R/W` labels such as `3/1/2`.
 fn quorum_dimensions(settings: &[Setting]) -> Vec<(String, Vec<String>)> {
     let triples: Vec<_> = settings.iter().map(|setting| setting.quorum.join("/")).collect();
     let settings = Vec::from_iter(settings);
@@ -201,7 +202,8 @@ impl<'a> Settings<'a> {
         let mut axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
         axes.retain(|axis| list.iter().any(|setting| setting.value(axis) != list[0].value(axis)));
         let vary_only_quorums = axes.iter().all(|axis| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES_AXIS);
-        // Settings have equal levels if an axis varies a level of the cluster that no client uses.
+        // `3/1/2` labels must be unique. Two settings get the same one if an axis varies a cluster-wide level that no
+        // client uses.
         let have_distinct_levels =
             list.iter().map(|setting| &setting.levels).collect::<BTreeSet<_>>().len() == list.len();
         let are_quorums = !axes.is_empty() && have_distinct_levels && vary_only_quorums;

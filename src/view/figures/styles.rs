@@ -40,7 +40,8 @@ impl Styles {
             (Dimension::Node, parts.nodes.clone()),
         ];
         let run_dimensions = run_dimensions.map(|(dimension, values)| (dimension.key(), values));
-        // Dimensions that share a label share one numbering, or two values of one of them could get the same style.
+        // A label has one style, even if it occurs in several dimensions. Such dimensions are merged into one pool and
+        // numbered together. Otherwise two values of one dimension could get the same style.
         let mut pools = Vec::<Vec<String>>::new();
         let mut first_labels = Vec::new();
         for (name, values) in axes.chain(derived).chain(run_dimensions) {

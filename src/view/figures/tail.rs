@@ -1,4 +1,5 @@
-//! Plots the latency breakdown as stacked bars: one per setting, or one per band of a single setting.
+//! Plots the latency breakdown as stacked bars: one per setting or, for a single setting, one per band of operations,
+//! such as the slowest 1 %.
 
 use super::common::{NAMES_MAX, pluralize_op, run_subtitle, sanitize_file_name, uppercase_first};
 use super::request::Request;
@@ -15,7 +16,7 @@ use crate::view::tail::{
     window_suffix,
 };
 
-/// Not `tail`, which scenarios use for figures of their own.
+/// The figure's name. It is not `tail`, because scenarios use that name for figures of their own.
 pub(super) const NAME: &str = "tail-breakdown";
 
 const METHOD_NOTE: &str = "Mean time on the critical path of successful requests.";

@@ -157,12 +157,13 @@ fn throughput_panel(settings: &Settings, lines: &LoadCurves<'_>) -> (Panel, Opti
 
 struct LatencyPanels {
     panels: Vec<Panel>,
-    /// Notes on percentiles that fall among failed operations.
+    /// Notes on the percentiles that cannot be plotted because too many operations failed.
     failures: Vec<String>,
     are_pooled: bool,
 }
 
-/// Builds panels for the bounded latencies, or else for the tail latencies of reads and writes.
+/// Builds a panel for each latency that the sweep has a bound on. Without such bounds, builds panels for the tail
+/// latencies of reads and writes.
 fn latency_panels(settings: &Settings, lines: &LoadCurves<'_>) -> LatencyPanels {
     let bounds = || settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
     let mut panels: Vec<Panel> = bounds()
@@ -185,7 +186,8 @@ fn latency_panels(settings: &Settings, lines: &LoadCurves<'_>) -> LatencyPanels 
     LatencyPanels { panels, failures, are_pooled }
 }
 
-/// Lists the settings that cannot be plotted because their bounded percentile falls among failed operations.
+/// Returns a note listing the settings in which so many operations failed that the percentile limited by `bound` has no
+/// value to plot. For example, P99 has none if more than 1 % fail.
 fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) -> Option<String> {
     let failing = |setting: &Setting| {
         Some(format!(
@@ -201,7 +203,7 @@ fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) ->
     Some(format!("Not drawn, because failures violate {}: {}.", bound.text, format_list(&failing)))
 }
 
-/// Builds the panel for a bounded latency, from the same values that the verdicts use.
+/// Builds the panel for the latency that `bound` limits, from the same values that the verdicts use.
 fn bound_panel(lines: &LoadCurves, bound_index: usize, bound: &Bound) -> Option<Panel> {
     let (metric, limit) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
     let mut all_series = lines.series(|setting| {

@@ -116,7 +116,8 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
     })
 }
 
-/// Moves each state to the end of its bucket, where it was sampled. A run starts without hints or divergent keys.
+/// Moves each value from the start of its bucket to the end, where it was sampled. The line begins at 0, because a run
+/// starts without hints or divergent keys.
 fn shift_to_bucket_ends(points: &[Point]) -> Vec<Point> {
     [Point::default()]
         .into_iter()

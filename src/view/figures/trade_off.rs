@@ -99,7 +99,8 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     })
 }
 
-/// Formats the failure rates of a guide's settings. A tick has little room, so similar rates are shown as their median.
+/// Formats the failure rates of the settings with one R or W value, as the tick label of their vertical guide line. A
+/// tick has little room, so similar rates are shown as their median.
 fn failure_tick_label(rates: &[f64]) -> Option<String> {
     let are_similar = rates.iter().all(|rate| rates.iter().all(|other| *rate <= SIMILAR_RATE_FACTOR * other));
     let typical = if are_similar && !rates.is_empty() { Some([median(rates)]) } else { None };
@@ -210,7 +211,8 @@ struct PanelBuilder<'a> {
     styles: &'a Styles,
     /// The settings of all panels, so that lines have the same order in each.
     all_settings: &'a [&'a Setting<'a>],
-    /// Whether guides flag the failures during faults, which the latencies may not cover.
+    /// Whether the label of an R or W value gets a `†` if many of its operations fail during faults. The plotted
+    /// latencies may be from a window without those failures.
     flags_failures: bool,
 }
 
@@ -250,8 +252,9 @@ impl PanelBuilder<'_> {
         Facet { guides, lines, ..Facet::default() }
     }
 
-    /// Returns a vertical guide for each R or W value, at its settings' median latency. Settings whose failures reach
-    /// the percentile get a guide beyond the axis. Named levels are ordered by latency.
+    /// Returns a vertical guide line for each R or W value, at the median latency of its settings. Settings with so
+    /// many failures that the percentile has no value get a guide beyond the end of the axis. Named levels are ordered
+    /// by latency.
     fn guides<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
         let tail = |setting: &&Setting| self.metrics.tail(setting, varied);
         let mut guides = Vec::new();

@@ -24,7 +24,8 @@ const STALE_READS_MIN: f64 = 10.0;
 const POINTS_MIN: usize = 5;
 /// The time axis ends where the slowest line has fallen by this factor.
 const DECAY_FACTOR: f64 = 100.0;
-/// A line that ends above this fraction of the highest point is extended, or it would seem to stay at that level.
+/// A line is extended into times with few stale reads while it is above this fraction of the figure's highest point. If
+/// it ended that high, the rate would seem to stay at that level.
 const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.

@@ -149,7 +149,7 @@ impl<'a> Layout<'a> {
         if self.level == DetailLevel::HarmsOnly {
             return measures;
         }
-        // `before` shows every maximum that a later window shows, for comparison.
+        // If a later phase has a column for the maximum latency, the `before` phase gets one too, for comparison.
         let compared = if window == Window::Before { shown } else { &outcomes };
         for class in measure::operation_classes(&outcomes) {
             if !unchanged.contains(&class) {

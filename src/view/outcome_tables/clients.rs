@@ -107,7 +107,8 @@ fn clients_differ(table: &[Outcome], names: &[&str], window: Window, level: Deta
         if level != DetailLevel::HarmsOnly && !slow_outcomes(&peers).is_empty() {
             return true;
         }
-        // Significance depends on both sample sizes, so no single peer can represent the others.
+        // Compare every pair. Whether a difference is significant depends on both sample sizes, so comparing with the
+        // least harmed peer alone is not enough.
         for outcome in peers.iter().filter(|outcome| outcome.has_harm()) {
             if peers.iter().any(|peer| has_more_harm(outcome, peer)) {
                 return true;
@@ -135,8 +136,8 @@ fn is_higher_rate(rate: [u64; 2], other: [u64; 2]) -> bool {
     rate[1].min(other[1]) >= OPERATIONS_MIN && significantly_exceeds(with_weight(rate), with_weight(other))
 }
 
-/// Returns the outcomes in which P50 or P99 of some operation is known to be at least twice the lowest. The result may
-/// contain duplicates.
+/// Returns the outcomes in which the P50 or P99 of some operation class is at least twice the lowest such value among
+/// `outcomes`. The result may contain duplicates.
 fn slow_outcomes<'a>(outcomes: &[&'a Outcome]) -> Vec<&'a Outcome> {
     let mut slow = Vec::new();
     for class in CLASSES {

@@ -85,7 +85,8 @@ fn format_range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
     }
     let min = values.iter().copied().reduce(f64::min)?;
     let max = values.iter().copied().reduce(f64::max)?;
-    // Zeros differ if only some of the settings rule the harm out.
+    // If all values are zero, their texts can differ only because some settings rule the harm out ("never") and others
+    // do not ("none seen"). That is a disagreement.
     if max == 0.0 || max > AGREEMENT_RATIO * min {
         return None;
     }

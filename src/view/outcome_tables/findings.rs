@@ -60,7 +60,8 @@ pub(super) fn for_run(run: &SingleRunSummary, has_table: bool) -> Findings {
             harms.push(CheckHarmKind::StaleReads.format_count(stale) + ".");
         }
     } else if !run.expect.is_empty() || run.steps.iter().any(|step| step.held.is_some()) {
-        // A sentence that nothing went wrong would seem to contradict a counterexample.
+        // This script may demonstrate a violation, which a sentence such as "No failures or lost writes" would seem to
+        // contradict.
         return Findings { harms, unseen: None };
     }
 
@@ -70,7 +71,7 @@ pub(super) fn for_run(run: &SingleRunSummary, has_table: bool) -> Findings {
         HarmKind::FailedOperations => operations > 0.0,
     };
     let mut evidence = HarmEvidence::new(&run.outcomes, is_measured, |kind| run.harm_count(kind).is_some());
-    // Metrics exclude the operations that began in the warm-up, but a fault counts them.
+    // The run's metrics exclude operations that began in the warm-up, but the failure count of a fault includes them.
     let failed_early =
         run.faults.iter().any(|fault| fault.failures_begun_before > 0 || fault.in_warmup && fault.failures > Some(0));
     if failed_early && run.harm_count(CheckHarmKind::FailedOperations).is_none() {
@@ -142,7 +143,8 @@ pub(super) fn for_sweep_table(sweep: &SweepSummary, has_outcomes: bool) -> Findi
     Findings { harms, unseen: evidence.describe_unseen_harms(seen_suffix(sweep)) }
 }
 
-/// Returns the findings for grids, which have no room for the rarer harms or the time until replicas are in sync.
+/// Returns the findings to print below R×W grids. Grids have no room for the rarer harms or for the time until replicas
+/// are in sync, so these get sentences.
 #[cfg(feature = "cli")]
 pub(in crate::view) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -> Findings {
     let mut findings = for_sweep_table(sweep, has_all_settings);

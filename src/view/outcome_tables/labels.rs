@@ -130,7 +130,7 @@ fn label_columns(sweep: &SweepSummary, has_numbers: bool) -> Vec<LabelColumn<'_>
     }
     labels.extend(sweep.axes.iter().map(|axis| LabelColumn::Axis(&axis.name)));
 
-    // A store or a named axis point may set quorums that its name does not show.
+    // A store preset or a named axis value may change N, R or W without saying so in its label. Add a column for those.
     let mut quorums = vec![Quorum::N, Quorum::R, Quorum::W];
     quorums.retain(|quorum| quorum.varies(sweep) && !quorum.is_shown_by_axis(sweep));
     if !quorums.is_empty() {

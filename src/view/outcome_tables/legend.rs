@@ -14,7 +14,7 @@ use crate::view::cell::NO_DATA;
 use crate::view::figures::quorums_overlap;
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 
-/// Replaces all columns of the `after` phase.
+/// The note that replaces all columns of the `after` phase, if that phase does not differ from `before`.
 pub(in crate::view) const AFTER_UNCHANGED_NOTE: &str = "after: no harm seen, P50 and P99 within 10% of before";
 
 /// Returns the note that replaces the latencies of `classes` in the `after` phase.
@@ -47,8 +47,8 @@ pub(super) fn cell_notes(
     notes
 }
 
-/// Returns a note if a needed maximum is missing. It may be the only number that shows a short fault, and results
-/// before format 14 may lack it.
+/// Returns a note if a phase has too few samples for P99 and the results also lack its maximum latency, as those before
+/// format 14 may. The maximum may be the only number that shows a short fault.
 pub(in crate::view) fn missing_maximum_note(table: &[Outcome], shown: &[&Outcome]) -> Option<String> {
     for outcome in shown {
         for class in CLASSES {
@@ -74,7 +74,7 @@ pub(super) fn missing_latencies_note(sweep: &SweepSummary) -> Option<String> {
     }
 }
 
-/// Returns a note that explains failed puts when operations fail only through their gets.
+/// Returns a note if puts fail only because they belong to updates whose get has failed.
 pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<String> {
     for outcome in outcomes.iter().filter(|outcome| outcome.has_updates) {
         if let (Some(gets), Some(puts)) = (outcome.operation(GETS), outcome.operation(PUTS))
@@ -144,8 +144,8 @@ pub(super) fn run_p999_note(table: &[Outcome]) -> Option<String> {
     is_missing.then(|| "P99.9 needs 10,000 gets".into())
 }
 
-/// Returns the P99.9 hint for gets only. Puts are usually so rare that the seeds needed for their P99.9 would
-/// discourage users who only want that of gets.
+/// Returns a hint on how many seeds the P99.9 of gets needs. Puts are ignored: they are usually so rare that their
+/// P99.9 needs far more seeds, which would discourage users who only want that of gets.
 pub(super) fn sweep_p999_note(sweep: &SweepSummary, table: &[Outcome], level: DetailLevel) -> Option<String> {
     let has_p999 = table.iter().any(|outcome| outcome.latency(GETS, Stat::P999).value.is_ok());
     if has_p999 && level != DetailLevel::Full {

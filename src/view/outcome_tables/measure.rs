@@ -69,8 +69,8 @@ pub(super) fn operation_classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
     CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.operation(*class).is_some())).collect()
 }
 
-/// Returns the percentiles of `class` for which any `shown` outcome has enough samples, plus the maximum if one of the
-/// `compared` outcomes needs it.
+/// Returns the percentiles of `class` for which any `shown` outcome has enough samples. Adds the maximum if one of the
+/// `compared` outcomes covers a fault but has too few samples for P99.
 pub(super) fn latency_measures(
     table: &[Outcome],
     shown: &[&Outcome],
@@ -196,7 +196,7 @@ impl Measure {
         queries
     }
 
-    /// Returns the metrics that the cells of `window` are values of.
+    /// Returns the metrics whose values this measure's cells show in `window`.
     fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
         match self {
             Measure::Count => vec![Metric::Count(MetricOp::Ops)],

@@ -69,8 +69,8 @@ pub(super) struct SheetColumn {
     pub cells: Vec<String>,
     /// The indices of the rows that show a harm.
     pub harmed_rows: Vec<usize>,
-    /// The affected runs of the first cell whose harm occurred in only some runs. The legend uses them as its example
-    /// of the `(6/12)` notation.
+    /// If a harm in this column occurred in only some runs, the run counts of the first such cell. The legend uses them
+    /// as its example of the `(6/12)` notation.
     pub affected_runs: Option<AffectedRuns>,
     /// The queries with which a user can request this column's values.
     pub queries: Vec<Query>,

@@ -5,8 +5,8 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
 use crate::view::scope_labels::describe_window;
 
-/// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a percentile for
-/// which `is_shown` holds in one of the `shown` outcomes.
+/// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a displayed
+/// percentile. `shown` lists the displayed outcomes, and `is_shown` says which percentiles they display.
 pub(in crate::view) fn note(
     table: &[Outcome],
     shown: &[&Outcome],
@@ -52,7 +52,7 @@ fn waiting_fraction(outcome: &Outcome, class: OpClass) -> Option<f64> {
     if class == PUTS {
         count += outcome.operation(MetricOp::Delete.into()).map_or(0, |deletes| deletes.count);
     }
-    // Each retry of an operation can wait again.
+    // Each retry can wait for a timeout again, so there may be more timeouts than operations. Cap the fraction at 1.
     Some(operations.peer_timeouts.min(count) as f64 / count as f64)
 }
 

@@ -13,7 +13,7 @@ use crate::view::harm_text::{AffectedRuns, format_per_run};
 
 /// The maximum number of settings listed in one sentence.
 const MAX_LISTED_SETTINGS: usize = 3;
-/// If the listed entries are longer than this in total, only the worst setting is listed.
+/// If the listed settings take more than this many bytes in total, only the worst one is listed.
 const MAX_LIST_LENGTH: usize = 75;
 
 /// The total of one harm over all runs of a setting.

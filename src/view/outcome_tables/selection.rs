@@ -26,7 +26,8 @@ pub(super) fn shown_settings(sweep: &SweepSummary, level: DetailLevel) -> Vec<us
     candidates.extend(violations.take(MAX_SHOWN_VIOLATIONS).map(|expectation| expectation.setting));
     let losses = sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites && harm.total > 0);
     candidates.extend(losses.max_by(|a, b| a.fraction.total_cmp(&b.fraction)).map(|harm| harm.setting));
-    // Otherwise the table might claim that no harm was seen after the fault.
+    // Include a setting with harm after the fault. Without one, the table might claim that no harm was seen in that
+    // phase.
     let harmed_after = sweep.outcomes.iter().find(|outcome| outcome.window == Window::After && outcome.has_harm());
     candidates.extend(harmed_after.map(|outcome| outcome.setting));
     candidates.extend(worst_settings(&sweep.outcomes));

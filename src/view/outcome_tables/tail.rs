@@ -1,4 +1,5 @@
-//! The tables of the latency breakdown: bands side by side for one setting, or a row for each setting.
+//! The tables of the latency breakdown. A single setting gets a column for each band of operations, such as the slowest
+//! 1 %. Several settings get a row each.
 
 use std::cmp::Reverse;
 
@@ -83,7 +84,8 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
 
 fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     let mut bands = Vec::from_iter(&breakdown.bands);
-    // The slowest 10 % band is only a substitute for slower bands with too few operations.
+    // Drop the band of the slowest 10 % if there is a slower one. It is shown only when the slowest 1 % has too few
+    // operations.
     if bands.len() > 2 {
         bands.remove(1);
     }

@@ -5,7 +5,8 @@ use crate::measure::metrics::{OpClass, Stat};
 use crate::results::lookup::MissingReason;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
 
-/// Returns the all-client percentiles that, in some setting, exist for the whole run but not for a displayed phase.
+/// Returns the percentiles, over all clients, for which some setting has enough samples in the whole run but too few in
+/// one of the displayed phases.
 pub(super) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
     let shown = windows(table);
     let phases: Vec<_> =

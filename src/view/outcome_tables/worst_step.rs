@@ -1,4 +1,5 @@
-//! Reports the outage of the worst of several faults, which `during` dilutes with the fault-free time between them.
+//! Reports the failure rate during the worst of several faults. The `during` phase understates it, because it includes
+//! the fault-free time between the faults.
 
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;

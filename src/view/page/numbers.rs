@@ -40,7 +40,8 @@ pub(super) fn add_cells(data: &mut Json, results: &Results) {
         .collect();
 }
 
-/// Encodes a cell as JSON. A plain value is just an array with its interval, because a large sweep has very many.
+/// Encodes a cell as JSON. A value without remarks becomes just `[value]` or `[value, low, high]`, because a large
+/// sweep has very many cells.
 fn encode_cell(cell: &Cell, unit: Unit) -> Json {
     let format_number = &|value| with_unit(value, unit);
     let interval = cell.estimate().and_then(|(_, interval)| interval);
@@ -62,7 +63,8 @@ fn encode_cell(cell: &Cell, unit: Unit) -> Json {
     }
 }
 
-/// Encodes the cells of one metric, with the suffix that its label needs unless they are pooled.
+/// Encodes the cells of one metric, together with a suffix for its label such as `, median of runs`. Pooled values need
+/// no suffix.
 fn metric_entry(cells: &[Cell], unit: Unit, files: ResultFiles<'_>) -> Json {
     let statistic = match cells.iter().map(|cell| cell.statistic).max() {
         _ if !files.has_seeds() => "",
@@ -91,8 +93,9 @@ fn requested_entry(column: &Column, files: ResultFiles<'_>) -> Json {
     json
 }
 
-/// Encodes the latencies of each window, or nothing if no operation failed. They are needed only then, because the
-/// stored percentiles count a failed operation with the time that it took.
+/// Encodes the latencies of each window, recomputed so that failed operations count as slowest. The stored percentiles
+/// instead count a failed operation with the time that it took. If no operation failed, the two agree, so the map is
+/// empty.
 fn run_latencies(run: &RunFiles, numbers: &MetricReader) -> Map<String, Json> {
     if !numbers.files.has_failures() {
         return Map::new();

@@ -138,8 +138,9 @@ impl<'a> RunEncoder<'a> {
             {
                 started_count += 1;
             }
-            // The operation is encoded as a distance from the latest operation, since most messages belong to a recent
-            // one.
+            // Most messages belong to a recent operation, so store its distance from the latest operation that has
+            // started. The distance is zigzag-encoded (0, -1, 1, … become 0, 1, 2, …) and 1 is added, since 0 means no
+            // operation.
             let operation = message.operation.map_or(0, |operation_index| {
                 let distance = started_count as i64 - 1 - i64::from(operation_index);
                 1 + if distance < 0 { -2 * distance - 1 } else { 2 * distance }
@@ -187,7 +188,8 @@ impl<'a> RunEncoder<'a> {
         json
     }
 
-    /// Returns the versions in a message as offsets from its operation's reference version, which most messages carry.
+    /// Returns the numbers of the versions in a message, as offsets from the `reference_version` of its operation. Most
+    /// messages carry exactly that version, so most offsets are 0.
     fn carried_version_offsets(&self, message: &Message, reference_versions: &[i64]) -> Vec<i64> {
         let Some(key) = message.key else { return Vec::new() };
         self.versions.relative_to(
@@ -403,7 +405,7 @@ const fn color_class(leg: Leg) -> &'static str {
     }
 }
 
-/// Returns the code for how a message ended. Codes from 4 up mean that the message [is lost](MessageEnd::is_lost).
+/// Returns the code for how a message ended. Codes from 4 up are those for which `MessageStatus::is_lost` is true.
 const fn fate_code(end: MessageStatus) -> i64 {
     match end {
         MessageStatus::InFlight => 0,

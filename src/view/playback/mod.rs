@@ -100,8 +100,8 @@ pub(crate) fn encode_run(
     Ok(data)
 }
 
-/// Packs the runs of one seed in all settings. Runs of neighbouring settings are similar, so several are packed
-/// together.
+/// Packs one seed's runs, one per setting. Runs of neighbouring settings are similar, so they are compressed together.
+/// A single run is left as it is.
 pub(crate) fn pack_runs(runs: Vec<Json>) -> Json {
     if runs.len() == 1 { json!(runs) } else { json!(deflate_base64(json!(runs).to_string().as_bytes())) }
 }

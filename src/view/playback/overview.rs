@@ -23,7 +23,8 @@ impl Buckets {
         ((at.0 / self.width) as usize).min(BUCKETS - 1)
     }
 
-    /// Counts an interval in each bucket that begins within it. `counts` holds differences between adjacent buckets.
+    /// Adds 1 to every bucket that begins between `from` and `to`. `counts` holds the differences between adjacent
+    /// buckets, so only two entries change; `prefix_sums` later gives the totals.
     fn add_interval(&self, counts: &mut [i64], from: SimTime, to: SimTime) {
         let first_after = |at: SimTime| (at.0.div_ceil(self.width) as usize).min(BUCKETS);
         counts[first_after(from)] += 1;

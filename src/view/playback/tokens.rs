@@ -33,8 +33,8 @@ impl RunEncoder<'_> {
     }
 }
 
-/// Converts a ring position to hundredths of a degree. The page walks the ring by token number, so rounding cannot
-/// change the walk.
+/// Converts a ring position to hundredths of a degree. The page finds a key's replicas by token number rather than by
+/// angle, so rounding cannot change them.
 pub(super) fn angle(position: u128) -> i64 {
     (((position >> 64) * 36_000 + (1 << 63)) >> 64) as i64
 }

@@ -89,14 +89,17 @@ impl<'a> RunEncoder<'a> {
             .collect()
     }
 
-    /// Compares each version with the versions just before it. The code is the store's order (0 equal, 1 the earlier
-    /// version is older, 2 it is newer, 3 concurrent), plus 4 if the writer had really seen the earlier version.
+    /// Returns, for each version, a code that compares it with each of the preceding versions of its key, up to
+    /// `COMPARISON_WINDOW`. The code gives the store's view of the earlier version: 0 equal, 1 older, 2 newer, 3
+    /// concurrent. 4 is added if the writer had really seen the earlier version.
     fn comparison_codes(&self, parents: &[Vec<i64>]) -> Vec<Vec<i64>> {
         let scheme = self.config.node.versioning.scheme;
         let versions: Vec<&CreatedVersion> = self.created_versions().collect();
         let mut codes = Vec::with_capacity(versions.len());
         for (index, version) in versions.iter().enumerate() {
-            // A chain of ancestry between two versions passes only through versions created between them.
+            // `seen[d - 1]` is whether the version `d` places back is an ancestor. Following parents within the window
+            // is enough, because a chain of ancestry between two versions passes only through versions created between
+            // them.
             let mut seen = [false; COMPARISON_WINDOW];
             for offset in 0..=COMPARISON_WINDOW {
                 if offset > 0 && !seen[offset - 1] {

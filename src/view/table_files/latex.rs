@@ -88,7 +88,8 @@ fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     width
 }
 
-// Our font is wider than LaTeX's, so these sizes stand for 10 pt text and 7 pt intervals.
+// `plot::width` measures text in a font that is wider than LaTeX's. These smaller sizes approximate LaTeX's 10 pt text
+// and the 7 pt text of the intervals.
 const NORMAL_FONT_PT: f64 = 8.8;
 const SMALL_FONT_PT: f64 = 6.6;
 

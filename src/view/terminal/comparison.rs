@@ -11,7 +11,7 @@ use crate::view::comparison::{change_cells, comparison_heading, comparison_verdi
 
 const ROWS_MAX: usize = 8;
 const NOTES_MAX: usize = 3;
-/// A verdict with fewer than this many columns left gets a line of its own.
+/// If a row leaves fewer than this many columns for its verdict, the verdict goes on a line of its own.
 const VERDICT_WIDTH_MIN: usize = 20;
 
 /// Renders a comparison `width` columns wide.

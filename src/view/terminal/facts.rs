@@ -183,8 +183,8 @@ pub(super) fn describe_recovery(run: &SingleRunSummary) -> Option<String> {
 fn describe_fault(run: &SingleRunSummary, fault: &FaultOutcome) -> String {
     let effect = match (fault.kind.as_str(), fault.hits) {
         (_, 0) => format!("{YELLOW}had no effect{RESET}"),
-        // In a sampled run, the count of hits mixes sampled messages with unsampled ones such as heartbeats, so it is
-        // omitted.
+        // A sampled run simulates only a fraction of the operations, but all other messages, such as heartbeats. The
+        // number of affected messages mixes the two, so it is omitted.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
         (_, hits) if fault.loses_data => format!("affected {} keys and messages", with_commas(hits)),
         (_, hits) if fault.holds_messages => format!("delayed or dropped {}", pluralize(hits, "message")),

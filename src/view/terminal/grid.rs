@@ -52,8 +52,9 @@ fn quorum_axis(sweep: &SweepSummary, quorum: Quorum) -> Option<&AxisSummary> {
 }
 
 impl<'a> Grids<'a> {
-    /// Returns `None` unless the grids fit in `width` columns, and either R and W each take every value from 1 to N or
-    /// a table would be long. A grid has no room for client groups, deletes or multi-gets.
+    /// Builds the grids, or returns `None` if a table should be used instead. Grids are used if R and W each take every
+    /// value from 1 to N, or if a table would be long. They must fit in `width` columns, and cannot show client groups,
+    /// deletes or multi-gets.
     pub fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
         let r = quorum_axis(sweep, Quorum::R)?;
         let w = quorum_axis(sweep, Quorum::W)?;
@@ -354,8 +355,9 @@ impl<'a> Grids<'a> {
         setting.n_label() + &values.collect::<String>()
     }
 
-    /// Returns a window's get or put latencies: the highest percentile that all windows have samples for, so that they
-    /// are comparable; a higher one if this window has it; and the maximum if a fault has too few samples for P99.
+    /// Returns the latencies of `class` to show in the margins of a window's grid. The first is the highest percentile
+    /// for which all windows have enough samples, so that the windows can be compared. A higher percentile follows if
+    /// this window has one, and the maximum if a fault has too few samples for P99.
     fn margins(&self, panel: &[&'a SettingSummary], class: OpClass, window: Window) -> Vec<Margin> {
         let in_window =
             |window| panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect::<Vec<_>>();

@@ -52,7 +52,8 @@ pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, lead: &str
         }
         (status, ..) => status_headline(status, &verdicts, untested),
     };
-    // The recommendation says which settings meet the bounds.
+    // With a recommendation, some settings may well meet the bounds, so make clear that this verdict need not apply to
+    // all.
     if sweep.answer.is_some()
         && matches!(sweep.status, Status::Violated | Status::Inconclusive)
         && sweep.violated_steps.is_empty()
@@ -67,13 +68,14 @@ pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, lead: &str
     write_setup(out, sweep.shown_about(), &setup_lines, printed, width);
 }
 
-/// Mentions omissions in a pass, and in a verdict that is inconclusive for no other reason.
+/// Updates the headline for requested checks that got no verdict. A pass gets a qualifier. If these omissions alone
+/// make the result inconclusive, they replace the text.
 fn with_omissions(headline: Headline, status: Status, verdicts: &[Verdict], omitted: &[Omission]) -> Headline {
     let (verdict, text) = headline?;
     let is_due_to_omissions = status == Status::Inconclusive && !verdicts.contains(&Verdict::NotJudged);
     Some(match omissions::inconclusive_reason(omitted) {
         Some(reason) if is_due_to_omissions => (verdict, reason.into()),
-        _ if status == Status::Passed => (verdict, text + &omissions::pass_qualifier(omitted)),
+        _ if status == Status::Passed => (verdict, text + &omissions::passed_verdict_suffix(omitted)),
         _ => (verdict, text),
     })
 }

@@ -52,7 +52,8 @@ impl<'a> Headings<'a> {
             statistic_name(column),
         ) {
             (None, _) => None,
-            // Mark the mean of a count so that it is not read as a total. Any other mean is as good as pooled.
+            // The note says that the seeds are combined, so label the mean of a count "per run", or it would be read as
+            // a total. Any other mean is practically a pooled value, and needs no label.
             (Some(POOLED), "mean") => {
                 query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
             }

@@ -157,7 +157,8 @@ fn write_with_columns(
         }
     }
     if has_lead {
-        // Lost writes are the most serious effect that a mechanism can have.
+        // Move the columns of per-run harms, such as lost writes, next to the leading ones: lost writes are the most
+        // serious effect that a mechanism can have.
         leading.extend(sheet.columns.extract_if(.., |column| column.source.is_none()));
     }
     sheet.columns.splice(..0, leading);
@@ -184,7 +185,8 @@ fn write_with_columns(
     sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
 }
 
-/// Renders a sheet with the phases in which all settings agree collapsed at its end, unless that adds lines.
+/// Renders a sheet, moving the phases in which all settings agree to a short table of ranges below it. Returns the full
+/// table instead if that takes fewer lines.
 fn compact_table(sweep: &SweepSummary, sheet: &Sheet, width: usize) -> String {
     let full = sheet::render(sheet, width);
     let mut differing = sheet.clone();
@@ -242,7 +244,8 @@ fn legend_notes(sweep: &SweepSummary, sheet: &Sheet, added: &[&Column], headings
     headings.notes(added).into_iter().chain(texts).collect()
 }
 
-/// Returns whether a sync time omits a fault that never ends, and could be mistaken for the runs' final state.
+/// Returns whether `columns` include the time until replicas are in sync, although a fault never ends. That time
+/// ignores the endless fault, so a reader could wrongly conclude that the runs ended in sync.
 fn omits_endless_fault(sweep: &SweepSummary, columns: &[&Column]) -> bool {
     sweep.setup.as_ref().is_some_and(|setup| setup.has_endless_fault)
         && columns.iter().any(|column| column.is_recovery_time())
@@ -266,8 +269,8 @@ fn has_unit_per_cell(sweep: &SweepSummary, column: &Column) -> bool {
         || is_mechanism_metric && column_unit(column) == Unit::Ms && Percentile::from_table_column(column).is_none()
 }
 
-/// Returns whether a column is a requested topic duration without a bound. Durations with a bound are shown in
-/// milliseconds, with the precision that the bound needs.
+/// Returns whether a column is a duration that belongs to a topic such as `hints`, was requested, and has no bound.
+/// Durations with a bound are instead shown in milliseconds, with the precision that the bound needs.
 fn is_topic_duration(column: &Column) -> bool {
     let Some(metric) = Metric::from_path(&column.of) else { return false };
     let is_topic_metric = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());

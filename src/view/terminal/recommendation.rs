@@ -22,7 +22,8 @@ pub(super) fn fit_symbol(fit: Fit) -> (&'static str, &'static str) {
     }
 }
 
-/// Writes the recommendation. `reservation` is appended to it for results of `choose`.
+/// Writes the recommendation. `reservation` is `Some` for results of `choose`, and holds a possibly empty qualifier to
+/// append, such as `; 2 expectations not judged`.
 pub(super) fn write_statement(out: &mut String, answer: &Answer, reservation: Option<&str>, width: usize) {
     let (color, symbol) = fit_symbol(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
     let prefix = if reservation.is_some() { format!("{color}{symbol}{RESET} ") } else { "  ".into() };
@@ -109,7 +110,8 @@ pub(super) fn write_alternatives(
     }
 }
 
-/// Returns a setting of a stored sweep with the verdict shown in the sweep's own table.
+/// Returns a copy of `setting` with the verdict that the sweep's own table shows. With too few seeds to decide a bound,
+/// that is the verdict of the individual runs.
 fn with_table_verdict(sweep: &SweepSummary, setting: &SettingFit) -> SettingFit {
     let mut adjusted = SettingFit { fit: displayed_fit(sweep, setting), ..setting.clone() };
     if adjusted.fit == Fit::Fails && setting.fit == Fit::Undecided {
@@ -153,7 +155,8 @@ fn format_measurement(bound: &Bound, fit: &BoundFit) -> String {
     let format_value = |value: f64| distinct_from_limit(value, limit, unit);
     match (fit.value, fit.low.zip(fit.high)) {
         (Some(value), Some((low, high))) if low < high => {
-            // A single failure gives an upper limit with a dozen nines, which is uninformative.
+            // With a single failure, the upper limit of a success rate is 99.99…% with a dozen nines, so show it as
+            // 100%.
             let rounds_to_one = unit == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
             format!(
                 "{} {}",

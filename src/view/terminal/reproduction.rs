@@ -18,7 +18,8 @@ pub(crate) struct Reproduction {
     pub runs: usize,
     /// The setting and seed of each run whose digest has changed.
     pub mismatched_runs: Vec<(u32, u64)>,
-    /// Another build may measure the same run differently, so its values do not affect the verdict.
+    /// Whether the replay ran on the build that stored the results. Another build may measure the same run differently,
+    /// so differing values affect the verdict only if this is true.
     pub is_same_build: bool,
     pub differences: FileDiff,
     /// The stored files that have no counterpart in the replay.

@@ -79,7 +79,7 @@ pub(super) fn write_header(out: &mut String, sweep: &SweepSummary, is_choice: bo
     let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
-    let reservation = is_choice.then(|| crate::view::omissions::pass_qualifier(&sweep.left_out));
+    let reservation = is_choice.then(|| crate::view::omissions::passed_verdict_suffix(&sweep.left_out));
     if let Some(recommendation) = &sweep.answer {
         recommendation::write_statement(&mut lead, recommendation, reservation.as_deref(), width);
     }
@@ -154,7 +154,7 @@ fn write_metrics(
 fn best_setting_sheet(sweep: &SweepSummary) -> outcome_tables::Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
-    // The legend must not advise `--seeds`, which `choose` refuses for stored results.
+    // Setting `chooses_its_seeds` keeps the legend from advising `--seeds`, which `choose` refuses for stored results.
     let sweep = SweepSummary { chooses_its_seeds: true, ..sweep.clone() };
     let mut table = outcome_tables::by_phase::setting_sheet(&sweep, best, DetailLevel::Standard);
     table.labels.fill(sweep.setting_name(best).into());

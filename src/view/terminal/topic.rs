@@ -56,7 +56,8 @@ impl TopicView {
             let violated =
                 by_expectation.filter(|verdicts| verdicts.iter().any(|verdict| verdict.held == Verdict::Broken));
             summary.expect = violated.flatten().cloned().collect();
-            // The table of bounds is not printed, so it cannot stand in for their violations.
+            // With a recommendation, violations that the table of bounds already shows are omitted. That table is not
+            // printed here, so remove the recommendation to list them all.
             summary.answer = None;
             expectations::write_for_sweep(&mut out, &summary, &[], Verbosity::Summary, width);
         }

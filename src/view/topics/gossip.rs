@@ -58,7 +58,8 @@ fn suspicions_clause(run: &TopicMetrics) -> Option<String> {
     ];
     let mut phrases: Vec<String> = Vec::new();
     for (metric, condition) in conditions {
-        // Late suspicions are a subset of those for all the faults listed so far.
+        // Suspicions that began after their fault had ended are already counted under the faults above. So mention them
+        // after the last fault, just before the suspicions of healthy nodes.
         if metric == Metric::SuspicionsHealthy
             && let (Some(last), late @ 1..) = (phrases.last_mut(), run.count(Metric::SuspicionsAfterFault))
         {

@@ -18,7 +18,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
 
 fn exchanges_clause(run: &TopicMetrics) -> Option<String> {
     let total = |kind| run.count(Metric::AntiEntropyTotal(kind));
-    // Equal replicas are worth reporting only after a fault.
+    // If the exchanges found no differences, mention them only if the run had a fault.
     let found_differences = total(Hashes) > 0 || total(Keys) > 0;
     if !found_differences && (total(Rounds) == 0 || run.summary.faults.is_empty()) {
         return None;

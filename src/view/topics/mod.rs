@@ -42,7 +42,7 @@ pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(S
     lines
 }
 
-/// The terminology of a store's own manual.
+/// The words that the simulated store's own manual uses, such as Riak's "fallback vnodes" for stand-ins.
 struct StoreTerms {
     stand_ins: &'static str,
     delivered: &'static str,
@@ -96,7 +96,8 @@ impl TopicMetrics<'_> {
         self.summary.windows.get("during")?.get(&self.column(&metric))?.as_f64()
     }
 
-    /// Returns zero for a count that the run lacks, so callers must not print a zero.
+    /// Returns the count, or 0 if the run did not measure it. A 0 is therefore ambiguous, and callers must not print
+    /// it.
     fn count(&self, metric: Metric) -> u64 {
         self.number(metric).unwrap_or(0.0) as u64
     }

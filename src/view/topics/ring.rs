@@ -77,7 +77,8 @@ fn movement_clause(run: &TopicMetrics) -> Option<String> {
         return (copies > 0).then(|| format!("{sent} {time}"));
     };
     let reassigned = reassigned as u64;
-    // Fewer are sent if some keys were never written, and those have no copies to count.
+    // `reassigned` exceeds the number of copies sent if some keys were never written. Omit it then, because it would
+    // count copies that do not exist.
     let count_suffix = if reassigned <= copies { format!(" ({})", with_commas(reassigned)) } else { String::new() };
     let text = format!("{} of the copies{count_suffix} moved {time}", precise_percent(fraction));
     Some(match copies.cmp(&reassigned) {

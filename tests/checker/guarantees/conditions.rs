@@ -7,7 +7,7 @@ use crate::common::{assert_one_with_terms, copy_fixtures, folder, one_line};
 pub(super) const BY_GUARANTEE: &str = "by a guarantee";
 
 #[test]
-fn timeouts_void_no_loss_guarantee_under_vector_clocks() {
+fn durability_is_not_guaranteed_with_timeouts_and_vector_clocks() {
     let choose =
         "choose never-lost.json --require lost.writes=0 --set cluster.replication.n=3 --set duration=1s --budget 5";
     for (versioning, is_guaranteed) in [("vector_clock", false), ("dotted", true)] {

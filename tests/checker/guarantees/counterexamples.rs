@@ -47,7 +47,8 @@ fn n_above_cluster_n_voids_regularity_guarantee() {
 fn convergence_guarantee_needs_time_for_exchange_and_detector_retries() {
     let folder = copy_fixtures(&["verdicts"]);
     folder.run_ok("check converge.json --seeds 20");
-    // 5 s for an exchange, 1 s for the detector, and 20 rounds of 200 ms.
+    // The guarantee needs a `settle` of 10 s: 5 s for an anti-entropy exchange, 1 s for the failure detector, and 20
+    // rounds of 200 ms.
     assert!(is_guaranteed_after_run(&folder, "converge.json --set settle=10s", "convergence"));
     let slow = r#"converge.json --set settle=10s --set cluster.detector={"local":{"retry_every":"8s"}}"#;
     assert!(!is_guaranteed_after_run(&folder, slow, "convergence"));
@@ -82,7 +83,8 @@ fn notice_for_named_property_lists_all_violated_preconditions() {
     copy_fixtures(&["verdicts"]).assert_exit(&command, 1, &[&notice]);
 }
 
-/// The mutant makes the guarantee rules overlook the wipe. Later puts replace the wiped data, so `lost.writes` is 0.
+/// `--mutant P02` injects a bug: the guarantee rules overlook that the wipe loses data. Later puts replace the wiped
+/// data, so `lost.writes` is 0.
 #[test]
 #[cfg(debug_assertions)]
 #[ignore = "slow"]

@@ -184,7 +184,8 @@ fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
     let guarantee_changes =
         differing.map(|&p| format!("{}: {:?}, then {:?}", p.name(), old.guarantee(p), new.guarantee(p)));
     let changes = old_run.compare(&new_run).expect("both are runs");
-    // A trace has the operations of its mix, but not their times.
+    // A trace that replaces a mix has the same operations at different times, so `compare` may note a different load. A
+    // note about different faults is still wrong.
     let is_wrong = |note: &&String| {
         note.starts_with(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
     };

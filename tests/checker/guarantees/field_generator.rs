@@ -1,4 +1,5 @@
-//! Extends a generated scenario with any other field that can change a run, and with timings at which it matters.
+//! Extends a scenario from `generator` with any of the remaining fields that can change a run, and with timings at
+//! which these fields have an effect.
 //!
 //! Most values come from the profile of `check`, so a field that is added there is covered here too.
 
@@ -17,7 +18,7 @@ use crate::protocol::metamorphic::generator::CaseRng;
 /// The path of a section, such as `cluster.hints`, and a value for it.
 type Section = (String, Json);
 
-/// Up to 30 example sections for each field and keyword that the profile generates.
+/// For each field and keyword that the profile of `check` generates, up to 30 example sections that contain it.
 static PROFILE_SECTIONS: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
     let (source, mut by_word) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();

@@ -6,7 +6,8 @@ use serde_json::{Value as Json, json};
 
 use crate::protocol::metamorphic::generator::{CaseRng, STORES};
 
-/// `(path, n, values)`: in one of `n` scenarios, the field at `path` is set to an element of the JSON list `values`.
+/// `(path, n, values)`: with probability 1/`n`, the field at `path` is set to a random element of the JSON list
+/// `values`.
 pub type RandomOption = (&'static str, u32, &'static str);
 
 const DELAYS: &str = r#"["1ms", {"exponential":{"mean":"3ms"}}, {"lognormal":{"median":"1ms","p99":"60ms"}},
@@ -293,7 +294,8 @@ pub fn random_scenario(draws: &mut CaseRng, target: Property) -> Json {
         use_two_regions(draws, &mut file);
     }
     apply_random_options(draws, &mut file, COMMON_OPTIONS);
-    // Only a writer that never times out is sure not to be concurrent with itself.
+    // A write that has timed out may still be in flight during its client's next write. Only without timeouts can a
+    // single writer's writes never overlap.
     if one_in(draws, if is_rare { 2 } else { 5 }) {
         let coordination = &mut file["cluster"]["coordination"];
         (coordination["timeout"], coordination["peer_timeout"]) = ("never".into(), "never".into());

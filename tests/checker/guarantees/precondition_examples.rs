@@ -1,7 +1,8 @@
 //! Tests that each `Threat` (a violated precondition of a guarantee) has an example that violates the property.
 //!
-//! In `tests/data/witnesses.json`, `set` adds one threat to the base scenario for each property in `violates`. Some
-//! threats occur only together `with` another. `none` says why a threat has no example.
+//! The examples are the rows of `tests/data/witnesses.json`. In each row, `set` has the overrides that add the threat
+//! to the base scenario, and `violates` lists the properties that the run then violates. `with` names a second threat
+//! if the first cannot occur alone. `none` says why a threat has no example.
 
 use std::collections::BTreeSet;
 

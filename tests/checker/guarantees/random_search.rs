@@ -20,7 +20,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =
     [Property::Regular, Property::ReadYourWrites, Property::MonotonicReads];
 
-/// Each generated scenario guarantees one of these, in rotation. The last one is always guaranteed.
+/// Scenario `n` is generated so that it guarantees `TARGETS[n % 7]`. Every scenario guarantees the last property.
 const TARGETS: [Property; 7] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
@@ -80,8 +80,9 @@ fn violation(run: &RunResult, property: Property) -> Option<&str> {
     if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
 }
 
-/// Returns whether all properties agree on which write is newer. Linearizability may order concurrent writes freely,
-/// while the others use timestamps. Stale reads are detected by dots, which some settings reuse.
+/// Returns whether all properties agree on which of two writes is newer. Under timestamps they may not: linearizability
+/// may order concurrent writes freely, while the other properties follow the timestamps. Otherwise, stale reads are
+/// detected by each version's dot (node and counter), which some settings reuse for different writes.
 fn has_unambiguous_write_order(spec: &Spec, run: &RunResult) -> bool {
     let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
     let has_one_writer =
@@ -92,9 +93,9 @@ fn has_unambiguous_write_order(spec: &Spec, run: &RunResult) -> bool {
 
 /// Returns whether a linearizable run may still violate `property`.
 ///
-/// Linearizability compares values, and the others compare clocks. It sees no clock truncation and treats all
-/// tombstones as one value, so a timed-out delete permits a read of an older tombstone. Scripted puts may have equal
-/// values too.
+/// Linearizability compares values, while the other properties compare clocks. So linearizability does not notice a
+/// truncated clock. It also treats all tombstones as one value, so after a timed-out delete it accepts a read of an
+/// older tombstone. Likewise, it cannot tell scripted puts with equal values apart.
 fn may_differ_from_linearizability(spec: &Spec, run: &RunResult, property: Property) -> bool {
     let truncates = spec.guarantee(Property::TruncationDropsOldest) == Guarantee::Guaranteed;
     let deletes =
@@ -288,7 +289,8 @@ fn generator_covers_every_field_or_lists_an_exemption() {
     assert_covers_schema(&covered, UNGENERATED_FIELDS, "tests/checker/guarantees/field_generator.rs");
 }
 
-/// These seeds have a hint that hides another, truncated clocks, a hint request as a timer fires, and a late leave.
+/// Each seed exercises one rare case: a hint that hides another hint, truncated clocks, a hint request that arrives
+/// just as a timer fires, and a node that leaves late in the run.
 #[test]
 fn rare_chaos_seeds_violate_nothing() {
     for (seed, code) in [(910_747, 0), (911_047, 0), (911_390, 0), (912_399, 3)] {

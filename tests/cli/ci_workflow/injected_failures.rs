@@ -133,7 +133,8 @@ fn record_silent_passes(
                 .entry(format!("{planted}: {} as {format}", verb.join(" ")))
                 .or_insert_with(|| first_lines(12, &combined_output(&output)));
         }
-        // Only a pass can be silent, and other tests show that the format does not change the exit status.
+        // In CI, skip the other formats once the command has failed. Only a pass can hide the injected failure, and
+        // other tests show that the format does not change the exit status.
         if status(&output) != 0 && search_size(true, false) {
             break;
         }
@@ -153,9 +154,9 @@ fn inject_into_scenario(number: u64, found: &mut SilentPasses) {
     assert_eq!(status(&valid), 0, "{}: {}", planted.0, combined_output(&valid));
     let with_csv = [&FORMATS[..], &["csv"]].concat();
     let mut commands = vec!["run x.json", "sweep x.json --seeds 2"];
-    // `choose` does check a property that cannot hold in one setting: it picks another setting.
+    // Skip `choose` for kind 11, where the property cannot hold in one setting. It rightly passes by picking the other.
     commands.extend((kind != 11).then_some("choose x.json --budget 5"));
-    // Drills replace the axes, and say so.
+    // Skip `drill` from kind 11 on. Those violations are in a sweep axis, and `drill` replaces the axes and says so.
     commands.extend((kind < 11).then_some("drill x.json node-down=1s"));
     commands
         .iter()

@@ -36,7 +36,7 @@ fn advice_for_untried_fault_enables_it() {
 }
 
 #[test]
-fn default_faults_need_more_seeds_and_no_as_is() {
+fn untried_default_fault_suggests_more_seeds_or_dropping_as_is() {
     assert_has_all(&untried_faults("--seeds 1 --as-is")["pause"].to_string(), &["leave out --as-is"]);
     assert_has_all(&untried_faults("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
     assert_eq!(untried_faults("--seeds 15")["pause"], Json::Null);

@@ -7,7 +7,8 @@ use super::harms::{find_harm, run_json};
 use super::json_output;
 use crate::common::{copy_fixtures, folder, folder_with_scenario, text};
 
-/// Only `reports` can read stale data: 1 + 2 is not greater than N = 3, and 2 + 2 is. Lost messages make it frequent.
+/// Only the `reports` clients can read stale data: their R + W = 1 + 2 is not greater than N = 3, unlike the R + W = 4
+/// of `app`. Lost messages make such reads frequent.
 const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6s",
   "cluster": { "nodes": 4, "replication": { "r": "quorum", "w": "quorum" }, "storage": { "flush": "before_ack" } },
   "network": { "connections": { "recovers_losses": false } },

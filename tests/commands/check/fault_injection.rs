@@ -93,7 +93,8 @@ fn reports_untried_rack_failures() {
 
 #[test]
 fn suggests_options_for_client_group_that_faults_missed() {
-    // Writes to all three owners fail while any of them is down, but the job lasts for a 120th of the run.
+    // The `import` clients write to all three owners, so they fail while any owner is down. But they run for only 0.5 s
+    // of the 60 s, so random faults usually miss them.
     let job = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2/s" } }, "mix": { "get": 1 } },
         { "name": "import", "w": "all", "stop": "500ms", "arrival": { "open": { "rate": "100/s" } }, "mix": { "put": 1 } } ],

@@ -60,7 +60,8 @@ fn power_failures_lose_unflushed_writes() {
     );
     let untried = ["Not seen: lost writes", r#"power failures --set 'chaos.crash={"disk":{"tail_lost":1}}'"#];
     directory.assert_exit("check one.json --seeds 1..12 -j 1 --details --set chaos.crash.disk.kept=1", 0, &untried);
-    // Properties that a power failure violates are not guaranteed, so `all` passes.
+    // Without explicit expectations, `check` tests only the properties that the configuration guarantees. Surviving a
+    // power failure is not one of them, so it reports the lost writes but passes.
     directory.assert_exit("check one.json --seeds 1..12 -j 1 --details --set expect=[]", 0, &["Lost writes in"]);
 }
 
@@ -85,7 +86,8 @@ fn reports_stale_reads_without_client_writes() {
       "script": [ { "at": "1s", "wipe": { "nodes": "n1" } } ] }"#;
     let directory = folder(&[("wiped.json", wiped)]);
     let check = run_json(&directory, "check wiped.json --seeds 1");
-    // For half of the time, the empty node coordinates a third of the reads and answers first.
+    // The wiped node coordinates a third of the 100 reads in the last second, and its own empty response comes first.
+    // So about 33 reads are stale.
     let stale = find_harm(&check, "stale_reads");
     assert!(stale["total"].as_u64().is_some_and(|total| (16..=50).contains(&total)), "{check}");
     assert_eq!(stale["without_faults"]["total"], 0);
@@ -127,7 +129,8 @@ fn counts_harms_of_scripted_scenario_exactly() {
     let check = run_json(&directory, "check story.json --seeds 1..3");
     let row = |harm: &Json| json!([harm["kind"], harm["runs_with"], harm["total"], harm["operations"]]);
     let rows: Vec<Json> = check["harms"].as_array().expect("it has harms").iter().map(row).collect();
-    // In each of three runs, two gets succeed (one is the writer's), and the last of five operations fails.
+    // Each of the three runs has five operations. Two are successful but stale gets, one of them by the client that
+    // wrote, and the last operation fails.
     let expected = json!([
         ["stale_reads", 3, 6, 6],
         ["own_writes_missed", 3, 3, 3],

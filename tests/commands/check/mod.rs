@@ -94,7 +94,7 @@ fn run_with_chaos_reproduces_checked_digest() {
 
 #[test]
 fn progress_counts_each_seed_before_next_starts() {
-    /// The number of finished seeds, and its value when a run last reported progress.
+    /// Field 0 is the number of finished seeds. Field 1 is what that number was when a run last reported its progress.
     #[derive(Default)]
     struct Watcher(AtomicU64, AtomicU64);
     impl Host for Watcher {

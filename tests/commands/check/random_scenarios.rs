@@ -129,8 +129,9 @@ const NOT_GENERATED: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// Returns whether a schema definition is left unexpanded. Distributions are tested in `kernel`, and level notations in
-/// `stores`.
+/// Returns whether a schema definition is treated as a single value, so that its fields and keywords need no coverage
+/// here. Distributions are tested in `kernel::dist`, and the notations for consistency levels in
+/// `tests/validation/stores`.
 fn is_leaf(definition: &str) -> bool {
     definition.starts_with("DistSpec") || ["Selector", "Duration", "Name", "Level", "Need"].contains(&definition)
 }

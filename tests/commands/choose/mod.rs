@@ -32,7 +32,7 @@ pub fn open_results(dir: &Folder, directory: &str) -> Results {
     Results::open(dir.join(directory)).expect("it opens")
 }
 
-/// A host that requests a stop after the given number of run progress reports.
+/// A host that requests a stop once it has received the given number of `Progress::Runs` reports.
 pub struct StopAfterRuns(pub AtomicUsize);
 
 impl Host for StopAfterRuns {
@@ -110,7 +110,7 @@ fn exit_status_reports_whether_any_setting_meets_bounds() {
         1,
         &["No setting meets the bound", "× 5 seeds", "get.count"],
     );
-    // About 600 gets are too few to show that fewer than one in a thousand is slow.
+    // P99.9 needs 10,000 samples, and six seeds give only about 600 gets.
     dir.assert_exit(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,

@@ -70,7 +70,8 @@ fn api_matches_sweep_for_window_and_group_bounds() {
 
 #[test]
 fn growing_queues_keep_stored_setting_undecided() {
-    // From 2 s on, 200 gets a second arrive at a disk that serves 100. It is busy for under half of the run.
+    // From 2 s on, 200 gets a second arrive at a disk that serves 100, so its queue grows. The mean utilization hides
+    // that, because the disk is busy for under half of the run.
     let text = r#"{ "version": 2, "duration": "3s", "measure": { "bucket": "100ms" },
         "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "10ms" },
             "coordination": { "timeout": "10s" } },
@@ -108,7 +109,8 @@ fn released_runs_keep_their_build_and_digests() {
     assert!(Results::open(folder.join("chosen")).unwrap().answer().is_some());
 }
 
-/// Along the axis, W=3 comes first, but it fails a third of its puts in each run.
+/// The axis lists W=3 (setting 0) first, but it fails a third of its puts in each run. So W=1 (setting 1) is the best
+/// so far.
 #[test]
 fn few_seeds_show_sweep_verdicts_and_best_setting() {
     let folder = run_sweep("--seeds 2 --axis w=3,1");

@@ -116,7 +116,7 @@ fn reordered_script_does_not_hide_lost_guarantee() {
 
 #[test]
 #[ignore = "slow"]
-fn lost_guarantee_names_clients_and_follows_observed_anomalies() {
+fn lost_guarantee_names_clients_and_is_listed_after_observed_harms() {
     let folder = copy_fixtures(&["compare/groups"]);
     let new = "bank.json --set clients.billing.w=local_quorum";
     compare_files(&folder, ["bank.json", new], 1, &["reads can be stale for the clients audit, since"]);
@@ -143,7 +143,7 @@ fn unreachable_hint_or_tombstone_limit_is_only_noted() {
 fn lost_local_overlap_is_worse_without_global_overlap() {
     let own_writes = &["read-your-writes violations"][..];
     let everywhere = r#"--set clients=[{"count":2,"rate":"20/s","mix":{"get":1,"put":1}}]"#;
-    // Each region has 3 replicas: 2 + 2 and 1 + 3 overlap, and 1 + 2 do not.
+    // Each region has 3 replicas. Local quorums overlap if R + W is 2 + 2 or 1 + 3, but not if it is 1 + 2.
     for (given, change, worse) in [
         ("", "--set r=local_one", own_writes),
         ("", "--set clients.eu.r=local_one", own_writes),

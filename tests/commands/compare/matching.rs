@@ -112,7 +112,7 @@ fn drill_may_move_to_equivalent_region() {
 
 #[test]
 fn diluted_failure_rate_passes_only_if_count_is_unchanged() {
-    // One node is down, so every read of `all` fails, and no read of `one` does.
+    // One of three nodes is down, so every read of the group `all` (R = 3) fails, and no read of `one` (R = 1) does.
     let command = r#"sweep gate.json --seeds 8 --set duration=1s --set settle=0s --set expect=null --set cluster.nodes=3
         --set network.within_region=1ms --set network.client=1ms --set script=[{"at":"0s","crash":"n1"}]
         --set clients=[{"name":"all","r":3,"rate":"20/s","mix":{"get":1}},{"name":"one","r":1,"rate":"20/s","mix":{"get":1}}]"#;

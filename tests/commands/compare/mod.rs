@@ -126,13 +126,15 @@ fn compare_files(folder: &Folder, [old, new]: [&str; 2], status: i32, expected_t
 fn ten_percent_slower_reads_are_measured_as_such() {
     let changes = compare_override("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
     assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 worse".into()));
-    // The faster of two reads is exponential with a mean of 1 ms.
+    // A get takes the faster of two reads with a mean of 2 ms each, so its latency is exponential with a mean of 1 ms.
+    // Its P50 is then ln 2 ms, and its P99 is ln 100 = 4.61 ms.
     for (measure, ms, t) in [("get P50", std::f64::consts::LN_2, 28.9), ("get P99", 4.61, 11.2)] {
         let row = row(&changes, measure);
         assert_near(row.old, ms, 0.04 * ms);
         assert_near(row.new, 1.1 * row.old.unwrap(), 0.002 * ms);
         assert_near(row.t, t, 0.1 * t);
-        // Student's t with 39 degrees of freedom at 0.025 / 6, for the six rows that differ.
+        // Student's t for 40 seeds (39 degrees of freedom). The significance level of 0.025 is divided among the six
+        // rows that differ.
         assert_near(row.t_critical, 2.78, 0.01);
     }
     assert!(!changes.text(100).contains("equal"));
@@ -169,7 +171,7 @@ fn rare_retry_storm_is_undecided_until_enough_seeds() {
         folder.assert_exit("compare main pr", status, expected_text)
     };
     compare(4, 0, &["Identical", "other seeds"]);
-    // The far tail reveals the storms before the failure count becomes significant.
+    // With 40 seeds, P99.9 already reveals the retry storms, but the rise in failures is not yet significant.
     compare(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old ", "no change seen; at most +"]);
     let expected_text = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
@@ -259,11 +261,13 @@ fn drill_comparison_is_independent_of_run_duration() {
     };
     let changes = drill("3s").sweep().unwrap().compare(&drill("12s").sweep().unwrap()).unwrap();
     assert_eq!(changes.statement(), "No change seen", "{changes:#?}");
-    // Gets in the first half of the pause time out, and the others wait 0 to 500 ms. Both runs last at least 3 s.
+    // The comparison covers the 2 s from the start of the pause to the end of the shorter run. Gets in the first 0.5 s
+    // of the pause time out, which is a quarter of them. Gets in the rest of the pause wait 0 to 500 ms.
     assert_near(row(&changes, "failed operations").new, 0.25, 0.05);
-    // Failures rank last, so the median is near the longest wait.
+    // Failed gets count as the slowest, so the median during the pause is near the longest successful wait.
     assert_near(row(&changes, "get P50").new, 500.0, 70.0);
-    // With 240 ms each way, gets sent between 0.76 s and 1.74 s fail.
+    // With 240 ms each way, gets sent between 0.76 s and 1.74 s fail. That is 0.98 s of the 2.24 s from 0.76 s to the
+    // end of the run.
     let far = drill("3s")
         .set("network.client", "240ms")
         .unwrap()

@@ -44,7 +44,8 @@ fn rare_slow_reads_worsen_only_multi_get_median() {
     ];
     let slow = r#"{"mixture":[{"weight":97,"of":"1ms"},{"weight":3,"of":"50ms"}]}"#;
     let changes = compare_sweeps("rare-slow", &given, &[("cluster.storage.read", slow)], 5);
-    // 9% of gets hit a slow replica, and so do 84% of multi-gets.
+    // 3% of disk reads are slow. That delays 9% of gets, which wait for three replicas, and 84% of multi-gets, which
+    // wait for 20 gets.
     assert_eq!(["get P50", "multi_get P50"].map(|measure| row(&changes, measure).verdict == Worse), [false, true]);
 }
 

@@ -47,7 +47,8 @@ fn node_down_affects_half_the_keys_of_six_nodes() {
     assert_near("failed", run.ratios_by_region("failed", "operations")[0], 3.0 / 6.0, 0.05);
 }
 
-/// A read is stale if the last write to its key since the partition began was on the other side.
+/// Checks the fraction of stale reads during a 60 s partition between two regions. A read is stale if its key was
+/// written since the partition began, and the last such write was on the other side.
 fn assert_partition_stale_reads(rate: u32, keys: u32) {
     let shares = drill(&cluster(&["east", "west"], rate, keys), "region-cut").ratios_by_region("stale", "reads");
     let x = f64::from(rate) / 2.0 * 60.0 / f64::from(keys);
@@ -71,12 +72,14 @@ fn partition_stale_reads_match_formula_for_any_key_count() {
 fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) -> DrillRun {
     let set = format!("--set cluster.data={data} --set cluster.hints.window={window_s}s");
     let run = drill(&cluster(regions, rate, 10_000), &format!("long-outage {set}"));
-    // Half of the operations are writes, and the node owns half of their keys. It gets hints for 3/4 of its outage.
+    // Half of the operations are writes, and the node owns half of their keys. Hints are stored only during the hint
+    // window, which is 3/4 of the outage, so a third as many writes get no hint.
     let hints = f64::from(rate) / 4.0 * f64::from(window_s);
     assert_near("hints", run.metric("hints.created"), hints, 0.05);
     assert_near("without a hint", run.metric("hints.past_window"), hints / 3.0, 0.05);
-    // A neighbour on the ring shares two of its three ranges, and coordinates half of their writes from its region.
-    // Each holder divides 1 MiB/s by the number of its peers.
+    // Recovery lasts until the node with the most hints has sent them. That is a ring neighbour, which shares two of
+    // the failed node's three ranges, and coordinates half of the writes to them that come from its region. Each hint
+    // has 1 kB, and is sent at 1 MiB/s divided by the number of the sender's peers.
     let (held, peers) = (hints * (2.0 / 3.0) / 2.0 / regions.len() as f64, (6 * regions.len() - 1) as f64);
     assert_near("recovery", run.metric("recovered.after_ms") / 1e3, held * 1e3 / (MIB / peers), 0.15);
     assert_eq!(run.metric("divergent_keys.end"), 0.0, "the repair has run");
@@ -105,7 +108,8 @@ fn added_node_streams_a_third_of_rack_data() {
     assert_eq!(run.folder.table("out/runs.csv")[1]["get.latency.p50_ms"], "", "a sample has no queues");
 }
 
-/// The window's 200 reads are too few for the P99 metric. Half of them wait, up to the client timeout of 2 s.
+/// The 200 reads during the 4 s pause are too few for the P99 metric, but the table must still show their latency. Half
+/// of them wait for the paused node, up to the client timeout of 2 s.
 #[test]
 fn table_shows_pause_latency_despite_few_reads() {
     let mut scenario = cluster(&["east"], 100, 1_000);

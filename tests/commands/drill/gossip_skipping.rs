@@ -56,8 +56,9 @@ fn phi(heartbeats: &str) -> Json {
 
 #[test]
 fn partition_after_idle_hour_is_detected_on_time() {
-    // Phi convicts 8 ln 10 = 18.42 s after the last heartbeat, which is up to 1 s old, and is evaluated once a second.
-    // The third ping is sent 2 to 3 s into the partition, and times out after 1 s.
+    // The phi detector suspects a peer 8 ln 10 = 18.42 s after its last heartbeat. That heartbeat is up to 1 s old when
+    // the partition begins, and phi is evaluated once a second. The ping detector needs three failures: its third ping
+    // is sent 2 to 3 s into the partition, and times out after 1 s.
     let ping = json!({ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } });
     for (detector, usual) in [(phi("direct"), 17.4..19.5), (ping, 2.99..4.01)] {
         let (SuspicionLog { suspected, trusted }, _) = run(&partition_scenario(detector), &[("sample", "10")]);
@@ -75,7 +76,8 @@ fn sampled_gossip_detection_matches_full_run_with_fewer_events() {
     let mean = |times: &[f64]| times.iter().sum::<f64>() / times.len() as f64 - CUT_AT;
     assert_eq!((sampled.suspected.len(), sampled.trusted.len()), (10, 10));
     assert_near("detection", mean(&sampled.suspected), mean(&full.suspected), 0.1);
-    // What remains is 3 × 100 idle rounds out of 10,800, plus hint flushes and scans every 10 s.
+    // Of 10,800 gossip rounds, the sampled run simulates about 100 after each of the start, the partition and its end.
+    // It also simulates the hint flushes and scans every 10 s.
     assert!(sampled_end.events * 10 < full_end.events, "{} of {}", sampled_end.events, full_end.events);
 }
 

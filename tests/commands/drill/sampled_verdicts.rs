@@ -37,7 +37,7 @@ fn sampled_zero_lost_writes_pass_only_if_guaranteed() {
         folder.assert_exit(&run, 3, &inconclusive);
         folder.run_ok(&format!("{run} --set cluster.versioning=dotted"));
     }
-    // 900 operations without a failure establish a success rate of only 99.7%.
+    // The sample has 900 operations. Even with no failure, that establishes a success rate of only 1 - 3/900 = 99.7%.
     folder.run_ok(&format!(r#"{run} --set expect=[{{"metric":"ops.success","at_least":0.99}}]"#));
     folder.assert_exit(
         &format!(r#"{run} --set expect=[{{"metric":"ops.success","at_least":0.999}}]"#),
@@ -52,7 +52,8 @@ fn auto_sampled_drill_passes_zero_count_with_caveat() {
     assert_line(&fixture_at_rate("sampled-p99", 20).run_expecting(drill, 0), &[NONE_SEEN, "in a sample"]);
 }
 
-/// Half of the operations go to three keys, which get a tenth of their writes. The full load loses 4 %.
+/// Half of the operations go to three hot keys. The sample gives those keys only a tenth of their writes, so it
+/// underestimates conflicts. At full load, 4 % of the writes are lost, which violates the scenario's bound of 2 %.
 #[test]
 #[ignore = "slow"]
 fn imprecise_sampled_count_leaves_upper_bound_inconclusive() {
@@ -73,7 +74,8 @@ fn twenty_imprecise_runs_leave_stale_read_bound_inconclusive() {
     fixture_at_rate("sample", 500).assert_exit("sweep x.json --seeds 20 --require stale.fraction<0.1%", 3, &[ROUGH]);
 }
 
-/// Two standard deviations of a count are below 15% for 178 or more events.
+/// A sampled count is precise enough if two standard deviations are below 15% of it. For n events that is 2/√n, so it
+/// takes at least 178 events.
 #[test]
 fn large_sampled_count_passes_unless_keys_are_undersampled() {
     let folder = fixture_at_rate("sample-loss", 4_000);
@@ -130,7 +132,8 @@ fn check_qualifies_absence_of_harms_in_sampled_runs() {
     );
 }
 
-/// At full load, each of four disks receives 225 writes per second and can serve only 20.
+/// At full load, each of four disks receives 225 writes per second. With `write=50ms` it could serve only 20, but the
+/// sampled runs are too light to show that overload.
 #[test]
 #[ignore = "slow"]
 fn sampled_comparison_is_inconclusive_for_latency_or_load_changes() {

@@ -68,8 +68,9 @@ fn sampling_keeps_every_hot_key() {
     assert_eq!([0, 9, 10].map(|key| config.keys.weight(KeyId(key))), [1, 1, 100]);
 }
 
-/// The node serves a fraction s of the reads, and restarts with nearly all its keys out of date. New writes repair them
-/// with the time constant keys / write rate, here 200 s, regardless of the amount of cold data.
+/// The node serves a fraction s of the reads, and restarts with nearly all its keys out of date. New writes repair
+/// them, so the stale fraction decays as e^(−t/200 s), where 200 s is 200,000 keys / 1,000 writes per second. Cold
+/// data, which no client uses, must not change that.
 #[test]
 fn cold_data_does_not_hide_stale_reads_after_outage() {
     let mut scenario = outage(json!({ "uniform": { "count": 200_000 } }));
@@ -104,8 +105,9 @@ fn small_key_space_warns_of_too_few_writes() {
     assert!(output.contains("too few writes"), "{output}");
 }
 
-/// At LOCAL_QUORUM, a hedge rescues every read sent to the unresponsive node. A coordinator that has seen no read yet
-/// would wait 2.5 s, which exceeds the client timeout.
+/// At LOCAL_QUORUM, a hedged request rescues every read sent to the unresponsive node. In a sample, a coordinator may
+/// have seen no read from which to compute its hedge delay. It must not then wait the default of 2.5 s, which exceeds
+/// the client timeout.
 #[test]
 fn percentile_hedging_works_in_sampled_run() {
     let mut scenario = cluster(&["east"], 1_000, 1_000_000);
@@ -117,7 +119,8 @@ fn percentile_hedging_works_in_sampled_run() {
     assert!(runs.iter().all(|run| run["get.success"].parse() == Ok(1.0)));
 }
 
-/// The small group's reads need all replicas, and one of nine nodes owns a third of the keys.
+/// The small group's reads need all replicas, and the failed node (one of nine) owns a third of the keys. So two thirds
+/// of those reads succeed.
 #[test]
 #[ignore = "slow"]
 fn sampling_keeps_enough_keys_for_small_client_group() {
@@ -127,8 +130,9 @@ fn sampling_keeps_enough_keys_for_small_client_group() {
     assert_near("success", success, 2.0 / 3.0, 0.05);
 }
 
-/// Each of the 1,000 keys is written 45 times. The node owns three of six equal ranges, each with a different stand-in.
-/// So each stand-in holds 167 hints of 1 kB, which it sends at 10 kB/s.
+/// Each of the 1,000 keys is written 45 times during the outage, and the node owns half of them. That creates 22,500
+/// hints, of which only the newest 500 are kept. The node's three ranges each have a different stand-in, so each
+/// stand-in holds 167 hints of 1 kB. Sending them at 10 kB/s takes 16.7 s.
 #[test]
 fn superseded_hints_count_once_per_key() {
     let folder = fixture_at_rate("sample-hints", 300);
@@ -166,7 +170,8 @@ fn metrics_scaled_from_few_events_are_marked_imprecise() {
     );
 }
 
-/// As after a short outage, each stand-in holds 167 hints of 1 kB, and sends them at 10 kB/s.
+/// Only the newest hint per key is kept. So even after an hour, each stand-in holds just 167 hints of 1 kB, and sends
+/// them at 10 kB/s in 16.7 s.
 #[test]
 #[ignore = "slow"]
 fn superseded_hints_do_not_prolong_long_outage_recovery() {
@@ -188,6 +193,6 @@ fn scrambled_zipf_key_count_estimate_matches_full_run() {
         folder.run_ok(&format!("run s.json -o {sample} --set sample={sample}"));
         folder.json(&format!("{sample}/summary.json"))["metrics"]["divergent_keys.end"].as_f64().unwrap()
     });
-    // Plain Zipf would touch about half as many.
+    // If the sample ignored `scrambled` and used a plain Zipf distribution, it would touch about half as many keys.
     assert!((sampled / full - 1.0).abs() < 0.1, "{sampled} of {full}");
 }

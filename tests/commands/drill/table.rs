@@ -39,8 +39,9 @@ fn multi_target_drill_shows_worst_target() {
     assert!(figure.contains("data-setting=\"1\"") && !figure.contains("data-setting=\"0\""));
 }
 
-/// Local quorums overlap within a region, so without faults a read can miss only a write from the other region. That is
-/// in flight for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75% of about 500 reads.
+/// Local quorums overlap within a region, so without faults a read can miss only a write from the other region. Such a
+/// write is in flight for 30 ms, and each region writes each of the 100 keys 0.25 times a second. So 0.03 × 0.25 =
+/// 0.75% of the roughly 500 reads are stale.
 #[test]
 fn rare_stale_reads_are_attributed_to_cross_region_writes() {
     let mut scenario = cluster(&["east", "west"], 100, 100);

@@ -46,7 +46,8 @@ fn symmetric_cluster_gets_one_target_per_drill() {
     assert_eq!(cases(&cluster(&["east", "west"], 100, 1_000), drills).0, drills.split(' ').collect::<Vec<_>>());
 }
 
-/// The node that is alone in its rack holds the most data. The other rack has two of every key's three replicas.
+/// The node that is alone in rack `b` holds the most data. But losing rack `a` is worse, because it has two of every
+/// key's three replicas.
 #[test]
 fn rack_down_targets_both_unequal_racks() {
     let places = [("east", "a"), ("east", "a"), ("east", "a"), ("east", "b")];
@@ -57,7 +58,7 @@ fn rack_down_targets_both_unequal_racks() {
 
 const TWO_REGIONS: [(&str, &str); 5] = [("east", "a"), ("east", "b"), ("east", "c"), ("west", "d"), ("west", "e")];
 
-/// A quorum of two replicas needs both.
+/// The west has only two replicas, so its local quorum needs both, and fails if one of its nodes is down.
 #[test]
 fn node_down_also_targets_region_with_fewer_replicas() {
     let replication =
@@ -67,7 +68,7 @@ fn node_down_also_targets_region_with_fewer_replicas() {
     assert_fails(&scenario, "node-down");
 }
 
-/// Without the east's three replicas, only two of five remain.
+/// The east has no clients, but without its three replicas only two of five remain, which is no quorum.
 #[test]
 fn region_down_also_targets_region_without_clients() {
     let replication = json!({ "n": { "per_region": { "east": 3, "west": 2 } }, "r": "quorum", "w": "quorum" });

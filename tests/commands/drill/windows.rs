@@ -19,7 +19,7 @@ fn window_seconds(duration: &str, script: &[&str]) -> [f64; 2] {
 }
 
 #[test]
-fn join_opens_window_only_without_faults_or_awaiting_recovery() {
+fn join_counts_as_fault_if_alone_or_if_duration_awaits_recovery() {
     assert_eq!(window_seconds(r#""15s""#, &[JOIN, CRASH]), [10.0, 3.0]);
     assert_eq!(window_seconds(r#""15s""#, &[JOIN])[0], 2.0);
     assert_eq!(window_seconds(r#"{ "after_recovery": "1s", "at_most": "15s" }"#, &[JOIN, CRASH]), [2.0, 11.0]);

@@ -25,7 +25,7 @@ fn load_generator_overhead_is_not_attributed_to_storage() {
     let (low, high) = fit.delays()[1].p50_range_ms.unwrap();
     assert!((low..high).contains(&0.336), "{low} to {high}");
 
-    // No get waits for a write.
+    // Only gets were measured, and no get waits for a disk write. So the write delay stays assumed instead of fitted.
     let origins = serde_json::from_str::<Json>(&fit.range_json(None).unwrap()).unwrap()["origins"].take();
     let paths = ["cluster.storage.read", "network.client", "cluster.storage.write"];
     assert_eq!(paths.map(|path| origins[path].clone()), ["fitted", "fitted", "assumed"].map(|word| json!(word)));

@@ -56,7 +56,8 @@ fn level_label_applies_only_to_its_client_group() {
 #[test]
 #[ignore = "slow"]
 fn forecast_warns_of_saturated_node() {
-    // Each of three nodes is 37 % busy at `one`, 73 % at `quorum` and 110 % at `all`. Only the group is at `one`.
+    // Each of three nodes is 37 % busy at `one`, 73 % at `quorum` and 110 % at `all`. The client group reads at `one`,
+    // overriding the cluster's `quorum`.
     let scenario = scenario_with(&[
         STORAGE,
         ("duration", "20s"),

@@ -185,7 +185,8 @@ fn go_ycsb_uses_last_line_per_operation() {
     assert!(debug_measurements(&run).contains("line 4 counts errors"));
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &run.repeat(2))).unwrap_err();
     assert!(error.to_string().starts_with("m.txt:7: a second run"), "{error}");
-    // Within the minimum and the maximum, these buckets span 0.5 to 1 ms and 2 to 2.4 ms.
+    // These percentiles are the upper edges of 1 ms buckets. Clipped to the reported minimum and maximum, the buckets
+    // span 0.5 to 1 ms and 2 to 2.4 ms, and their midpoints are used.
     let in_buckets = line("READ", 2_000, "95th(us): 1000, 99th(us): 3000");
     assert_eq!(points(&in_buckets), points("quantile,get_ms\n0.95,0.75\n0.99,2.2\n"));
 }

@@ -77,8 +77,8 @@ fn percentiles_affected_by_failures_are_dropped_with_warning() {
     assert_eq!(["locust-failing.csv", "locust-posts.csv"].map(warns), [true, false]);
 }
 
-/// 26 failures of 301 ms take 47 % of the time of 8 connections in 2.1 s, and wrk adds samples for that time. So its
-/// P75 is 77 ms, where that of the successes is 9 ms.
+/// In this report, 26 failed requests of 301 ms each take 47 % of the time that 8 connections have in 2.1 s. wrk adds
+/// synthetic samples for that time, so it prints a P75 of 77 ms, while the P75 of the successful requests is 9 ms.
 #[test]
 fn wrk_failures_are_weighted_by_possible_duration() {
     let text = read_report("wrk-failing.txt");

@@ -68,8 +68,9 @@ fn warning_kinds(fit: &Calibration) -> Vec<FitWarningKind> {
     fit.warnings().iter().map(|warning| warning.kind).collect()
 }
 
-/// Messages take 1 ms, and reads an exponential time of mean 1 ms. At `one` the quantile q is -ln(1 - q). A quorum waits
-/// for both reads, so there (1 - e^-t)(1 - e^(2 - t)) = q.
+/// Exact latencies for a cluster where a message takes 1 ms, and a disk read takes an exponential time with a mean of 1
+/// ms. At `one`, the quantile q is -ln(1 - q). A quorum waits for a local read and for a remote one, which adds a round
+/// trip of 2 ms, so its quantile t solves (1 - e^-t)(1 - e^(2 - t)) = q.
 const AT_ONE: &str = "quantile,get_ms\n0.25,0.288\n0.5,0.693\n0.9,2.303\n";
 const AT_QUORUM: &str = "quantile,get_ms\n0.25,2.324\n0.5,2.763\n0.9,4.419\n";
 const NETWORK_AND_READ: [&str; 2] = ["network", "cluster.storage.read"];
@@ -92,7 +93,8 @@ fn single_level_fit_brackets_truth_and_suggests_second_level() {
     assert!(at_one.level == "one" && (low..high).contains(&0.693) && high > 1.5 * low, "{at_one:?}");
     assert!(fit.forecasts().iter().all(|forecast| forecast.level != "quorum"));
 
-    // All fits on the axis match equally well, and together they span the forecast range.
+    // `range_json` gives a sweep over alternative fits. All of them match the measurement at `quorum` equally well, and
+    // together they span the range forecast for `one`.
     let medians = |level: &str| {
         let scenario = Scenario::from_text(&fit.range_json(None).unwrap()).unwrap().set("duration", "300ms").unwrap();
         let sweep = scenario.set("cluster.replication.r", level).unwrap().sweep().unwrap();
@@ -138,7 +140,8 @@ fn fit_preserves_pauses_that_dominate_hedged_p99() {
     assert!(!warning_kinds(&fit).contains(&FitWarningKind::Pauses));
     // The pauses explain the tail latencies, so the fitted storage delay needs no long tail.
     assert!(fit.series().iter().all(|series| series.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);
-    // A paused coordinator cannot hedge. It has 3 % of the requests, and a third of them wait over 100 of its 150 ms.
+    // A paused coordinator cannot hedge. 3 % of the requests reach a coordinator during its 150 ms pause, and a third
+    // of those wait over 100 ms. So P99 is about 100 ms even with hedging.
     let hedged = fit.scenario().clone().set("cluster.reads.hedge", "3ms").unwrap().run().unwrap();
     assert!((hedged.metric("get.latency.p99").unwrap() / 101.0 - 1.0).abs() < 0.2);
 }
@@ -154,8 +157,8 @@ fn long_tail_without_known_pauses_warns() {
 
 #[test]
 fn simulates_whole_periods_of_repeating_pause() {
-    // All nodes pause for 1.2 s every 5 s, so 1 request in 10 waits over 0.7 s. Simulating only the 16 s needed for
-    // enough samples would give more.
+    // All nodes pause for 1.2 s every 5 s. Requests in the first 0.5 s of a pause, 1 in 10, wait over 0.7 s. Enough
+    // samples take 16 s, but stopping there, in mid-period, would give too large a fraction of slow requests.
     let script = r#"[{"at": "0s", "for": "1200ms", "repeat": {"every": "5s", "times": 4}, "pause": {"nodes": "all"}}]"#;
     let set = [("script", script), ("duration", "18s"), ("cluster.replication.r", "one")];
     let scenario = only_gets().overrides(set.map(|(path, value)| (path.into(), value.into())));
@@ -204,7 +207,8 @@ fn latencies_are_compared_where_they_were_measured() {
 
 #[test]
 fn comparison_covers_whole_scenario_duration() {
-    // The first group has ended before the second begins, and its 2 000 gets are a tenth of those compared.
+    // The first group stops when the second starts, and issues only a tenth of all gets. So if the whole run is
+    // compared, the median is that of the second group, 2.3 ms.
     let group = |name: &str, level: &str, times: &str| {
         format!(
             r#"{{ "name": "{name}", "r": "{level}", {times}, "arrival": {{ "open": {{ "rate": "1000/s" }} }}, "mix": {{ "get": 1 }} }}"#

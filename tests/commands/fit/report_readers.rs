@@ -108,7 +108,8 @@ fn not_found_is_not_a_failure() {
     }
 }
 
-/// 5,000 errors in 500 s at 10,000/s are a tenth of the requests above P99.
+/// 500 s at 10,000/s are 5 million requests, although hey lists only a million responses. So 5,000 errors are 0.1 %, a
+/// tenth of the requests above P99, and P99 is still usable. With 50,000 errors it is not.
 #[test]
 fn hey_error_rate_uses_total_request_count() {
     assert_eq!(highest_quantiles(&compare_report("get=", &read_fixture("hey-long.txt"))), json!({ "get": 0.99 }));

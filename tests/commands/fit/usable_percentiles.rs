@@ -176,7 +176,8 @@ fn real_reports_follow_failure_and_sample_size_rules() {
     assert!(warnings(&read_report("wrk2-stalls.txt")).contains(&"measured_failures"));
 }
 
-/// Little's law: 8 connections at 451 requests a second have a mean of 17.7 ms, and wrk prints 25.
+/// By Little's law, 8 connections at 451 requests a second have a mean latency of at most 17.7 ms. wrk prints 25 ms, so
+/// it must have added synthetic samples.
 #[test]
 #[ignore = "slow"]
 fn synthetic_wrk_samples_warn() {
@@ -189,7 +190,7 @@ fn synthetic_wrk_samples_warn() {
 }
 
 #[test]
-fn key_clock_and_think_time_columns_are_ignored() {
+fn columns_of_keys_timestamps_or_think_times_are_ignored() {
     let rows = |head: &str, row: &dyn Fn(usize, usize) -> String| {
         format!("{head}\n{}", String::from_iter((0..21).map(|number| row(number, 3 + number % 3) + "\n")))
     };

@@ -19,7 +19,8 @@ fn unusual_encodings_and_syntax_get_correct_verdicts() {
     assert_eq!(verdict(fixture_file("history-utf16.edn")), (3, Status::Violated));
 }
 
-/// Builds a history: a write of 1, a write of 2 whose lines start with `marker` and that ends in `outcome`, and a read.
+/// Builds a history of three operations: a write of 1, a write of 2, and a read that returns `read`. The second write
+/// ends with `outcome`, and its lines start with `marker`, such as `;` to comment them out. `line` formats one event.
 fn history_text(line: fn([&str; 4]) -> String, marker: &str, outcome: &str, read: &str) -> String {
     let second = |kind| format!("{marker}{}", line(["1", kind, "write", "2"]));
     let [first, third] =

@@ -1,5 +1,5 @@
-//! Tests that every input format either parses a corrupted or prefixed line, lists it as ignored, or rejects it with
-//! its line number.
+//! Corrupts one line of an input file, or adds text around it. Tests that the reader of every format then parses the
+//! line, lists it as ignored, or rejects it with its line number.
 
 use dynamo_sim::{InputFile, Measurements};
 

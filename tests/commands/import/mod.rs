@@ -74,7 +74,8 @@ fn scenario_has_input_values_and_omits_store_defaults() {
             [0.95, "535us"],
             [0.98, "770us"],
             [0.99, "1ms"],
-            // A factor of 27 over three decades.
+            // The tail follows a power law from P99 (1 ms) to the maximum (27 ms), which is assumed to occur once in
+            // 100,000 reads. So each tenfold rarer quantile is three times slower.
             [0.997, "1.776ms"],
             [0.999, "3ms"],
             [0.9999, "9ms"],
@@ -85,7 +86,8 @@ fn scenario_has_input_values_and_omits_store_defaults() {
     let node = |name: &str, region: &str, rack: &str| json!({ "name": name, "region": region, "rack": format!("{region}-{rack}") });
     let expected = json!({
         "regions": ["East", "west"],
-        // Each member holds a replica. East counts as three times the mean of 1.2 GiB and 980.55 MiB, west as 2.4 GiB.
+        // The total load divided by the five replicas. One load in East is unknown, so East counts as three times the
+        // mean of 1.2 GiB and 980.55 MiB. West has 2.4 GiB.
         "data": "1.21GB",
         "nodes": [
             node("n1", "East", "1a"), node("n2", "East", "1b"), node("n3", "East", "1c"), node("n4", "west", "1a"),
@@ -213,7 +215,8 @@ fn scylladb_config_uses_scylladb_defaults() {
 
 #[test]
 fn ring_tokens_reproduce_printed_ownership() {
-    // Rack a holds one replica: n1 owns the eighth before its first token and the quarter before its second.
+    // n1 and n2 share the one replica in rack `a`. n1 owns an eighth of the ring before its first token and a quarter
+    // before its second, which is 37.5 %.
     let whole = import(&[RING]);
     assert_eq!(finding_text(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, as printed");
     assert_eq!(scenario_tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));

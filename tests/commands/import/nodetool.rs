@@ -36,7 +36,7 @@ fn status_gives_data_size_and_token_ownership() {
     let row = |(index, share): (usize, &f64)| format!("UN 192.0.2.{index} 500 GiB 16 {share:.1}% id r{}\n", index / 2);
     let rows: String = shares.iter().enumerate().map(row).collect();
     let import = import(&[&format!("Datacenter: a\n-- Address Load Tokens Owns (effective) Host ID Rack\n{rows}")]);
-    // Three replicas of 1000 GiB.
+    // Six nodes with 500 GiB each hold three replicas, so one replica has 1000 GiB, or about 1070 GB.
     assert_eq!(scenario_tree(&import)["cluster"]["data"], "1070GB");
     let twice =
         import.scenario().set("failures", r#"{ "machine": { "afr": 0.1, "back_after": "1h" }, "data": "1TB" }"#);

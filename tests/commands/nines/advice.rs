@@ -5,7 +5,7 @@ use crate::common::advice::invoke;
 const DISKS: &str = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}}"#;
 
 #[test]
-fn setting_suggested_field_removes_caveat() {
+fn caveat_disappears_when_suggested_field_is_set() {
     let outages = r#"failures.machine={"mtbf":"30d","back_after":"1h"} cluster.replication.quorum=strict
         cluster.hints=off cluster.anti_entropy.every=never"#;
     let refill = "failures.disk.repair=anti_entropy cluster.anti_entropy.every=never";

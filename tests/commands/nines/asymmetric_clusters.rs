@@ -16,7 +16,8 @@ const REGIONS: &str = r#"{
 
 #[test]
 fn availability_uses_worst_affected_client_group() {
-    // The west only reads, and needs both of its owners: 2q. Writes need two of the three in the east: 3q².
+    // The west's clients only read, and need both of its owners, so reads lack a quorum for 2q of the time. Writes need
+    // two of the east's three owners, and lack them for 3q² of the time.
     let nines = scenario(REGIONS, &[]).nines().unwrap();
     assert_risk_near(first_setting(&nines).reads_without_quorum(), 2e-3);
     assert_risk_near(first_setting(&nines).writes_without_quorum(), 3e-6);
@@ -30,7 +31,8 @@ fn availability_uses_worst_affected_client_group() {
     assert_risk_near(first_setting(&nines).writes_without_quorum(), 5e-3);
 }
 
-/// The cluster's write level is `all`, but one group writes at `one`: 3λq².
+/// The cluster's write level is `all`, but one group writes at `one`. Such a write is lost if two owners are down (q² =
+/// 1e-6) and the third loses its disk (λ = 0.02 a year). That happens 3λq² = 6e-8 times a year.
 #[test]
 fn write_loss_probability_uses_weakest_write_level() {
     let clients = r#"[{ "name": "orders", "arrival": { "open": { "rate": "10/s" } } },
@@ -41,9 +43,10 @@ fn write_loss_probability_uses_weakest_write_level() {
     assert_risk_near(first_setting(&scenario(REGIONS, &set).nines().unwrap()).lost_write(), 6e-8);
 }
 
-/// Each of two racks is destroyed at rate ν. Its 12 nodes are then replaced in turn, taking 10 h each, and a disk that
-/// fails meanwhile queues behind them. A range has neither owner from that failure until its turn, the ith, ends:
-/// 2νλ × mean((10i h)²) / 2.
+/// Each of two racks is destroyed ν = 0.001 times a year. Its 12 nodes are then replaced one by one, taking 10 h each.
+/// A disk in the other rack that fails meanwhile (λ = 0.1 a year) is queued behind them. Its range then has neither
+/// owner until the replacement of the range's other owner ends, after i × 10 h for the ith node. So ranges are
+/// unavailable for an extra 2νλ × mean((i × 10 h)²) / 2 of the time.
 #[test]
 #[ignore = "slow"]
 fn unavailability_includes_disk_queued_behind_rack_rebuild() {
@@ -65,9 +68,9 @@ fn unavailability_includes_disk_queued_behind_rack_rebuild() {
     assert_eq!(first_setting(&nines).read_outages().unwrap().bias, Some(Bias::MayBeLow));
 }
 
-/// Each of three nodes misses 5 MB/s while down and receives hints at 1 MiB/s, so after a one-hour outage it lags for
-/// nearly five more hours. A write at `one` then has a single copy for 1 + 2 × 4.8 times as long as the outages
-/// overlap.
+/// A node that is down misses 5 MB/s of writes, but receives hints at only 1 MiB/s. After a one-hour outage it
+/// therefore lags for another 4.8 hours. While two of the three nodes are down or lagging, a write at `one` has a
+/// single copy, and the lag makes that time 1 + 2 × 4.8 times as long.
 #[test]
 fn hint_backlog_makes_write_loss_bound_inconclusive() {
     let text = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },

@@ -2,7 +2,8 @@
 
 use crate::common::folder;
 
-/// With u = 1/8,760, the annual loss probability is 0.95 at N = 1, 6u = 6.8e-4 at N = 2, and 3u² = 3.9e-8 at N = 3.
+/// Each of three disks fails once a year and is replaced after an hour, so it is missing for u = 1/8,760 of the time.
+/// The annual loss probability is 0.95 at N = 1, 6u = 6.8e-4 at N = 2, and 3u² = 3.9e-8 at N = 3.
 const COPIES: &str = r#"{
   "version": 1, "duration": "1s",
   "cluster": { "nodes": 3, "ring": { "equal_partitions": { "per_node": 1 } }, "replication": { "r": 1, "w": 1 } },
@@ -28,15 +29,15 @@ fn choose_picks_fewest_replicas_that_meet_loss_bound() {
 #[test]
 fn tiny_loss_probability_is_not_rounded_to_zero() {
     let dir = folder(&[("copies.json", COPIES)]);
-    // 3u² = 3.9e-14
+    // Disks fail a hundred times less often here, so the loss probability at N = 3 falls by 100³, to 3.9e-14.
     let rare = "copies.json --set sweep=null --set failures.disk.mtbf=876000h --force";
     dir.assert_exit(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
     dir.assert_exit(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
     dir.run_ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
 }
 
-/// Copying 360 GB from two sources takes an hour, which is nearly the whole repair, so the estimate of 6.8e-4 may be
-/// too low.
+/// Copying a node's 360 GB from two sources takes an hour, which is nearly the whole repair. A second failure would
+/// slow the copying, so the estimate of 6.8e-4 is marked as possibly too low.
 #[test]
 fn possible_underestimate_meets_bound_only_with_wide_margin() {
     let dir = folder(&[("copies.json", COPIES)]);

@@ -163,7 +163,8 @@ fn estimates_match_the_exact_values() {
     assert!((360.0..365.0).contains(&minutes), "{minutes}");
 }
 
-/// A terabyte takes 10,000 s after a wait of 21,600 s. Unscaled round trips in the pilot run would double that.
+/// Copying a terabyte at 100 MB/s takes 10,000 s, after a wait of 21,600 s for the new disk. `nines` measures the copy
+/// time in a scaled-down pilot run. If it did not scale down the network delays too, the result would double.
 #[test]
 #[ignore = "slow"]
 fn network_delays_do_not_inflate_the_repair_time_of_large_data() {
@@ -178,7 +179,8 @@ fn estimates_match_the_published_values() {
     assert_near(&published_comparisons());
 }
 
-/// With 256 tokens nearly all pairs of 48 nodes share a range: 0.2568 losses a year at N = 2.
+/// With 256 tokens, nearly all pairs of the 48 nodes share a range. At N = 2, a disk that fails while almost any other
+/// is being replaced thus loses data: 0.2568 times a year, just under 48 × 47 / 8,760.
 #[test]
 fn fully_overlapping_ring_matches_exact_loss_rate() {
     let cluster = json!({ "nodes": 48, "ring": { "random_tokens": { "per_node": 256 } }, "replication": { "n": 2 } });

@@ -20,7 +20,8 @@ pub struct Component {
 struct State {
     /// Bitmask of the components that are down.
     down: u32,
-    /// For each class of writes, the bitmask of its holders and whether its hints are lost.
+    /// For each group of writes with the same fate, the bitmask of the owners that hold them and whether their hints
+    /// are lost.
     writes: BTreeSet<(u32, bool)>,
 }
 
@@ -50,7 +51,8 @@ pub fn loss_rate(parts: &[Component], is_met: &dyn Fn(u32) -> bool) -> f64 {
     let all = parts.iter().fold(0, |all, part| all | part.owners);
     let mut states = vec![State { down: 0, writes: BTreeSet::from([(all, false)]) }];
     let mut state_ids = BTreeMap::from([(states[0].clone(), 0)]);
-    // Per state: the incoming (source, rate) pairs, and the total exit rate with the part of it that loses a write.
+    // For each state, `inflows` has the (source state, rate) of each transition into it. `outflows` has the total rate
+    // of the transitions out of it, and the rate of those that lose a write.
     let (mut inflows, mut outflows) = (vec![Vec::new()], Vec::new());
     while outflows.len() < states.len() {
         let (from, mut rates) = (outflows.len(), (0.0, 0.0));

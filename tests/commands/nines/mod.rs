@@ -80,12 +80,14 @@ fn rings_with_random_replacement_times_match_the_exact_values() {
         assert_risk_near(first_setting(&nines).lost_share(), if n == 2 { 2.283e-4 } else { 3.908e-8 });
         let reads = first_setting(&nines).reads_without_quorum();
         assert_risk_near(reads, if n == 2 { 1.303e-8 } else { 3.908e-8 });
-        // With R = 1 only data loss breaks the quorum, and then the replacements wait for each other.
+        // With N = 2 and R = 1, reads lack a quorum only if both owners have lost their disks. Each replacement then
+        // waits for the other to supply the data, so the estimate may be too low.
         assert_eq!(reads.unwrap().bias, (n == 2).then_some(Bias::MayBeLow));
     }
 }
 
-/// A 180 GB range takes half an hour to transfer. Some of it is at risk throughout, and half of it on average.
+/// A 180 GB range takes half an hour to transfer, after half an hour's wait for the disk. Some data is at risk for that
+/// whole hour. But on average only half of it is at risk during the transfer, which gives the factor 0.75.
 #[test]
 fn repair_time_follows_data_size_and_transfer_limits() {
     let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" } }"#;
@@ -110,7 +112,7 @@ fn simulated_failure_episodes_confirm_the_loss_estimate() {
     let late = scenario(RING, &[("cluster.nodes", "9"), ("failures.disk.replaced_after", late)]);
     let (nines, exact) = (late.precision(0.1).nines().unwrap(), 2.054e-3);
     let (setting, (simulated, _)) = (first_setting(&nines), first_setting(&nines).simulated_losses().unwrap());
-    // 1.5 half-widths of the interval are three standard errors.
+    // Allow three standard errors, which is 0.75 times the width of the 95 % interval.
     assert!(
         simulated.precision() <= 0.1 && (simulated.value - exact).abs() <= 0.75 * (simulated.high - simulated.low),
         "{simulated:?}"
@@ -133,7 +135,8 @@ fn machine_failures_reduce_availability_but_lose_no_data() {
     assert_risk_near(setting.reads_without_quorum(), 1e-6);
     assert_risk_near(setting.writes_without_quorum(), 2e-3);
     assert!(setting.notes().iter().any(|note| note.contains("has no effect")), "{:?}", setting.notes());
-    // The only rack is down for 1/87,600 of the time, which costs log10(1 + 11.4) nines.
+    // The note assumes that the only rack is down for an hour in ten years, or 1/87,600 of the time. That is 11.4 times
+    // the 1e-6 above, so it costs log10(1 + 11.4) = 1.1 nines.
     assert!(setting.notes().last().unwrap().contains("would cost 1.1 nines of availability"), "{:?}", setting.notes());
 }
 
@@ -155,7 +158,9 @@ fn region_outages_and_region_losses_match_the_exact_values() {
     assert!(setting.notes().iter().all(|note| !note.contains("independent")));
 }
 
-/// Bursts that hit p = 1/10,000 of the nodes for 1/8,760 of the time matter only because machines are down for u = 1/100.
+/// A yearly burst takes each node down for an hour with probability p = 1/10,000, so it almost never hits both owners
+/// of a range. But machines are also down for u = 1/100 of the time, so the three ranges get 3 × 2pu more outages a
+/// year.
 #[test]
 fn bursts_overlap_with_outages_and_count_once() {
     let estimate = |failures: &str| scenario(RING, &[("failures", failures)]).nines().unwrap();

@@ -64,8 +64,8 @@ fn disk_repair_time_matches_simulation() {
     assert_agree(&cases);
 }
 
-/// Derives the catch-up time that `nines` assumes, in seconds. With W = 2, write loss is proportional to the outage
-/// length plus that time.
+/// Returns the catch-up time that `nines` assumes for a restarted node, in seconds. With W = 2, the write loss
+/// probability is proportional to the outage length plus that time, so it can be solved from two outage lengths.
 fn assumed_lag(file: &Json) -> f64 {
     let [short, long] = ["100s", "200s"].map(|back_after| {
         let failures = json!({ "disk": { "afr": 1e-6, "replaced_after": "1000h" },
@@ -75,7 +75,8 @@ fn assumed_lag(file: &Json) -> f64 {
     100.0 * short / (long - short) - 100.0
 }
 
-/// A loss involves a single replica set, so the runs use one key, or as many nodes as replicas, or few replica sets.
+/// `nines` assumes the time to catch up with one set of replicas, but a run's `recovery.time` waits for the last set.
+/// To keep the two comparable, each run has one key, or as many nodes as replicas, or few replica sets.
 #[test]
 #[ignore = "slow"]
 fn replica_catch_up_time_matches_simulation() {

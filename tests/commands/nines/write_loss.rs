@@ -83,7 +83,9 @@ fn write_loss_matches_markov_chain_for_regional_levels() {
     assert_matches_markov_chain(estimate[2], &parts, &|running| running == 0b1111);
 }
 
-/// A yearly burst destroys each disk with probability p = 1/100. While a machine is down, two disks are enough: 3qp².
+/// A yearly burst destroys each disk with probability p = 1/100, and a machine is down for q = 1/100 of the time. Any
+/// write is lost with all three disks (p³). One that a machine missed is lost with two (3qp²), and one that two
+/// machines missed is lost with one (3q²p).
 #[test]
 fn burst_loses_write_by_destroying_only_running_replicas() {
     let burst = r#"{ "burst": { "afr": 1, "share": 0.01, "replaced_after": "1min" },
@@ -95,8 +97,9 @@ fn burst_loses_write_by_destroying_only_running_replicas() {
     }
 }
 
-/// Two owners are down for q² of the time, and then the third's disk is enough: 6 sets × 3 × 0.02 / 721² = 6.9e-7.
-/// Hints and a flush add 22 s to each overlap of half an hour.
+/// A machine is down for q = 1/721 of the time, and a disk fails λ = 0.02 times a year. At `one`, a write is lost if
+/// two owners are down and the third loses its disk. For six replica sets, that is 6 × 3λq² = 6.9e-7 a year. Hints and
+/// a flush add 22 s to each half-hour overlap of two outages, which gives the factor 1.012.
 #[test]
 #[ignore = "slow"]
 fn write_loss_bound_makes_choose_prefer_quorum_to_one() {
@@ -105,7 +108,8 @@ fn write_loss_bound_makes_choose_prefer_quorum_to_one() {
     dir.assert_exit(&format!("nines w1.json {w} -o nines"), 0, &["lost write", "ring of seed 1"]);
     let settings = &dir.json("nines/nines.json")["settings"];
     let ratio = |index: usize, exact: f64| settings[index]["loss.write_chance"]["value"].as_f64().unwrap() / exact;
-    // With a quorum, one machine is down and two disks fail within four hours: 6 sets × 6 × q × λ²T, plus 3e-11.
+    // At `quorum`, one machine must be down and two disks must fail within T = 4 h: 6 sets × 6qλ²T. Losing all three
+    // disks adds 3e-11.
     assert!((ratio(0, 6.9e-7 * 1.012) - 1.0).abs() < 0.03 && (ratio(1, 9.15e-9) - 1.0).abs() < 0.03, "{settings}");
 
     let choose = format!("choose w1.json {w} --set duration=100ms --budget 5 --force -o out");
@@ -136,8 +140,9 @@ fn sloppy_quorum_write_loss_equals_data_loss() {
     assert_eq!(first_setting(&nines).lost_write(), first_setting(&nines).any_loss());
 }
 
-/// In addition to the losses at `one`, all three owners are down for q³ of the time, and any of 12 disks may hold the
-/// only hint.
+/// `any` loses more writes than `one`, because it accepts a write while all three owners are down, and keeps it only as
+/// a hint. For each of 12 ranges, that is so for (1.1e-3)³ of the time. Any of the 12 disks may hold the hint, and each
+/// fails 0.219 times a year.
 #[test]
 fn level_any_can_leave_only_copy_on_coordinator() {
     let set = [("cluster.nodes", "12"), ("cluster.ring.equal_partitions.assignment", "striped")];
@@ -146,7 +151,9 @@ fn level_any_can_leave_only_copy_on_coordinator() {
     assert!(((any - one) / exact - 1.0).abs() < 0.03, "{any:e} {one:e}");
 }
 
-/// Without hints, two owners miss a write for the outage and half a round of repairs: 3λ(q² + 2q/1,000 h × 10 h).
+/// Without hints, a write that two owners missed has a single copy until their outages end and anti-entropy repairs it.
+/// With λ = 0.219 disk failures a year and q = 1/1,000, it is lost at the rate 3λ(q² + 2q/1,000 h × 15 h), which is
+/// 0.657 × 31e-6.
 #[test]
 fn missed_writes_need_repair_or_bound_is_inconclusive() {
     let rare = ("failures.disk.replaced_after", "1min");

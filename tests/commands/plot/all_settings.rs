@@ -18,7 +18,7 @@ fn plot_suggests_options_if_no_default_figure_applies() {
     scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
     let folder = run_sweep(&scenario);
     folder.assert_exit("plot out", 0, &["ring-max-over-mean.svg"]);
-    // Results in earlier formats do not mark their leading columns.
+    // Imitate results in an earlier format, which do not mark the columns that get a default figure (`leads`).
     let summary = folder.read("out/summary.json").replace(r#""leads": true"#, r#""leads": false"#);
     crate::common::replace_result_file(&folder.join("out"), "summary.json", &summary);
     let output = folder.assert_exit("plot out", 0, &["--y ring.efficiency"]);

@@ -14,7 +14,8 @@ fn figure(dir: &Folder, directory: &str, name: &str) -> Figure {
 #[test]
 fn timeline_rate_does_not_drop_at_end_of_load() {
     let dir = folder(&[("shop.json", SHOP)]);
-    // In the first case the run ends with the last timeout, in its own bucket. In the second the load ends mid-bucket.
+    // In the first case, the last request times out after the load has ended, which adds a nearly empty time bucket. In
+    // the second case, the load ends in the middle of a bucket.
     for (set, until) in [
         ("cluster.replication.r=3 --set cluster.coordination.timeout=300ms", 9.0),
         ("duration=2500ms --set settle=2s", 3.0),

@@ -13,7 +13,8 @@ const SLIDE: &str = "--width 339mm --height 190mm";
 
 type Row = BTreeMap<String, String>;
 
-/// One of three replicas is down for the second of three seconds. Settings are numbered 3 (R - 1) + W - 1.
+/// Returns a three-second sweep in which one of three replicas is down from 1 s to 2 s. The setting with a given R and
+/// W has the number 3 × (R - 1) + (W - 1).
 fn outage() -> Json {
     json!({
         "version": 2, "duration": "3s",
@@ -91,7 +92,8 @@ fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
     assert!(flaws.is_empty(), "{flaws:?}");
 }
 
-/// With R=1 and W=3, the puts fail during the outage, and they are half of the operations.
+/// With R=1 and W=3, all puts fail during the outage. They are half of the operations, so availability is 50 %, or
+/// log10(2) nines.
 #[test]
 fn availability_is_drawn_in_nines() {
     let nines =

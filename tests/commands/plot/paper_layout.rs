@@ -68,7 +68,8 @@ fn colliding_line_labels_switch_figure_set_to_legend() {
     assert_eq!(folder.read("figures/alone.svg"), folder.read("figures/mean.svg"));
     folder.run_ok("plot out --y get.latency.mean --x threads --by r --text -o figures/own.svg");
     assert!(has_line_end_labels(&folder, "own"));
-    // All lines of the success rate end at 100 %.
+    // All lines of the success rate end at 100 %, so their labels would collide. The latency figure that is drawn with
+    // it then gets a legend too.
     folder.run_ok("plot out --y get.latency.mean --y ops.success --x threads --by r --text --format svg");
     assert!(!has_line_end_labels(&folder, "get-latency-mean-ms-against-threads"));
 }

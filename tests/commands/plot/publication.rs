@@ -177,7 +177,8 @@ fn poppler_finds_the_font_the_size_and_the_labels() {
     }
 }
 
-/// The axis lists its loads out of order. Each curve must still rise along them.
+/// The sweep lists its request rates out of order. Each curve must still connect its points in order of increasing
+/// rate.
 #[test]
 fn metric_against_metric_forms_curve_along_remaining_axis() {
     let scenario = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1 } },

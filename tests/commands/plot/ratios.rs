@@ -17,8 +17,9 @@ fn read_scenario(axes: Json) -> Json {
         "clients": [{ "name": "app", "rate": "300/s", "mix": { "get": 1 } }], "sweep": { "seeds": 5, "axes": axes } })
 }
 
-/// The minimum of two exponential times is exponential with half the mean, and a longer mean scales every quantile. The
-/// `slow` case shares all its random numbers with the baseline, so only histogram rounding remains.
+/// The exact latency ratios are known. `two` takes the faster of two exponential times, which halves the mean and every
+/// quantile, and `slow` triples them. `slow` also uses the same random numbers as the baseline, so its only error comes
+/// from histogram rounding.
 #[test]
 #[ignore = "slow: a search"]
 fn ratio_intervals_cover_exact_value_in_most_sweeps() {
@@ -49,7 +50,9 @@ fn ratio_intervals_cover_exact_value_in_most_sweeps() {
         }
     }
     assert!(covered.as_flattened().iter().all(|covered| *covered >= min_covered), "{covered:?}");
-    // Unpaired means of 1,500 exponential times would give 2 × 2.78 × √(2 / 1500) = 0.2.
+    // Pairing runs by seed must narrow the intervals. Without pairing, the ratio of two means of 1,500 exponential
+    // times would have an interval of relative width 2 × 2.78 × √(2 / 1500) = 0.2, where 2.78 is Student's t for five
+    // seeds.
     assert!(widths / f64::from(3 * sweeps) < 0.2, "{widths}");
 }
 

@@ -207,7 +207,8 @@ fn drawing_costs(tens: usize) -> [f64; 2] {
 #[test]
 #[ignore = "needs valgrind"]
 fn drawing_cost_grows_linearly_with_the_number_of_settings() {
-    // Figures stop growing at 60 settings. Differences leave out their fixed cost, which would hide a quadratic one.
+    // Figures stop growing at 60 settings, so all three sizes are above that. Compare the cost per added setting,
+    // because the large fixed cost of the figures would hide a quadratic term in the totals.
     let [small, medium, large] = [7, 11, 22].map(drawing_costs);
     for command in 0..2 {
         let (early, late) = ((medium[command] - small[command]) / 40.0, (large[command] - medium[command]) / 110.0);

@@ -51,7 +51,8 @@ fn each_setting_is_plotted_and_visibility_matches_the_prediction() {
     folder.write("wars.csv", folder.run_ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
     folder.run_ok("plot out --format csv --percentile 99 --reference wars.csv");
     let (marks, settings) = (folder.table("figures/trade-off.csv"), folder.table("out/summary.csv"));
-    // Each half has N × N points, for N = 3 and 5.
+    // The figure has one half for gets and one for puts. Each has a point for every R and W: 9 for N = 3, and 25 for N
+    // = 5.
     assert_eq!(marks.len(), 2 * (9 + 25));
     for mark in &marks {
         let setting = &settings[number(mark, "setting") as usize];

@@ -21,7 +21,8 @@ fn project_with_test() -> Project {
     project
 }
 
-/// A put reaches only n1, and a get only n2. That violates the property, and an SLA that allows no get.
+/// Returns a project in which a put reaches only n1, and a get only n2. That violates both `read_your_writes` and the
+/// SLA `get.count < 1`.
 fn project_with_two_violations() -> Project {
     Project::new(json!({
         "version": 2, "network": { "within_region": "1ms" },
@@ -130,7 +131,8 @@ fn generated_test_without_roles_is_inconclusive_on_another_ring() {
     project.folder.assert_exit("check test.json --seeds 1", 3, &["regression.ring"]);
     project.folder.run_ok("run test.json --force --set regression.ring=null");
 
-    // The hash must stay the same in later versions, or all such tests of users would become inconclusive.
+    // The test records a hash of its ring, and is inconclusive on any other ring. The hash must stay the same in later
+    // versions, or all such tests that users have generated would become inconclusive.
     assert_eq!(project.folder.json("test.json")["regression"]["ring"], "cf8d91c54e5e244a14235be263635175");
 }
 

@@ -42,7 +42,7 @@ fn shrunk_test_extends_base_by_relative_path() {
 
 #[test]
 #[ignore = "slow"]
-fn store_test_follows_indirect_base() {
+fn generated_test_inherits_fix_through_two_base_files() {
     let folder = copy_fixtures(&["verdicts/ci"]);
     folder.write("cluster.json", folder.read("cluster-buggy.json"));
     assert_exit(&folder, "shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);

@@ -265,7 +265,7 @@ fn journal_detects_corruption_and_drops_only_torn_last_line() {
             let mut run = campaign.simulate_one(setting, seed).expect("it runs");
             let position = written.add(&run.kept, &codec.text(&run)).expect("it can be written");
             all_runs.push((setting as u32, seed));
-            // These are read back only on demand.
+            // `Shelf::row` does not decode these fields, so clear them in the expected row.
             run.row.parts.clear();
             run.row.expected.clear();
             (run.row.weights, run.row.single_weights, run.row.samples) = Default::default();
@@ -529,7 +529,8 @@ fn summary_lists_pareto_frontier_settings() {
     let skipped = json(br#"{ "values": { "n": "1", "w": "2", "r": "1" }, "because": "cluster.replication.w: 2 exceeds cluster.replication.n 1" }"#);
     assert_eq!(summary["skipped"], serde_json::Value::Array(vec![skipped]));
     assert_eq!((&summary["status"], summary["expect"].as_array().map(Vec::len)), (&"held".into(), Some(3)));
-    // N=3 W=1 is the fastest, but each of the others promises something that it does not.
+    // N=3 W=1 is the fastest, but dominates neither other setting: N=1 has overlapping quorums, and W=2 has more copies
+    // of each acknowledged write.
     let frontier = &summary["frontier"];
     assert_eq!(frontier["of"].as_array().map(Vec::len), Some(5), "vector clocks lose writes: {frontier}");
     assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");

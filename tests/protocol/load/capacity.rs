@@ -55,7 +55,8 @@ fn predicted_overload(run: &Invocation) -> String {
     notices.remove(0)
 }
 
-/// A get takes 2 × 0.3 ms, and a put 0.1 ms on each live node: a mean of 0.51 ms over 12 disks, or 0.48 ms over 8.
+/// The load is 70 % gets, which take 0.3 ms on each of two nodes, and 30 % puts, which take 0.1 ms on each live node.
+/// With three nodes, the mean of 0.51 ms keeps 12 workers 85 % busy. With one node down, 0.48 ms needs 120 % of 8.
 #[test]
 fn overload_notice_uses_busiest_phase() {
     assert_terms(&predicted_overload(&run_three_nodes(&[])), &["n2", "down", "120%", "disks", "20000 of 16667"]);

@@ -22,7 +22,8 @@ fn each_client_group_starts_at_a_different_coordinator() {
     for regions in [json!(["a"]), json!(["a", "b"])] {
         for pick in ["sticky", "in_turn"] {
             let group = json!({ "operations": 1, "arrival": "closed", "mix": { "get": 1 }, "routing": { "load_balancer": { "pick": pick } } });
-            // Two regions of two nodes each expose a counter that ignores regions.
+            // The case with two regions of two nodes fails if groups are assigned to coordinators without regard to
+            // regions.
             let nodes = if regions[1].is_null() { 6 } else { 4 };
             scenario["cluster"] = json!({ "nodes": nodes, "regions": regions });
             scenario["clients"] = clone_group(nodes, &group);
@@ -51,7 +52,7 @@ fn paced_groups_do_not_send_simultaneously() {
     run_passing(&even);
 }
 
-/// The second read arrives 0.25 ms into the first, which takes 1 ms.
+/// Each read of `p1` arrives 0.25 ms into a 1 ms read of `p0`. It waits 0.75 ms, so its latency is 1.75 ms.
 #[test]
 fn evenly_paced_clients_keep_start_offset() {
     let mut clients =

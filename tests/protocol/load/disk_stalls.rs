@@ -29,10 +29,10 @@ fn slow_disk_step(at: &str, duration: &str, factor: u32) -> Json {
 fn disk_slowdown_affects_operation_in_progress() {
     let pause = json!({ "at": "4050ms", "for": "300ms", "pause": { "nodes": "n1" } });
     for (script, expected) in [
-        // 200 ms at quarter speed do 50 ms of work.
+        // The 500 ms read starts at 4 s. In 200 ms at quarter speed it does only 50 ms of work, so it ends 150 ms late.
         (vec![slow_disk_step("4100ms", "200ms", 4)], 650.0),
         (vec![slow_disk_step("3900ms", "300ms", 4)], 650.0),
-        // 100 ms each at 1/2, 1/10 and 1/5 speed do 80 ms of work.
+        // In 100 ms each at 1/2, 1/10 and 1/5 speed, the read does 80 ms of work, so it ends 220 ms late.
         (vec![slow_disk_step("4100ms", "200ms", 2), slow_disk_step("4200ms", "200ms", 5)], 720.0),
         // The disk keeps working while the process is paused.
         (vec![pause, slow_disk_step("4100ms", "200ms", 4)], 650.0),

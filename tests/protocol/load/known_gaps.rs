@@ -19,7 +19,8 @@ fn pause_reaching_riak_request_limit_produces_notice() {
         count_with_terms(summary_notices(&run_passing(scenario)), &["Riak", "get", "all replicas", "refuse"]) > 0
     };
     let (mut limit_reached, mut high_limit) = (fixture("riak-pause"), fixture("riak-pause"));
-    // Each node receives 50 gets per second, which wait for 10 s.
+    // In real Riak, a get holds its admission slot until all replicas respond. Each node receives 50 gets per second,
+    // and n5 is paused for the last 10 s. That makes up to 500 waiting gets, which is the fixture's limit.
     (limit_reached["duration"], high_limit["duration"]) = ("15s".into(), "15s".into());
     high_limit["cluster"]["coordination"]["admission"]["limit"] = 5_000.into();
     assert!(has_notice(&limit_reached) && !has_notice(&high_limit));

@@ -8,7 +8,7 @@ fn rate_expectation(metric: &str, per_second: u32) -> Json {
     json!({ "metric": metric, "close_to": format!("{per_second}/s"), "within": "0.5%" })
 }
 
-/// Four sessions, each with one read at a time.
+/// Four sessions each do one read at a time, so reads of `ms` milliseconds give 4,000 / `ms` reads per second.
 #[test]
 fn fixed_count_closed_loop_reports_disk_bound_rate() {
     let mut scenario = fixture("a-fixed-number-of-operations");
@@ -20,7 +20,8 @@ fn fixed_count_closed_loop_reports_disk_bound_rate() {
     }
 }
 
-/// 4,000 reads in the first 2 s, 200 from 1 s to 3 s, and 200 from 10 s to 12 s.
+/// The groups do 4,000 reads in the first 2 s, 200 from 1 s to 3 s, and 200 from 10 s to 12 s. That is 4,400 reads in
+/// the 5 s during which some group is active.
 #[test]
 fn rates_use_union_of_group_active_times() {
     let mut scenario = fixture("a-fixed-number-of-operations");
@@ -38,7 +39,7 @@ fn rates_use_union_of_group_active_times() {
     run_passing(&scenario);
 }
 
-/// One worker serves 500 reads of 2 ms per second.
+/// A read takes 2 ms, so a single worker completes only 500 of the 1,000 reads offered per second.
 #[test]
 fn backlog_lowers_throughput_but_not_offered_rate() {
     for (limit, value) in [("stop", json!("400ms")), ("operations", json!(100))] {

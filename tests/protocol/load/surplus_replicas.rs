@@ -30,7 +30,8 @@ fn surplus_replica_survives_restart_but_not_cleanup() {
     assert_remaining_replicas(2, &[json!({ "at": "2s", "cleanup": { "nodes": "all" } })]);
 }
 
-/// D takes over the key, and C does not keep a fourth replica.
+/// Raising N back to 3 makes C an owner of its surplus replica again. When C then leaves, it must hand the key over to
+/// D and delete its own replica, so that three remain and not four.
 #[test]
 fn leave_transfers_surplus_replica_that_is_owned_again() {
     assert_remaining_replicas(

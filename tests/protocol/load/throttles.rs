@@ -15,13 +15,14 @@ fn has_notice(scenario: &Json, terms: &[&str]) -> bool {
 fn transfer_too_small_to_throttle_produces_notice() {
     let mut scenario = fixture("small-throttle");
     assert!(has_notice(&scenario, &["`batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
-    // A seventh of 1,500 replicas of 1 kB takes 12 s from six sources at 3 kB/s, minus one batch.
+    // The seventh node receives a seventh of 1,500 replicas of 1 kB. From six sources at 3 kB/s each, that takes 12 s,
+    // less the time for the first batch, which is not throttled.
     scenario["cluster"]["transfer"]["batch"] = json!("2kB");
     scenario["expect"] = json!([{ "metric": "movement.time", "above": "11s" }]);
     assert!(!has_notice(&scenario, &[TOO_LARGE]));
 }
 
-/// A node misses one value, which takes 100 s or 0.1 s at the throttled rate.
+/// A node misses one write. At the throttle's 1 kB/s, sending the value should take 100 s (100 kB) or 0.1 s (100 B).
 #[test]
 fn value_too_large_for_throttle_produces_notice() {
     for mechanism in ["hints", "anti_entropy"] {

@@ -24,7 +24,7 @@ fn script_step_runs_anti_entropy_even_if_disabled() {
 
 #[test]
 fn throttle_does_not_delay_recovery_from_lost_message() {
-    // One key diverges, so the time average is the fraction of the run for which it did.
+    // Only one key ever diverges, so the mean number of divergent keys is the fraction of the run until its repair.
     let [throttled, unthrottled] = [&[][..], &["cluster.anti_entropy.throttle=unlimited"]].map(|set| {
         run_file("anti_entropy/throttled-exchange-hangs", set).assert_status(0).metric("divergent_keys.mean")
     });
@@ -34,7 +34,7 @@ fn throttle_does_not_delay_recovery_from_lost_message() {
 
 #[test]
 fn exchange_does_not_time_out_while_throttled() {
-    // Each key takes ten seconds, and one exchange must send all of them.
+    // A 50 kB value takes 10 s at the fixture's throttle of 5 kB/s, and a single exchange must send all six.
     let script = r#"script=[{"at": "0s", "wipe": {"nodes": "n1"}}, {"at": "1s", "run": {"task": "anti_entropy", "node": "n1", "with": "n3"}}]"#;
     let clients = r#"clients=[{"name": "u", "operations": 1, "arrival": {"open": {"rate": "1/s"}}, "mix": {"get": 1},
         "keys": {"uniform": {"count": 6}}, "value_size": "50kB"}]"#;

@@ -188,7 +188,7 @@ fn each_data_type_and_merge_rule_writes_different_values() {
     }
 }
 
-/// Each item in a write is a distinct addition, even if a session re-adds an item that another client removed.
+/// Amy adds `z` again after Bob has removed it. This is a new addition, so his earlier removal must not cancel it.
 #[test]
 fn readded_or_set_item_survives_earlier_removal() {
     let update = |at: u32, client: &str, change: &str| {
@@ -208,7 +208,8 @@ fn readded_or_set_item_survives_earlier_removal() {
     assert_eq!(simulate(&scripted_scenario(&steps.join(",")), &[]).values(5), ["[a, b, c, d, z]"]);
 }
 
-/// Each of the three nodes of the clients' rack is a replica of a third of the keys. Those of n1 go to other racks.
+/// The clients' rack has n1, n4 and n7, each a replica of a third of the keys. With n1 down, gets for its keys must go
+/// to replicas in other racks rather than to the nearer n4 or n7, so n4 still coordinates only a third.
 #[test]
 fn ring_aware_client_prefers_replica_to_nearer_node_under_strict_quorum() {
     let file = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "4s",

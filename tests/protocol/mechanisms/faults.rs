@@ -239,8 +239,9 @@ fn write_awaiting_disk_becomes_sibling_of_next_write() {
     }
 }
 
-/// Whether B or C is chosen as the relay, it is down in one of the two runs. Its refusal takes one 20 ms round trip,
-/// and the write to the other node takes another. A live relay acknowledges after one round trip.
+/// A write to the west goes through a relay, B or C. One run crashes B and the other C, so the relay is down in exactly
+/// one run. A live relay acknowledges after one 20 ms round trip. A crashed relay takes one round trip to refuse, and
+/// the write to the other node takes another.
 #[test]
 fn write_reaches_region_when_relay_refuses() {
     let scenario = r#"{ "version": 1,

@@ -81,8 +81,8 @@ fn hint_replay_is_disk_bound_and_sends_no_duplicates() {
             format!("seed {seed}: {created} hints, {writes} ms of writing, all handed over after {drained} ms");
         assert!(created > 800.0 && simulated.end.hints_pending == 0, "{context}");
         assert_eq!(simulated.sum_over_nodes(|stats| stats.hints_duplicated), 0.0, "{context}");
-        // The mean of 1,000 samples is accurate to 10 %. A stand-in sends the next batch once the previous one is
-        // stored.
+        // A stand-in sends the next batch once the previous one is stored, so the replay takes as long as the disk
+        // writes. Their times are random, but the sum of about 1,000 is within 10 % of its expected value.
         assert!(drained > 0.9 * writes && drained < 1.1 * writes + 1_000.0, "{context}");
     }
 }

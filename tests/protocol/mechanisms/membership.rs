@@ -173,7 +173,8 @@ fn idle_cluster(steps: &str) -> dynamo_sim::Scenario {
     dynamo_sim::Scenario::from_text(text).unwrap().set("script", steps).unwrap()
 }
 
-/// Each of the four owners stores a quarter. The replaced node is down, so it keeps its data.
+/// With N = 4, each of the four members stores a quarter of all replicas. The replaced node `a` is down and still has
+/// its data, but its share must be reported as 0.
 #[test]
 fn replacement_via_new_node_takes_over_old_share() {
     let expect = r#"[{ "metric": "stored.share", "node": "e", "equals": 0.25 }, { "metric": "stored.share", "node": "a", "equals": 0 }]"#;
@@ -232,8 +233,8 @@ const READ_ALL_SCENARIO: &str = r#"{ "version": 1, "duration": "15s", "settle": 
     { "at": "1004ms", "leave": { "node": "n4" } } ],
   "expect": [ { "property": "all" }, { "metric": "get.success", "equals": 1 } ] }"#;
 
-/// The first leave gives ranges to the other two leaving nodes, so the three leaves form one step. Without the joins,
-/// that step would leave a single member.
+/// The first leave moves ranges to n3 and n4, which are leaving too, so the three leaves take effect together. If they
+/// did not wait for the two joins, only one member would remain.
 #[test]
 fn leaves_wait_for_earlier_joins_to_keep_n_replicas() {
     run_text(READ_ALL_SCENARIO, &[]).assert_success();
@@ -306,7 +307,7 @@ fn dead_node_removals_do_not_block_each_other() {
 }
 
 #[test]
-fn range_of_removed_dead_sole_owner_restarts_empty() {
+fn range_becomes_empty_when_its_only_owner_is_dead_and_removed() {
     let removed = run_file(
         "membership/two-dead-nodes-removed",
         &[r#"cluster.replication={"n": 1, "r": 1, "w": 1, "quorum": "strict"}"#],
@@ -382,8 +383,9 @@ fn throttled_transfer_replaces_dead_source_after_normal_timeout() {
     assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.output);
 }
 
-/// In this seed, a former owner redirects a write to a suspected pending replica that had not been contacted. Its
-/// response replaces the former owner's, so the two count once.
+/// With this seed, a former owner redirects a write to a pending replica (a node that is receiving the range), which
+/// the coordinator suspects and has not contacted yet. That replica responds in place of the former owner, so the two
+/// nodes count as one response.
 #[test]
 fn redirect_to_pending_replica_is_not_a_violation() {
     let directory = folder(&[]);

@@ -267,7 +267,8 @@ fn coordination_options_take_effect() {
     let strict = ("cluster.replication.quorum", r#""strict""#);
     let timeout = |timeout| simulate(&lost, &[strict, ("cluster.coordination.timeout", timeout)]).latency_ms(0);
     assert_eq!((timeout(r#""200ms""#), timeout(r#""1s""#)), (202.0, 1_002.0), "then the client is told");
-    // C coordinates the write, but D, which owns no replica, never learns of that and forwards it to another owner.
+    // D owns no replica, so it forwards the write. Messages from B and C to D are lost, so D never learns that C has
+    // coordinated the write, and forwards it to another owner.
     let forwarded =
         scripted_scenario(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "D" } }"#);
     let lossy_links =

@@ -2,13 +2,15 @@
 
 use crate::common::{run_file, run_text, scenario_text};
 
-/// From home, x is 10 ms out and 70 ms back; y is 30 ms out and 10 ms back.
+/// A message takes 10 ms to region x and 70 ms back, and 30 ms to region y and 10 ms back. So y is nearer, with a round
+/// trip of 40 ms.
 #[test]
 fn nearest_region_is_chosen_by_round_trip_time() {
     assert_eq!(run_text(&scenario_text("reads/lopsided"), &["duration=1s"]).metric("get.latency.max_ms"), 40.0);
 }
 
-/// Reads take 25 ms plus an exponential delay with mean 0.5 ms.
+/// Reads take 25 ms plus an exponential delay with mean 0.5 ms. A hedge at P90 must still fire for 10 % of them, which
+/// gives 1.1 tries per get, and a hedge at P50 for half.
 #[test]
 fn percentile_hedge_fires_with_narrow_latency_distribution() {
     for (hedge, tries) in [("clients.users.hedge=90p", 1.1), ("clients.users.hedge=50p", 1.5)] {

@@ -124,7 +124,8 @@ fn all_streams_of_a_node_share_its_throttle() {
             scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4", "via": "n3" } }]);
         }
         rng.faults(3).into_iter().for_each(|fault| push(&mut scenario["script"], fault));
-        // A retransmitted batch is sent immediately and charged afterwards, and faults affect three receivers.
+        // Allow a burst of four batches: a regular one, and a retransmission to each of the three receivers that faults
+        // affect. A retransmission is sent immediately, and counts against the throttle only afterwards.
         TrafficRecorder { leg: Leg::Transfer, by_receiver: false, batches: BTreeMap::new() }.assert_throttled(
             &scenario,
             rate.into(),
@@ -172,12 +173,15 @@ fn streaming_is_bounded_by_sender_and_receiver_disks() {
     }
 }
 
-/// `movement.ratio` cannot show this, because it takes the new ring as given.
+/// The `movement.ratio` metric cannot show this. It compares the data sent with the data that the new ring reassigns,
+/// so it misses a ring that reassigns too much.
 #[test]
 fn join_moves_little_more_than_new_node_share() {
     for mut rng in cases(12) {
         let mut scenario = idle_cluster(&mut rng);
-        // Taking over a partition can add a third node to the preceding preference lists; adding a token cannot.
+        // `excess` is the allowed ratio of moved keys to the keys that the new node ends up with. When the new node
+        // takes a partition from its owner, another old node can enter the preference lists of the preceding partitions
+        // and receive keys too. Adding a token never has that effect.
         let (ring, spread, excess) = match rng.seed % 3 {
             0 => (json!({ "random_tokens": { "per_node": 64 } }), "nodes", 1.0),
             1 => (json!("equal_partitions"), "nodes", 1.1),

@@ -114,8 +114,9 @@ fn random_runs_cover_all_feature_pairs_without_violations() {
     assert!(uncovered.is_empty(), "these never meet: {uncovered:#?}");
 }
 
-/// N changes between two attempts of a forwarded write (seed 206), or while a sole owner waits to remove a tombstone
-/// (1098). A coordinator loses its range while it stores its own copy first (223).
+/// With seed 206, N changes between two attempts of a forwarded write. With seed 1098, N changes while a sole owner
+/// waits to remove a tombstone. With seed 223, a coordinator that stores its own copy before contacting the other
+/// replicas loses its range during that write.
 #[test]
 fn replica_set_change_during_request_causes_no_false_violation() {
     for seed in [206, 223, 1_098] {

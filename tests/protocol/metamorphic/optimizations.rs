@@ -13,9 +13,11 @@ fn counted_pings_match_simulated_pings() {
     for mut rng in cases(30) {
         let mut scenario = rng.scenario();
         scenario["cluster"]["detector"] = json!({ "ping": { "every": rng.duration_ms(100..=300), "timeout": rng.duration_ms(80..=300), "failures": rng.in_range(1..=3) } });
-        // As documented, a fault that begins while a counted ping would be in flight is detected one ping later.
+        // On a fault-free link, pings are only counted, not simulated. As documented, a fault that begins while such a
+        // ping would be in flight is detected one ping later. A tiny delay keeps that from happening here.
         scenario["network"]["within_region"] = json!("10ns");
-        // A stalled connection outlasts this cut by more than a second.
+        // This partition lasts 1.9 s, but a connection that it stalls can stay blocked until the retransmission at
+        // 3.2 s.
         push(&mut scenario["script"], json!({ "at": "7s", "for": "1900ms", "cut": { "from": "n1", "to": "n2" } }));
         scenario["duration"] = json!("12s");
         if rng.seed % 2 == 0 {
@@ -27,7 +29,8 @@ fn counted_pings_match_simulated_pings() {
     }
 }
 
-/// Tombstones that wait for all owners disable `has_plain_reads` and `has_plain_writes`. The clients never delete.
+/// Setting `tombstone.from` to `all_have_it` turns off the fast paths for gets and puts (`has_plain_reads` and
+/// `has_plain_writes`). It has no other effect here, because the clients never delete.
 #[test]
 #[ignore = "slow"]
 fn request_fast_paths_match_general_paths() {
@@ -91,14 +94,14 @@ fn until_settled_matches_metrics_of_full_run() {
         scenario["cluster"]["anti_entropy"]["every"] = rng.duration_ms(2_000..=30_000).into();
         scenario["clients"][0]["mix"]["delete"] = rng.choose_json(json!([0, 0.3]));
         if rng.seed % 2 == 0 {
-            // Once everything else has settled, a single replica of one key is the least that can remain to be
-            // repaired.
+            // Wipe one replica of one key after everything else has settled. This is the smallest repair that can be
+            // outstanding, and the run must still wait for it.
             scenario["duration"] = json!("100s");
             push(&mut scenario["script"], json!({ "at": "99s", "wipe": { "nodes": "n3", "keys": ["k1"] } }));
         }
         let (early, full) = (run(&scenario, &[("measure.until_settled", "true")]), run(&scenario, &[]));
         ended_early += u32::from(early.end().ended_at < full.end().ended_at);
-        // A lost write is vulnerable until the end of the run.
+        // A lost write counts as vulnerable until the run ends, so `vulnerability.*` then depends on the run's length.
         let has_lost = metric(&full, "lost.writes") > 0.0;
         let grows =
             |path: &str| DURATION_DEPENDENT_METRICS.contains(&path) || has_lost && path.starts_with("vulnerability.");

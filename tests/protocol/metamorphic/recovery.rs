@@ -5,8 +5,8 @@ use serde_json::json;
 use super::generator::{cases, push};
 use super::{assert_same_metrics, metric, run};
 
-/// Each message and disk access of an operation has its own random sample, so the late clients must see identical
-/// results.
+/// Compares a group of clients that starts long after the faults, in runs with and without them. The random delays of
+/// an operation's messages and disk accesses do not depend on earlier events, so the results must be identical.
 #[test]
 #[ignore = "slow"]
 fn recovered_cluster_performs_like_fault_free_cluster() {
@@ -15,14 +15,16 @@ fn recovered_cluster_performs_like_fault_free_cluster() {
         let mut scenario = rng.scenario();
         rng.add_membership_change(&mut scenario);
         (scenario["warmup"], scenario["duration"]) = (json!("300s"), json!("303s"));
-        // These keep state by design: the snitch and hedging remember latencies, and Riak's fallbacks keep their hints.
+        // Override the mechanisms that remember faults by design: the dynamic snitch and hedging remember latencies,
+        // and Riak's fallback nodes keep their hints.
         scenario["cluster"]["reads"] = json!({ "order": "nearest", "hedge": "never" });
         if scenario["store"] == "riak-3" {
             scenario["cluster"]["hints"] = json!({ "deliver": { "idle": "20s" } });
         }
         // A failed join stays failed by design.
         scenario["cluster"]["transfer"]["source_crash_fails_join"] = json!(false);
-        // An exchange would find writes in flight, and its keys would delay requests.
+        // An anti-entropy exchange would see in-flight writes as differences, and sending those keys would delay
+        // requests.
         scenario["cluster"]["anti_entropy"] = json!("off");
         push(&mut scenario["script"], json!({ "at": "200s", "repair": { "nodes": "all" } }));
         let late = json!({ "name": "late", "key_prefix": "late", "preload": false, "count": 4, "start": "300s",

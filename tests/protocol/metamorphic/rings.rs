@@ -157,14 +157,14 @@ fn riak_claim_keeps_spacing_and_leave_moves_few_partitions() {
         for ring in [&first, &left, &layout.after_join(&first, NodeId(members))] {
             assert!(owners(ring).windows(4).all(|four| distinct(four).len() == 4), "{config:?}");
         }
-        // The leaving node's partitions move, plus at most one for each of its six neighbours, which cannot take any of
-        // them.
+        // Two partitions of one node must be at least four apart, so the six nodes next to the leaving node's
+        // partitions cannot take any of them. Each of the six may claim one other partition instead.
         let moved = owners(&first).into_iter().zip(owners(&left)).filter(|(old, new)| old != new).count() as u32;
         if members >= 16 {
             *(if moved <= first.segments().div_ceil(members) + 6 { &mut few } else { &mut many }) += 1;
         }
     }
-    // The ring is restriped only if such a neighbour finds nothing to claim.
+    // Many partitions move only if one of those six nodes finds none to claim, and the whole ring is reassigned.
     assert!(few > 4 * many, "{few} leaves moved few partitions, and {many} many");
 }
 

@@ -145,7 +145,7 @@ fn run_in_full(scenario: &Json, seed: u64) -> Measured {
             "arrival": { "open": { "rate": "1/h" } }, "mix": { "get": 1 } });
         push(&mut scenario["clients"], idle);
     }
-    // Without `sample`, disks would not limit streams.
+    // Disk throughput limits streams only if `sample` is set, so set it to 1, which simulates everything.
     run(&scenario, &[("sample", "1")])
 }
 

@@ -5,7 +5,8 @@ use serde_json::json;
 
 use super::{Estimate, Runs, scenario};
 
-/// P(T > t) = S(t) S(t − d), and the added load is S(d). Once both requests are sent, each is equally likely to win.
+/// With a hedge after d = 2.996 ms (the P95), the latency T has P(T > t) = S(t) S(t − d), and a fraction S(d) = 5 % of
+/// the gets is hedged. Once both requests are sent, each is equally likely to win.
 #[test]
 #[ignore = "slow"]
 fn p95_hedge_cuts_tail_for_5_percent_more_requests() {
@@ -26,10 +27,11 @@ fn hedge_delay_tracks_latency_percentile() {
     assert!((0.09..=0.11).contains(&share.mean), "{share:?}");
 }
 
-/// P(T ≤ t) = F(t)² + 2 F(t) S(t) F(t − d).
+/// A read needs two responses, and asks a third replica after d = 5.296 ms. With F = 1 − S, its latency T has P(T ≤ t)
+/// = F(t)² + 2 F(t) S(t) F(t − d).
 #[test]
 #[ignore = "slow"]
-fn hedge_to_third_replica_cuts_quorum_read_tail() {
+fn hedging_to_third_replica_lowers_tail_latency_of_quorum_reads() {
     let reads = r#"{ "ask": "needed", "hedge": "5296us" }"#;
     let set = [("cluster.replication.n", "3"), ("cluster.replication.r", "2"), ("cluster.reads", reads)];
     let runs = Runs::simulate(&scenario(3, json!("unlimited"), 1_100), &set);
@@ -37,7 +39,8 @@ fn hedge_to_third_replica_cuts_quorum_read_tail() {
     runs.estimate("reads.hedged").assert_close_to(0.01);
 }
 
-/// M/M/1/K refuses a fraction (1 − ρ) ρ^K / (1 − ρ^(K+1)). K includes the request in service.
+/// An M/M/1/K queue at load ρ refuses a fraction (1 − ρ) ρ^K / (1 − ρ^(K+1)). Here K = 10: nine waiting requests and
+/// the one in service.
 #[test]
 #[ignore = "slow"]
 fn bounded_queue_matches_m_m_1_k_formula() {
@@ -51,7 +54,7 @@ fn bounded_queue_matches_m_m_1_k_formula() {
 
 const OVERLOADED: [(&str, &str); 3] = [("clients.users.timeout", "1s"), ("warmup", "0s"), ("duration", "10s")];
 
-/// The wait grows by ρ − 1 seconds per second, so it exceeds the timeout T after T / (ρ − 1).
+/// At load ρ = 1.2, the wait grows by ρ − 1 = 0.2 s per second, so it exceeds the 1 s timeout after 5 s.
 #[test]
 #[ignore = "slow"]
 fn overloaded_unbounded_queue_times_out_after_five_seconds() {
@@ -92,7 +95,9 @@ fn retry_budget_limits_retries_to_its_ratio() {
     runs.estimate_per_get("retries.denied").assert_close_to(1.0);
 }
 
-/// The backoffs are 10, 20 and 30 ms. Without a cap, the mean decorrelated waits are 20, 35 and 57.5 ms.
+/// Every attempt fails instantly, so the latency is the sum of three waits. Without jitter they are 10, 20 and 30 ms.
+/// Equal jitter gives 3/4 of that on average, and full jitter half. Decorrelated jitter never reaches its cap here, and
+/// has mean waits of 20, 35 and 57.5 ms.
 #[test]
 #[ignore = "slow"]
 fn backoff_jitter_modes_have_expected_mean_wait() {
@@ -104,7 +109,8 @@ fn backoff_jitter_modes_have_expected_mean_wait() {
     }
 }
 
-/// M/M/4 at 3 erlangs: Erlang's C formula gives the fraction that waits, for a mean of 1 / (4 − 3) ms.
+/// An M/M/4 queue with an offered load of 3 erlangs (3,000 gets per second of 1 ms). By Erlang's C formula, 50.94 % of
+/// the gets wait, and those wait 1 / (4 − 3) ms on average.
 #[test]
 #[ignore = "slow"]
 fn admission_limit_of_four_matches_m_m_4_queue() {
@@ -116,7 +122,8 @@ fn admission_limit_of_four_matches_m_m_4_queue() {
     runs.estimate("admission.utilization").assert_close_to(0.75);
 }
 
-/// Erlang's B formula: (3⁴/4!) / Σ 3ᵏ/k!.
+/// With 4 slots and an offered load of 3 erlangs, Erlang's B formula gives the refused fraction: (3⁴/4!) / Σ 3ᵏ/k! =
+/// 0.2061, for k from 0 to 4.
 #[test]
 #[ignore = "slow"]
 fn admission_without_queue_matches_erlang_b_formula() {

@@ -70,7 +70,8 @@ fn run_command(command: &str, folder: &Path) -> String {
     let command = command.replace("cargo run --release -- ", "dynamo-sim ").replace("cargo run -- ", "dynamo-sim ");
     let run = Command::new("sh").args(["-c", &command]).env("PATH", path).current_dir(folder).output();
     let run = run.expect("a shell starts");
-    // 1 and 3 are verdicts. Any other nonzero status means that the command is wrong.
+    // Exit statuses 1 (violated) and 3 (inconclusive) are verdicts. Any other nonzero status means that the command is
+    // wrong.
     let stderr = String::from_utf8_lossy(&run.stderr);
     assert!(matches!(run.status.code(), Some(0 | 1 | 3)), "{command}: {}\n{stderr}", run.status);
     String::from_utf8(run.stdout).expect("it prints text")

@@ -27,7 +27,8 @@ fn exercise_answers_match_calculated_values() {
     assert!(clocks.contains("r2 get cart: D4") && !clocks.contains("D3"), "{clocks}");
     assert_eq!(number(hints, "ok, after", 0), 1.0 + 100.0 + 2.0 + 1.0);
     assert_eq!(number(trees, "✓ anti_entropy.hashes", 0), 2.0 * 16.0);
-    // Doerr and Kostrygin: log3 n + log2 ln n, which is 9.1, up to a constant.
+    // Push-pull gossip needs log3 n + log2 ln n rounds, plus a constant (Doerr and Kostrygin). For n = 1024 that is
+    // 9.1.
     assert!((number(gossip, "push_pull 1024", 0) - 9.1).abs() < 1.0, "{gossip}");
     let before = one_line(&workspace.run_ok("sweep slowest-replica --seeds 1"));
     assert_eq!(number(tail, "P99.9 ms", 5), number(&before, "P99.9 ms", 5));

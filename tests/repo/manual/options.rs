@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{pages, read_page};
 use crate::common::run_in_root;
 
-/// Pages, and the commands that a bare option on them may belong to. Any other page is about the command it is named
-/// after, or else about all commands.
+/// For each page, the commands to check an option against if the page shows it without a command (a bare option). An
+/// unlisted page uses the command that it is named after, or else all commands.
 const PAGE_COMMANDS: [(&str, &str); 7] = [
     ("drills", "drill"),
     ("figures", "plot"),

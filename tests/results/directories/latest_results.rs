@@ -105,7 +105,7 @@ fn regenerated_baseline_excludes_archived_results() {
 }
 
 #[test]
-fn scenario_can_be_named_earlier() {
+fn scenario_named_earlier_is_not_mistaken_for_archive_folder() {
     let folder = project();
     folder.write("earlier.json", folder.read("a.json"));
     folder.run_ok("run a.json earlier.json");

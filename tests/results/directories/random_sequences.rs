@@ -10,7 +10,8 @@ use serde_json::Value as Json;
 use super::{Snapshot, edit, interrupt, project, snapshot, suggested_comparisons, suggested_force_options};
 use crate::common::{Folder, TestRng, combined_output, copy, json_files, search_size, status};
 
-/// Seed count that marks a command to be interrupted.
+/// A seed count so large that the sweep is still running when the test interrupts it. Every command with this count is
+/// interrupted.
 const ENDLESS_SEEDS: u32 = 5000;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -87,7 +88,8 @@ struct User {
     replaceable_folders: BTreeSet<PathBuf>,
     /// Regression tests and files written by the user.
     protected_files: BTreeSet<PathBuf>,
-    /// Whether the scenario guaranteed fresh reads in its last completed run, keyed by results name.
+    /// For each name from `Simulation::results_name`, whether the scenario had R = 2 (so that no read can be stale)
+    /// when it last ran to completion.
     guarantees: BTreeMap<String, bool>,
     baseline: Option<BTreeMap<String, bool>>,
     regressions_compared: u32,
@@ -302,7 +304,8 @@ impl User {
         let old_runs = finished_runs(before, folder);
         let new_runs = finished_runs(after, folder);
         let has_grown = old_runs.is_subset(&new_runs) && new_runs.len() > old_runs.len();
-        // Repeating the runs of a reformatted scenario stores its new text, and the hash of that file.
+        // If only the scenario's whitespace changed, repeating the same runs may rewrite two files: `scenario.json`
+        // gets the new text, and `manifest.json` gets the new hash of that file.
         let is_reformatted = (path.ends_with("scenario.json") || path.ends_with("manifest.json"))
             && old_runs == new_runs
             && stored_scenario(before, folder) == stored_scenario(after, folder);

@@ -91,7 +91,7 @@ fn results_with_verbatim_text_hash_are_recognised() {
 }
 
 #[test]
-fn nines_with_verbatim_text_hash_are_replaced_without_force() {
+fn nines_result_with_legacy_hash_is_replaced_without_force() {
     let text = COMMENTED.replace(
         r#""version": 2,"#,
         r#""version": 2, "failures": { "disk": { "afr": 0.02, "replaced_after": "12h" }, "data": "1GB" },"#,

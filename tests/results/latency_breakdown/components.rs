@@ -30,7 +30,7 @@ fn last_path(steps: &[&str], set: &[(&str, &str)]) -> Vec<String> {
     waits
 }
 
-/// Asserts the waits between the client's hop to n1 and the hop back.
+/// Asserts that the critical path is `expected`, with 1 ms of client network time to and from n1 at either end.
 #[track_caller]
 fn assert_cluster_path(steps: &[&str], set: &[(&str, &str)], expected: &[&str]) {
     let hop = ["client network n1 1"];
@@ -91,7 +91,7 @@ fn waiting_for_disk_throughput_is_queueing() {
 }
 
 #[test]
-fn timer_waits_name_unresponsive_peer() {
+fn timeout_and_hedge_delay_are_attributed_to_unresponsive_peer() {
     let stand_in = ["peer timeout n2 100", "local network n4 2", "disk service n4 3", "local network n4 2"];
     assert_cluster_path(&[CRASH_N2, GET], &[R3], &stand_in);
 
@@ -130,7 +130,7 @@ fn retry_covers_the_failed_attempt_and_the_backoff() {
 
 #[test]
 fn update_path_includes_client_wait_get_and_put() {
-    // The first update takes 12 ms, and the second is due 1 ms after it began.
+    // The first update takes 12 ms. The second is due 1 ms after the first began, so it waits 11 ms at the client.
     let updates = r#""operations": 2, "mix": { "update": 1 }, "one_at_a_time": true"#;
     let hop = "client network n1 1";
     let path = ["client wait - 11", hop, "disk service n1 3", hop, hop, "disk service n1 5", hop];
@@ -145,7 +145,7 @@ fn disk_queue_matches_the_mm1_formula() {
       "clients": [ { "rate": "600/s", "mix": { "get": 1 } } ] }"#;
     let run = Scenario::from_text(text).unwrap().show("tail").unwrap().run().unwrap();
     let all = &run.tail().unwrap()[0].bands[0];
-    // The mean wait is ρ / (μ − λ) = 0.6 / 400 s.
+    // The mean wait in an M/M/1 queue is ρ / (μ − λ) = 0.6 / (1,000/s − 600/s) = 1.5 ms.
     assert!((all.component_ms(LatencyComponent::DiskQueue) / 1.5 - 1.0).abs() < 0.05, "{all:?}");
     assert!((all.component_ms(LatencyComponent::DiskService) - 1.0).abs() < 0.02, "{all:?}");
 }

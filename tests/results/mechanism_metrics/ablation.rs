@@ -19,7 +19,8 @@ struct Case {
     /// Overrides for both runs, separated by spaces.
     setup: String,
     weakening: &'static str,
-    /// Text that follows the measured damage in the output. If it is absent, the damage is zero.
+    /// The text that follows the number to check in the output, such as "times the mean load". If the output lacks this
+    /// text, the number is taken to be zero.
     unit: &'static str,
     intact: RangeInclusive<f64>,
     weakened: RangeInclusive<f64>,
@@ -29,7 +30,7 @@ fn cases() -> Vec<Case> {
     let three_down = r#"script=[{"at":"5995ms","for":"5s","crash":["n1","n2","n3"]}]"#;
     let via_n4 = r#"clients.0.routing={"load_balancer":{"among":"n4"}}"#;
     vec![
-        // Ring: a node with five of eight partitions serves 4 × 5/8 of the mean load.
+        // Ring: a node that owns five of the eight partitions serves (5/8) / (1/4) = 2.5 times the mean load.
         Case {
             setup: "n=1 r=1 w=1".into(),
             weakening: r#"cluster.ring.owners=["n1","n1","n1","n1","n1","n2","n3","n4"]"#,
@@ -45,7 +46,7 @@ fn cases() -> Vec<Case> {
             intact: 0.0..=0.0,
             weakened: 400.0..=400.0,
         },
-        // Hinted handoff: the same puts stay on the stand-in.
+        // Hinted handoff: without it, those 400 puts stay on the stand-in n4 and never reach an owner.
         Case {
             setup: format!("{ONE_KEY} w=1 {three_down} {via_n4}"),
             weakening: "cluster.hints=off",
@@ -53,7 +54,8 @@ fn cases() -> Vec<Case> {
             intact: 0.0..=0.0,
             weakened: 400.0..=400.0,
         },
-        // Vector clocks: two clients update one key in lockstep, so timestamps keep one write of each of 100 pairs.
+        // Vector clocks: two clients update one key at the same time, 100 times each. Last write wins loses one write
+        // of each pair.
         Case {
             setup: r#"clients=[{"count":2,"arrival":"closed","operations":100,"keys":1,"mix":{"update":1}}]
                 network={"within_region":"1us","client":"10ms"}"#
@@ -71,7 +73,8 @@ fn cases() -> Vec<Case> {
             intact: 0.0..=0.0,
             weakened: 274.0..=326.0,
         },
-        // Read repair: 1,000 gets miss a key with probability e^-2.5, so 25 of the 300 keys stay behind even with it.
+        // Read repair: 1,000 gets over 400 keys leave a key unread with probability e^-2.5. So even with read repair,
+        // about 25 of the wiped node's 300 keys are not restored.
         Case {
             setup: format!("{WIPE} cluster.anti_entropy=off"),
             weakening: "cluster.read_repair=off",
@@ -79,8 +82,8 @@ fn cases() -> Vec<Case> {
             intact: 10.0..=40.0,
             weakened: 274.0..=326.0,
         },
-        // Gossip: an update reaches five nodes within about log2 5 periods, or sooner because their rounds are
-        // staggered.
+        // Gossip: news of the join reaches all five nodes in about log2(5) gossip periods, or sooner because the nodes
+        // gossip at staggered times. Both ranges allow 0.25 to 3 periods.
         Case {
             setup: r#"settle=5min cluster.anti_entropy=off cluster.ring=null cluster.spares=1
                 cluster.membership={"gossip_every":"5s"} script=[{"at":"1s","join":"n5"}]"#

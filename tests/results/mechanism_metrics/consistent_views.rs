@@ -1,4 +1,5 @@
-//! Tests that a topic has the same values in every view.
+//! Tests that the metrics of a topic (a mechanism, such as `hints`) have the same values in terminal output, summaries,
+//! HTML reports and figures.
 //!
 //! `python/tests/test_topics.py` checks the same scenarios from Python.
 

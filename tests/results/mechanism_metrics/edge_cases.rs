@@ -47,8 +47,8 @@ fn output_names_busiest_node_and_counts_keys() {
     crash_fixture().assert_exit(&format!("run x.json {wiped} {unrepaired}"), 0, &["of 500 keys"]);
 }
 
-/// With N=3, each of three nodes serves every request. The fourth joins so late that counting it would put their load
-/// at 4/3 of the mean.
+/// With N=3, each of the three nodes serves every request, so their load is even. A fourth node joins shortly before
+/// the end and serves almost nothing. Including it in the mean would put the other three at 4/3 of the mean load.
 #[test]
 fn late_join_does_not_skew_ring_imbalance() {
     let join = r#"--set cluster={"nodes":3,"spares":1} --set script=[{"at":"5s","join":"n4"}] --set settle=5s"#;

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::{inputs, topic_line};
 
-// These constants describe `everything.json`.
+// These constants describe `everything.json`: the times of its load and faults, and its 24 keys with 3 replicas each.
 const LOAD_ENDS_MS: f64 = 130_000.0;
 const JOIN_MS: f64 = 115_000.0;
 const CUT_MS: std::ops::Range<f64> = 20_000.0..35_000.0;
@@ -222,7 +222,8 @@ impl Trace {
         numbers
     }
 
-    /// Under timestamps, an acknowledged update is lost unless the key's final value descends from it through reads.
+    /// Counts the updates lost under last write wins. Each update's parent is the value that it read. An acknowledged
+    /// update is lost unless it is the key's final value or an ancestor of that value.
     fn lost_updates(&self) -> Vec<String> {
         let value = |version: &Json| version.as_str().unwrap_or_default().split(' ').next().unwrap().to_string();
         let puts = || self.events("finished").filter(|operation| operation["operation"] == "put");
@@ -251,7 +252,8 @@ impl Trace {
     }
 }
 
-/// Extracts the numbers in `text`, each with its time unit. Skips ownership and bytes, which a trace lacks.
+/// Extracts the numbers in `text`, each with its time unit. Skips numbers followed by "ownership" or "B" (bytes),
+/// because they cannot be recounted from a trace.
 fn extract_numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {

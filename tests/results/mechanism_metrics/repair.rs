@@ -74,7 +74,7 @@ fn writes_in_flight_at_end_count_as_in_sync() {
     assert_eq!(run.summary["replicas"]["keys_behind"], 0);
 }
 
-/// The node is back at 45 s of 60, and hints for it are still pending.
+/// The node restarts 45 s into the 60 s run. At the end, 15 s later, hints for it are still pending.
 #[test]
 fn terminal_and_page_show_the_same_replica_status() {
     let run = Run::new("run cas-crash.json");
@@ -113,7 +113,8 @@ fn hints_delivered_during_settle_are_counted() {
     assert!(!run.screen.contains("in settle"), "{}", run.screen);
 }
 
-/// The wiped node needs the same keys at any period, so traffic differs far less than the periods do.
+/// The wiped node needs the same keys however often anti-entropy runs. So the total traffic varies far less between the
+/// settings than the anti-entropy period does.
 #[test]
 fn merkle_traffic_includes_repair_during_settle() {
     let run = Run::new("run merkle-period.json --seeds 1 --set clients.0.rate=50/s --set settle=2min");
@@ -171,7 +172,8 @@ fn pending_hints_do_not_contradict_the_drain_time() {
     assert!(run.metric("hints.drain_time_ms") > 0.0 && !hints.contains("none left"), "{hints}");
 }
 
-/// The depth decides which side sends first, but not how many keys the crashed node has missed.
+/// Whether the Merkle tree's depth is odd or even decides which node sends its keys first. It does not change how many
+/// keys the crashed node has missed (keys sent minus unneeded keys).
 #[test]
 fn merkle_line_has_bytes_and_unneeded_keys() {
     let options = format!("{LIGHT_LOAD} --set duration=40s --set cluster.hints=off --set cluster.read_repair=off");

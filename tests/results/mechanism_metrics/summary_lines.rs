@@ -14,7 +14,7 @@ fn partition_output_covers_all_six_mechanisms() {
         assert_ne!(topic_line(&screen, topic), "", "{screen}");
         assert!(markdown.contains(&format!("{topic}  ")), "{markdown}");
     }
-    // Three nodes suspect five, and five suspect three.
+    // The partition separates three nodes from five, and each node suspects all on the other side: 2 × 3 × 5 = 30.
     assert!(topic_line(&screen, "gossip").contains("30 suspicions due to a partition"), "{screen}");
     assert_sync_state(&place.json("out/summary.json"), &screen, "caught_up");
 }
@@ -26,7 +26,8 @@ fn disabled_or_idle_mechanism_has_no_line() {
     assert_eq!(shown, ["ring"], "{screen}");
 }
 
-/// Of the 3 × 5,000 replicas, the new node ends up with those that moved. Keys written during the move are sent again.
+/// The cluster has 3 × 5,000 replicas, and those that moved are exactly those that the new node holds at the end. More
+/// are sent than moved, because keys written during the move are sent again.
 #[test]
 fn join_reports_fraction_of_replicas_moved() {
     let place = inputs();
@@ -37,7 +38,7 @@ fn join_reports_fraction_of_replicas_moved() {
     assert!(ring.contains("1,601 copies were sent"), "{ring}");
 }
 
-/// Both other replicas send each key.
+/// The replacement node receives each key from both of the key's surviving replicas.
 #[test]
 fn replicas_streamed_twice_count_as_moved_once() {
     let place = inputs();
@@ -57,8 +58,8 @@ fn write_hints_and_read_repair_hints_are_counted_separately() {
     assert_eq!(for_writes + number_before(&hints, "by read repair"), 254.0);
 }
 
-/// Two nodes each run four rounds per second, for one minute plus 20 s of settle. One round precedes the first key and
-/// has nothing to skip.
+/// Two nodes each run four rounds per second for 80 s (60 s of load and 20 s of `settle`), which makes 640 rounds. One
+/// of them runs before any key exists, and counts as neither an exchange nor a skipped round.
 #[test]
 fn anti_entropy_rounds_are_either_exchanges_or_skipped() {
     let merkle = topic_line(&inputs().run_ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");

@@ -38,7 +38,8 @@ fn detector_sweep_suggests_detection_time() {
     }
 }
 
-/// Five nodes suspect the crashed one. At φ = 4, which takes 9.2 s, a pause of 10 s is suspected too.
+/// The five other nodes suspect the crashed one at every threshold. The 10 s pauses are suspected only at the lowest
+/// threshold, φ = 4, which is reached after 9.2 s of silence. That happens 27 times in the three runs.
 #[test]
 fn suspicions_are_classified_by_node_state() {
     let place = inputs();

@@ -75,7 +75,8 @@ fn freshness_bound_needs_enough_reads() {
         3,
         &["fresh_at(0s) too few", "needs 1,000 reads", "had 1;"],
     );
-    // Each of fifty reads comes one second after a write. All are fresh, which establishes only 98%.
+    // Each of fifty reads comes one second after a write. All are fresh, but fifty samples can only confirm a fresh
+    // rate of up to 1 − 1/50 = 98%.
     let group = |start: &str, kind: &str| {
         json!({ "name": kind, "start": start, "arrival": { "open": { "rate": "0.5/s", "spacing": "even" } },
             "keys": { "only": ["K"] }, "mix": { kind: 1 } })
@@ -172,7 +173,8 @@ fn percentile_interval_covers_true_value_or_is_unbounded() {
     file["cluster"]["storage"] = json!({ "workers": 1, "read": { "exponential": { "mean": "1ms" } } });
     (file["clients"][0]["rate"], file["warmup"], file["duration"]) = (json!("900/s"), json!("3s"), json!("8s"));
     folder.write("busy.json", file.to_string());
-    // The time in an M/M/1 queue is exponential with the rate 1,000/s − 900/s.
+    // The latency of an M/M/1 queue is exponential, here with a mean of 1 / (1,000/s − 900/s) = 10 ms. Its P99.9 is 10
+    // ms × ln 1000 = 30 × ln 10 ms.
     let true_p999 = 30.0 * std::f64::consts::LN_10;
     let covers = |group: &u64| {
         folder.run_ok(&format!("sweep busy.json -q --force -o out --seeds {}..{}", 8 * group + 1, 8 * group + 8));

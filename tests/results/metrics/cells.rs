@@ -18,7 +18,7 @@ fn ranked_names(answer: &Json) -> Vec<&str> {
 #[ignore = "slow"]
 fn setting_without_events_ranks_as_zero() {
     let folder = copy_fixtures(&["numbers"]);
-    // Only R=3 overlaps W=1 of three replicas, and so has no stale read.
+    // With N=3 and W=1, only R=3 makes the quorums overlap, so only that setting has no stale read.
     let by_age = answer(&folder, "sweep age.json --require ops.success>=99% --by stale.age.max");
     assert!(by_age["statement"].as_str().unwrap().starts_with("N=3 R=3 W=1 has the lowest"), "{by_age}");
     let by_repairs = answer(&folder, "sweep off.json --require ops.success>=90% --by read_repair.writes");
@@ -137,7 +137,7 @@ fn zero_shows_upper_limit_unless_guaranteed() {
     folder.run_ok("plot rw --y stale.fraction --baseline r=1 --where w=1 --kind table -o ratios.md");
     let table = folder.read("ratios.md");
     assert!(table.contains("| 3 | never | 0 |"), "{table}");
-    // 1 − 0.025^(1/3) = 70.8 %
+    // If none of three runs has a stale read, the 95 % interval has the upper limit 1 − 0.025^(1/3) = 70.8 %.
     for options in ["--x r --by w", "--x r --by w --window before", "--x r --by w --kind heatmap"] {
         folder.run_ok(&format!("plot rw --y stale.fraction {options} -o zeros.svg"));
         assert!(folder.read("zeros.svg").contains("70.8%"), "{options}");
@@ -154,7 +154,8 @@ fn svg_texts(svg: &str) -> Vec<String> {
     svg.split("</text>").map(|before| before.rsplit('>').next().unwrap().replace('\u{a0}', " ")).collect()
 }
 
-/// The Python tests read the same two files, and the tests in `tests/html` check the page in a browser.
+/// `cells.csv` lists the expected text of each metric that `cells.json` shows. The Python tests read these two files as
+/// well, and the tests in `tests/html` check the page in a browser.
 #[test]
 #[ignore = "slow"]
 fn each_cell_kind_has_same_text_in_all_views() {

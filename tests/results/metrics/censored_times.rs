@@ -1,5 +1,5 @@
-//! Tests censored times, which are cut off by the end of a run: no view shows them as short. Also tests that each
-//! time metric measures only what its label says.
+//! Tests censored times: durations that have not ended when the run does. No view may show them as if they were short.
+//! Also tests that each time metric measures only what its label says.
 
 use dynamo_sim::{Scenario, Status};
 use rayon::prelude::*;
@@ -91,7 +91,8 @@ fn full_scan_and_merkle_sync_transfer_same_values() {
     folder.run_ok("sweep full-scan.json --where depth=10 --seeds 1 -o out");
     let [trees, scan] = ["bytes", "full_scan_bytes"]
         .map(|metric| csv_column(&folder, "out/runs.csv", &[], &format!("anti_entropy.{metric}")));
-    // A list of 4,096 keys with their hashes takes 98 kB, and the trees never take more.
+    // A full scan sends a list of 4,096 keys with their hashes, which takes 98 kB, and the Merkle trees never take
+    // more. Both methods send the same values, so their totals differ by at most that much.
     assert!(
         trees.iter().zip(&scan).all(|(trees, scan)| (0.0..98_400.0).contains(&(scan - trees))),
         "{trees:?} {scan:?}"
@@ -235,7 +236,8 @@ fn second_fault_does_not_end_recovery() {
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
             let temporary = pending_hint_scenario(first, &[second, send.clone()]);
-            // The hint is gone just after 3 s, which the poll at 3.1 s sees.
+            // The first fault ends at 1 s, and the hint is delivered just after 3 s. Recovery is polled every 100 ms,
+            // so it is seen at 3.1 s, which is 2.1 s after the fault.
             assert_run_output(&temporary, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
@@ -255,14 +257,14 @@ fn every_fault_repetition_has_recovery() {
         // Only the first repetition causes a hint. The second comes after its delivery, before it, or without a gap.
         for every in ["4s", "1500ms", "900ms"] {
             let repeated = scenario.clone().set("script.first.repeat", json!({ "every": every, "times": 2 })).unwrap();
-            // The first ends at 1 s, and the poll at 3.1 s sees that its hint is gone.
+            // The first repetition ends at 1 s. The recovery poll at 3.1 s, 2.1 s later, sees that its hint is gone.
             assert_run_output(&repeated, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
 
 #[test]
-fn no_effect_notice_counts_ineffective_repetitions() {
+fn notice_counts_fault_repetitions_that_had_no_effect() {
     let file = json!({
         "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off", "hints": "off" },
         "script": [
@@ -285,7 +287,7 @@ fn network_fault_recovery_ignores_nodes_it_never_isolated() {
     let within_the_timeout = (("link", json!({ "from": "A", "to": "C", "extra": "1ms" })), "150ms");
     for (first, crash_time) in [down_throughout, on_no_side, within_the_timeout] {
         let scenario = pending_hint_scenario(&first, &[json!({ "at": crash_time, "crash": "C" })]);
-        // The first poll is at 100 ms.
+        // Recovery is polled every 100 ms, so this is the shortest time that can be reported.
         assert_run_output(&scenario, Status::Passed, "recovered.after of first 100 ms");
     }
 }

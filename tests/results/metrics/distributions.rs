@@ -75,7 +75,8 @@ fn divergent_keys_match_keys_written_during_outage() {
         folder.run_ok(&format!("sweep r6.json --where ae=off --force -o out {set}"));
         let [max, mean] =
             ["max", "mean"].map(|stat| plotted_values(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
-        // The node owns 600 of 1,000 keys, and each is written every 50 s.
+        // The crashed node owns 600 of the 1,000 keys, and each key is written every 50 s on average. So a key is
+        // written during the outage with probability 1 − e^(−seconds/50).
         let expected = 600.0 * (1.0 - dynamo_sim::kernel::math::exp(-(seconds as f64) / 50.0));
         assert_near(&[max[10 + seconds]], &[expected], 0.1);
         assert!(mean[..10 + seconds].iter().all(|keys| *keys < 0.1) && mean[10 + seconds] > 0.7 * expected, "{mean:?}");
@@ -86,7 +87,7 @@ fn divergent_keys_match_keys_written_during_outage() {
 fn max_queue_length_excludes_warmup_but_series_includes_it() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok(r#"run f6-a-queue-in-the-warm-up.json -o out --set series=["queue.length_max"]"#);
-    // 2,000 writes of 100 µs arrive within 100 ms.
+    // 2,000 writes of 100 µs each arrive within 100 ms. The disk completes 1,000 in that time, so 1,000 are queued.
     assert_near(
         &plotted_values(&folder, "--x time --y queue.length_max", &[]),
         &[1_000.0, 1.0, 1.0, 1.0, 1.0, 1.0],
@@ -124,7 +125,8 @@ fn push_gossip_at_most_doubles_and_minimum_agreement_matches_series() {
     folder.run_ok(r#"run gossip-rounds --where mode=push --where nodes=64 --seed 1 --set expect=null -o out --set series=["gossip.informed","gossip.agreement.min"]"#);
     let [informed, agreement] =
         ["gossip.informed", "gossip.agreement.min"].map(|y| plotted_values(&folder, &format!("--x time --y {y}"), &[]));
-    // The node that leaves has no data, so 63 members are left at once.
+    // One of the 64 nodes leaves. It has no data to hand over, so the cluster has 63 members at once. While only one of
+    // them knows of the change, 61/63 of the pairs of members have equal views.
     assert_near(&informed[4..7], &[1.0, 1.0 / 63.0, 2.0 / 63.0], 1e-4);
     assert_near(&agreement[4..6], &[1.0, 61.0 / 63.0], 1e-6);
     let whole_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
@@ -132,7 +134,7 @@ fn push_gossip_at_most_doubles_and_minimum_agreement_matches_series() {
 }
 
 #[test]
-fn few_buckets_plot_as_steps_and_gauges_at_sample_time() {
+fn short_series_is_drawn_as_steps_and_gauge_is_drawn_at_sample_time() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
     assert_output(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["their arrival"]);
@@ -202,7 +204,7 @@ fn representative_metrics() -> Vec<Metric> {
 fn figure_for_view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
     let name = if metric.needs_node() && view != "node" { format!("{metric} at n1") } else { metric.to_string() };
     let is_level = matches!(metric.kind(), Kind::Level(_));
-    // The widening of a key follows from its whole history.
+    // `atomicity.widening` is computed from a key's whole history, so it cannot be split by time.
     let is_timed = is_level || metric.kind() == Kind::Distribution && !name.starts_with("atomicity");
     match view {
         "window" | "time" => (json!({ "y": name, "x": view }), is_timed || metric.has_windows()),

@@ -60,7 +60,7 @@ fn stale_age_beyond_checker_memory_is_lower_bound() {
 #[ignore = "slow"]
 fn possibly_forgotten_violations_cause_warning() {
     let (folder, warning) = (copy_fixtures(&["numbers"]), "lower bounds");
-    // 2,000 sessions and 100 keys make 200,000 pairs.
+    // 2,000 sessions and 100 keys make 200,000 session-key pairs, which is more than the checker remembers.
     let run = "run old-writes.json --set expect=[] --force --details";
     folder.assert_exit(&format!("{run} --set clients.w.count=2000"), 0, &["session guarantees", warning]);
     assert!(!folder.run_ok(run).contains(warning));
@@ -72,7 +72,8 @@ fn possibly_forgotten_violations_cause_warning() {
 
 #[test]
 fn percentile_of_hours_is_not_clamped_by_histogram() {
-    // Writes arrive evenly over 7 h, and those in the first 4 min of the outage wait longest.
+    // A write is vulnerable until the 6 h outage ends, so those at its start wait longest. Writes arrive evenly over 7
+    // h, so the slowest 1% arrive in the outage's first 0.01 × 7 h (about 4 min).
     let [p99] = show_values("run long-outage.json", ["vulnerability.p99"]);
     assert!((p99 / 1e3 - (6.0 * 3600.0 - 0.01 * 7.0 * 3600.0)).abs() < 150.0, "{p99}");
 }
@@ -124,7 +125,7 @@ fn immediate_reads_cannot_measure_visibility_time() {
 fn freshness_combines_paired_and_unpaired_groups() {
     let [all, app, probe] =
         show_values("run pairs.json", ["fresh_at(0s)", "fresh_at(0s) of app", "fresh_at(0s) of probe"]);
-    // `app` reads 1,000 times per second, and `probe` 300 times.
+    // `app` reads 1,000 times per second and `probe` 300 times, so the overall value weights them 1 to 0.3.
     assert!(probe == 1.0 && (all - (app + 0.3) / 1.3).abs() < 0.02, "{all} {app}");
     let folder = copy_fixtures(&["numbers"]);
     folder.run(r#"run pairs.json --set series=["fresh_at(0s)"] --set measure.bucket=1s -o out"#);

@@ -35,7 +35,8 @@ fn parse_operations(history: &str) -> Vec<Operation> {
     by_id.into_values().collect()
 }
 
-/// The seed decides whether the fault hits a replica of the only key, so seeds differ. `mid` is the second bucket.
+/// Generates a scenario with one key and a fault on a random node. The run's seed decides whether that node is a
+/// replica of the key, so results differ between seeds. The window `mid` equals the second time-series bucket.
 fn scenario(rng: &mut TestRng) -> Json {
     let (kind, fault) = rng.pick(&[
         ("pause", json!({ "nodes": "1 of all" })),
@@ -76,7 +77,8 @@ impl Value {
             .unwrap_or(Value::Unknown)
     }
 
-    /// Returns the value as a figure shows it. A figure has no mark where failures reach a percentile.
+    /// Returns the value as a figure shows it. If so many operations fail that a percentile falls among them, the
+    /// figure has no mark for it.
     fn as_plotted(self) -> Value {
         if let Value::Failed(_) = self { Value::Unknown } else { self }
     }
@@ -235,7 +237,8 @@ impl Case {
         if !name.group.is_empty() {
             invocations.push((vec!["out", "--y", &any_group, "--x", "client"], Some(name.group)));
         }
-        // Series keep no histograms, so a percentile over time is a median of the runs.
+        // Time series store no histograms, so their percentiles are medians over the runs instead of pooled values.
+        // Compare only the other metrics.
         if name.window == "mid" && !name.metric.contains(".p") {
             invocations.push((vec!["out", "--y", &any_time, "--x", "time"], Some("1.5")));
         }
@@ -255,7 +258,7 @@ impl Case {
         let requested = data["asked"].as_array().unwrap().iter().find(|column| column["name"] == name.text()).unwrap();
         for setting in 0..2 {
             let (cell, expected) = (&requested["cells"][setting], name.recompute(&self.runs[setting]));
-            // The text has three digits.
+            // The page rounds the percentage to three digits, hence the tolerance.
             let percent = cell["text"].as_str().and_then(|text| text.strip_suffix("% fail")?.parse::<f64>().ok());
             let found = match (percent, expected) {
                 (Some(percent), Value::Failed(share)) if (percent / share - 100.0).abs() < 0.5 => expected,

@@ -38,7 +38,8 @@ fn window_option_applies_to_both_axes_and_labels() {
     assert_output(&folder, "plot out --window cut --figure visibility", 2, &["`visibility` cannot be narrowed"]);
     assert_output(&folder, "plot out --window cat", 2, &["did you mean `cut`?"]);
     folder.run_ok("plot out --y get.latency.p50 --x r --by region --window before -o regions.csv");
-    // The fifth replica is one round trip away, in the nearest other region.
+    // A quorum is five of nine replicas, and each region has three. So a get waits for one round trip to the nearest
+    // other region.
     for (region, round_trip) in [("us", 80.0), ("eu", 80.0), ("ap", 160.0)] {
         let median = csv_column(&folder, "regions.csv", &[("series", region), ("r", "quorum")], "y")[0];
         assert!((round_trip..round_trip + 10.0).contains(&median), "{region}: {median}");
@@ -53,7 +54,7 @@ fn shown_count_reports_part_accrued_during_settle() {
     let summary = folder.json("out/summary.json");
     let requested = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
     assert_eq!(requested.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
-    // The crashed node missed three fifths of 700 updates, of 1 kB each.
+    // The crashed node missed three fifths of 700 updates of 1 kB each, so about 420 kB must be repaired.
     let bytes =
         csv_column(&folder, "out/slices.csv", &[("window", "settle"), ("metric", "anti_entropy.bytes")], "value");
     assert!(bytes.len() == 3 && bytes.iter().all(|bytes| *bytes > 300e3), "{bytes:?}");

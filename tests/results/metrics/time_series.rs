@@ -6,7 +6,7 @@ use crate::common::{assert_same_files, folder};
 const SERIES: &str = r#""series": ["get.count of west", "ops.success of east", "get.latency.p90"]"#;
 
 #[test]
-fn series_buckets_by_arrival_and_figure_marks_fault() {
+fn series_is_bucketed_by_arrival_time_and_its_figure_marks_the_fault() {
     let folder = folder(&[("cut.json", &cut_with(SERIES))]);
     folder.run_ok("run cut.json --where r=2 --seed 1 -o run");
     assert_eq!(csv_column(&folder, "run/series.csv", &[("client", "west")], "value")[1..], [50.0; 5]);

@@ -158,7 +158,8 @@ fn every_metric_is_covered_by_exact_cases() {
     }
 }
 
-/// A histogram's upper limit caps only percentiles, so the large case of a distribution must be a percentile.
+/// Each such metric needs a case of at least two hours or 1,100 versions, to show that large values are not capped. For
+/// a distribution, that case must be a percentile, because a histogram's upper limit affects only percentiles.
 #[test]
 fn every_duration_and_version_count_has_large_case() {
     let cases = read_json(root().join("tests/data/metrics/large.json"));

@@ -21,7 +21,7 @@ const EDITS: [(NeutralEdit, &str); 6] = [
 
 fn random_scenario(rng: &mut TestRng) -> Json {
     let nodes = rng.between(4, 7);
-    // Only a step scheduled relative to another can fall into `settle`.
+    // `apply_edit` schedules its steps relative to this one, because only a step with `after` can fall into `settle`.
     let mut script = vec![json!({ "name": "start", "at": "0s", "inspect": { "key": "k1" } })];
     for number in 1..=rng.between(0, 3) {
         let (node, other) = (format!("n{number}"), format!("n{nodes}"));
@@ -91,7 +91,7 @@ fn changed_metrics(draw: u64) -> Vec<(NeutralEdit, Metric, String)> {
     short["settle"] = "25s".into();
     let has_converged = metrics(&short)["divergent_keys.end"] == 0;
     let mut found = Vec::new();
-    // Spares change gossip's random samples, which matters only while there are updates to spread.
+    // Adding spares changes which peers gossip picks. That affects metrics only if gossip has updates to spread.
     let detector = &file["cluster"]["detector"];
     let has_news = before.get("movement.time_ms").is_some()
         || detector.get("phi").is_some()

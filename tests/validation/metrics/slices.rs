@@ -73,10 +73,11 @@ fn is_consistent_with_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool
     let [low, high] = [f64::min, f64::max].map(|end| parts.iter().copied().reduce(end).unwrap());
     match metric {
         Metric::Rate(_) => is_near(whole, parts.iter().sum()),
-        // A group is active until its own last response.
+        // Each group's rate is taken over the time until its own last response, so the sum matches only approximately.
         Metric::Throughput(_) | Metric::Goodput(_) => (whole - parts.iter().sum::<f64>()).abs() <= 0.02 * whole,
         _ if metric.kind() == Kind::Count => whole == parts.iter().sum::<f64>(),
-        // Each estimate uses the thousand reads nearest to its time, so the groups and the whole use different reads.
+        // These cannot be compared. Each estimate uses the 1,000 reads nearest to the given time after a write, so a
+        // group and the whole run use different reads.
         Metric::FreshAt(after) if after.0.0 > 0 => true,
         Metric::Visibility(_) => true,
         // Every group has some weight, so the overall fraction lies strictly between the extremes.

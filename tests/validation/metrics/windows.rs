@@ -45,7 +45,8 @@ fn compare_with_fault_free_run(draw: u64) -> f64 {
         (&faulty["windows"]["before"], |metrics: &Json, name: &str| metrics[name].as_f64().unwrap_or(0.0));
     let phases = ["before", "during", "after"].map(|window| number(&faulty["windows"][window], "ops.count"));
     assert!(phases.iter().sum::<f64>() <= number(&faulty["metrics"], "ops.count"), "draw {draw}");
-    // The rate is rounded, and an operation due exactly at the end belongs to `during`.
+    // Derive the end of `before`, in seconds, from its count and rate. Err on the early side, because the rate is
+    // rounded, and an operation due exactly at the end belongs to `during`.
     let rate = number(before, "ops.rate_per_s");
     let end = 0.2 + number(before, "ops.count") / (rate + 1e-6) - 2e-9;
     let fault = faulty["faults"][0]["from_ms"].as_f64().unwrap();
@@ -79,8 +80,8 @@ fn before_window_matches_fault_free_run_in_many_scenarios() {
     (1..=search_size(24, 200)).into_par_iter().for_each(|draw| _ = compare_with_fault_free_run(draw));
 }
 
-/// A read takes 2 ms and a write 302 ms. The write at 800 ms is in flight at the fault, and the read at 900 ms falls
-/// between the two windows.
+/// A read takes 2 ms and a write 302 ms. The write at 800 ms is still in flight when the fault starts at 1 s, so
+/// `before` ends at 800 ms. The read at 900 ms ends before the fault, so it is in neither `before` nor `during`.
 #[test]
 fn before_window_ends_at_first_in_flight_operation() {
     let get = |at: &str| json!({ "at": at, "client": "a", "get": { "key": "k" } });

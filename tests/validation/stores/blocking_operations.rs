@@ -20,7 +20,8 @@ fn requests_late_in_long_partition_succeed_after_reconnect() {
     let passes = |last: Json| _ = run(one_region(), &[cut.clone(), put("A", 2), last]).assert_success();
     passes(expect_outcome(put("A", 3), "60s", "ok", 1_502));
     passes(expect_outcome(put("A", 3), "59s", "timeout", 2_000));
-    // A read has time for three attempts. It then finds C stale, which adds a second round and a repair.
+    // A tries to reconnect every 1.5 s, so a read's 5 s timeout allows three attempts. The read then finds C stale,
+    // which adds a second round and a repair.
     passes(expect_outcome(get("A", 3), "57s", "ok", 4_506));
 }
 
@@ -80,7 +81,8 @@ fn cassandra_5_drain_finishes_requests_and_refuses_new_ones() {
 
 #[test]
 fn riak_starts_eight_handoffs_every_ten_seconds() {
-    // A fifth node takes 12 partitions, and its leave moves 48.
+    // A join moves 12 partitions to the fifth node, and its leave moves 48. At eight per 10 s tick, that is 2 or 6
+    // ticks.
     for (step, nodes, ticks) in [("join", 4, 2.0), ("leave", 5, 6.0)] {
         let scenario = with(scenario_with_spare("riak-3"), "cluster.nodes", nodes);
         let seconds = run(scenario, &[json!({ "at": "1s", step: { "node": "n5" } })]).metric("movement.time_ms") / 1e3;

@@ -29,7 +29,9 @@ fn mean_failed_operations(scenario: &Json) -> f64 {
     mean_metric(scenario, "ops.count", 2) * (1.0 - mean_metric(scenario, "ops.success", 2))
 }
 
-/// A driver picks either of the two replicas, so 25 requests per second time out until it abandons the node.
+/// Half of the 50 requests per second go to the paused node, and time out until the driver abandons it. That happens
+/// after the first 2 s timeout (`ideal`), after 257 timeouts (`java-4`), after 32 s (`java-3`) or after 75 s
+/// (`python`).
 #[test]
 #[ignore = "slow"]
 fn each_driver_abandons_paused_node_after_its_own_delay() {
@@ -40,7 +42,8 @@ fn each_driver_abandons_paused_node_after_its_own_delay() {
         scenario["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": driver } });
         assert_near(driver, mean_failed_operations(&scenario), expected, if driver == "ideal" { 0.3 } else { 0.08 });
     }
-    // Ten abandoned requests a second never reach the limit of 256 within 35 s.
+    // At this rate only five requests per second time out, so `java-4` stays below its limit of 256 timeouts and
+    // abandons the node after 35 s.
     scenario["clients"][0]["failures_known"] = json!("by_effects");
     scenario["clients"][0]["arrival"]["open"]["rate"] = json!("10/s");
     assert_near("few requests", mean_failed_operations(&scenario), 5.0 * 35.0, 0.15);
@@ -69,9 +72,9 @@ fn restarted_node_rejects_clients_for_ten_seconds() {
     assert_eq!(Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().status(), dynamo_sim::Status::Passed);
 }
 
-/// A hint holder scans s = 0 to 10 s after the return. If it has flushed a hint by then, with probability (1 + s)/10,
-/// all hints are sent at the next scan, and otherwise at the one after. The later of two holders takes 21.3 s on
-/// average, or 16.7 s without the buffer.
+/// Each of the two hint holders first scans s = 0 to 10 s after n1 returns. If it has flushed a hint by then, which has
+/// probability (1 + s)/10, it sends all hints at its second scan, and otherwise at its third. On average, the slower
+/// holder finishes after 21.3 s, or after 16.7 s if hints are not buffered.
 #[test]
 #[ignore = "slow"]
 fn hint_delivery_waits_for_flush_and_up_to_two_scans() {

@@ -68,7 +68,8 @@ fn cassandra_drops_held_write_past_its_timeout() {
     assert_eq!((writes("1s"), writes("3s")), (1, 0));
 }
 
-/// Linux stalled for 19.8 and 39.5 s. Here, retransmissions occur after 280 ms times a power of two.
+/// On real Linux, partitions of 15 and 20 s stalled a connection for 19.8 and 39.5 s. Here, retransmissions occur after
+/// 280 ms (200 ms plus the 80 ms round trip) times a power of two, which gives 17.9 and 35.8 s.
 #[test]
 fn initial_retransmission_timeout_can_include_round_trip() {
     let far = with(quiet_scenario(json!({ "adds_round_trip": true })), "network.within_region", "40ms");
@@ -111,7 +112,8 @@ fn retransmission_survives_partition_but_not_crash() {
     assert_eq!(write(json!({ "at": "1100ms", "for": "10ms", "crash": { "nodes": "C" } })), TIMED_OUT);
 }
 
-/// 1 - 0.9² = 19 % of the requests lose a packet, and 2.8 % lose more than one.
+/// With 10 % loss each way, 1 - 0.9² = 19 % of the requests lose a packet, and 2.8 % lose more than one. The P90 is
+/// therefore the latency of a request with exactly one loss.
 #[test]
 fn packet_loss_costs_timeout_except_on_busy_shared_connection() {
     let p90 = |failures_known: &str, arrival: Json| {

@@ -108,7 +108,8 @@ fn request_times_to_paused_nodes(nodes: u32, rate: &str, delay: &str, driver: &s
 
 #[test]
 fn java_driver_4_avoids_busy_unresponsive_replicas() {
-    // The paused nodes are chosen only over each other, alternately, until one has ten requests in flight.
+    // The driver picks the less busy of two random replicas, so a paused node wins only against the other paused node.
+    // The two therefore alternate, until one has ten requests in flight and the other nine.
     assert_eq!(request_times_to_paused_nodes(5, "50/s", "1us", "java-4").len(), 10 + 9);
     // With 80 in flight each, they count as slow 200 ms after their last responses, which take 100 ms to arrive.
     let last = *request_times_to_paused_nodes(5, "2000/s", "100ms", "java-4").last().unwrap();
@@ -137,7 +138,8 @@ fn request_times_to_node_a(group: Json, fault: Json) -> Vec<f64> {
     to_a.map(|sent| sent.at.0 as f64 / 1e9).collect()
 }
 
-/// A responds after its own 5 s timeout. Until then it has one more request in flight than any other replica.
+/// Node A cannot reach a quorum, so it responds only at its 5 s timeout, long after the client has given up. Until then
+/// the driver counts that request as in flight, and prefers the other replicas.
 #[test]
 fn abandoned_request_stays_in_flight_until_response() {
     let alone = json!({ "at": "0s", "cut": { "between": ["A", ["B", "C"]] } });

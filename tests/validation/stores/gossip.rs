@@ -49,8 +49,9 @@ fn earlier_short_fault_does_not_change_detection_time() {
     }
 }
 
-/// The restarted process lives for one round, so the window holds only the initial interval of 2 s. Its heartbeat comes
-/// up to 1 s before the second crash, and the check that convicts it up to 1 s after the threshold.
+/// After its restart, n2 lives for only one gossip round, so n1's window of heartbeat intervals holds just the initial
+/// value of 2 s. The second conviction therefore takes twice as long as the first. The tolerance is 1 s, because the
+/// last heartbeat comes up to 1 s before the crash, and the check up to 1 s after phi reaches the threshold.
 #[test]
 fn restart_clears_arrival_window_of_convicted_node() {
     let steps = [json!({ "at": "20s", "for": "30s", "crash": "n2" }), json!({ "at": "51s", "crash": "n2" })];
@@ -60,7 +61,8 @@ fn restart_clears_arrival_window_of_convicted_node() {
     assert!((convictions[1] - 51.0 - 2.0 * INTERVALS_TO_CONVICT).abs() < 1.0, "{convictions:?}");
 }
 
-/// n2 is overdue when n1 resumes at 50 s. Requests that time out in the meantime must not convict it either.
+/// When n1 resumes at 50 s, n2 has been silent long enough to be convicted, but n1 must wait until 55 s. A request that
+/// times out in the meantime must not convict n2 either.
 #[test]
 fn no_convictions_for_five_seconds_after_local_pause() {
     let steps = [json!({ "at": "20s", "crash": "n2" }), json!({ "at": "21s", "for": "29s", "pause": "n1" })];

@@ -90,7 +90,7 @@ fn hint_batch_times(scenario: Json, steps: &[Json]) -> Vec<f64> {
     traced_events(&with(scenario, "script", steps), "hints").iter().filter(is_batch).map(event_seconds).collect()
 }
 
-/// Sources: `HintsCatalog.load` and `HintsService.startDispatch`.
+/// Follows Cassandra's `HintsCatalog.load` and `HintsService.startDispatch`. X restarts at 30 s and scans 10 s later.
 #[test]
 fn restarted_node_sends_hint_files_after_ten_seconds() {
     let restart = json!({ "at": "20s", "for": "10s", "crash": "X" });
@@ -98,8 +98,9 @@ fn restarted_node_sends_hint_files_after_ten_seconds() {
     assert_eq!(hint_batch_times(with(one_region(), "settle", "40s"), &steps), [40.0]);
 }
 
-/// Source: `HintsDispatchTrigger.run`. K's batch is in flight from 10 s to 10.8 s, and L's hint is stored at its timeout,
-/// 10.2 s. So the scan at 10.5 s is skipped, the next one closes L's file, and the one after that sends it.
+/// Follows Cassandra's `HintsDispatchTrigger.run`. The hint for key K is in flight from 10 s to 10.8 s, so the scan at
+/// 10.5 s is skipped. The hint for key L is stored when its write times out, at 10.2 s. The scan at 15 s closes its
+/// file, and the scan at 20 s sends it.
 #[test]
 fn scan_closes_no_hint_file_during_dispatch() {
     let scenario = with(one_region(), "cluster.hints", json!({ "scan_every": "never", "flush_every": "0s" }));

@@ -47,8 +47,9 @@ fn known_mismatches_are_fixed_or_get_notice() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// The node goes down at hour 73. After a one-day outage it is repaired on day 7. After four days it misses that repair
-/// by an hour, and by day 14 the tombstones of days 3 and 4 are gone.
+/// The node goes down at hour 73, and repairs run every seven days. If it is down for at most a day, the repair on day
+/// 7 reaches it. If it is down for four days, it misses that repair by an hour, and by the next one on day 14 the
+/// tombstones of days 3 and 4 have expired.
 #[test]
 fn weekly_repair_prevents_resurrection_unless_node_misses_it() {
     let mut scenario = with(read_json("tests/data/stores/operations/weekly-repair.json"), "sweep", Json::Null);

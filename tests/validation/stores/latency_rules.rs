@@ -8,7 +8,8 @@ fn metric(run: &str, name: &str) -> f64 {
     folder.json("out/summary.json")["metrics"][name].as_f64().unwrap()
 }
 
-/// Expects a hedge after 2 or 3 ms, 0.5 ms round trips for the hedge and the client, and a read of up to 2 ms.
+/// The expected P99 is the sum of a hedge delay of 2 or 3 ms, a 0.5 ms round trip each for the hedge and the client,
+/// and a disk read of up to 2 ms.
 #[test]
 #[ignore = "slow"]
 fn scylladb_keeps_hedging_early_with_slow_disk() {

@@ -107,7 +107,7 @@ fn speculative_retry_always_queries_extra_replica_upfront() {
 }
 
 #[test]
-fn read_queries_max_of_configured_count_and_level() {
+fn queried_replica_count_is_larger_of_ask_and_consistency_level() {
     let count = |ask: u8, level| {
         simulate(with(one_region(), "cluster.reads.ask", ask), &[get("X", level)]).receivers(Leg::ReadRequest).len()
     };
@@ -161,7 +161,9 @@ fn peer_timeout_falls_back_to_next_replica_with_fresh_timeout() {
     );
 }
 
-/// A responds in 20 ms. B responds in 2 ms, but as a speculative retry after 15 ms, and 20 is less than twice 17.
+/// Replica A responds in 20 ms. B needs only 2 ms, but is asked as a speculative retry after 15 ms, so the snitch
+/// records 17 ms for it. A stays first, because it is less than twice as slow. With `from_start` off, B is recorded at
+/// 2 ms and replaces A.
 #[test]
 fn snitch_keeps_slow_replica_when_other_only_serves_retries() {
     let slow = json!({ "at": "0s", "slow": { "nodes": "A", "network": 10 } });
@@ -174,7 +176,8 @@ fn snitch_keeps_slow_replica_when_other_only_serves_retries() {
     );
 }
 
-/// B has handed K over to D, which X does not know. B is still the first replica of L.
+/// B has handed key K over to D, but the coordinator X does not know, so B refuses its read. That must not worsen B's
+/// latency score: the later read of key L, whose first replica is B, must still go to B.
 #[test]
 fn refusal_by_former_owner_is_not_scored_as_timeout() {
     let scenario = json!({ "version": 1,

@@ -174,7 +174,8 @@ fn one_repair_delivers_all_missing_siblings() {
     }
 }
 
-/// A real vnode keeps the last write to arrive (`prepare_blind_put`), which is not modelled. `allow_mult: false` is.
+/// With `last_write_wins`, a real vnode keeps the last write to arrive (`prepare_blind_put`), which is not modelled.
+/// Riak's `allow_mult: false` is modelled, as `newest_sibling`, and so gets no notice.
 #[test]
 fn last_write_wins_is_reported_as_modelling_gap() {
     let is_reported = |versioning: &str| {

@@ -66,7 +66,7 @@ fn store_presets_require_live_seed_to_join() {
     assert_eq!(after_leave.metric("stale.reads"), 0.0);
 }
 
-/// Dynamo §4.8.2.
+/// A joining node that cannot reach a seed forms its own ring, which merges once the seed is reachable (Dynamo §4.8.2).
 #[test]
 fn without_preset_separate_ring_forms_and_merges_via_seed() {
     let rings = |outage: &str| {

@@ -64,8 +64,8 @@ fn larger_rings_separate_replicas_and_balance_partitions() {
     }
 }
 
-/// Each of 32 nodes has 16 partitions. Any node except the leaver's six neighbours can take one of its partitions, so
-/// none needs to take two.
+/// Each of 32 nodes has 16 partitions. Only the six nodes next to the leaver's partitions are too close to take one.
+/// That leaves 25 nodes for 16 partitions, so none needs to take two.
 #[test]
 fn leave_spreads_partitions_over_least_loaded_nodes() {
     let (_, [_, leave]) = ring_changes(32, 512);
@@ -74,7 +74,8 @@ fn leave_spreads_partitions_over_least_loaded_nodes() {
     assert_eq!((leave.moved, most), (16, Some(17)));
 }
 
-/// The new stripes are independent of the old ones, in which a node lacked two of five ranges.
+/// The leave reassigns the whole ring, regardless of the old owners. With N = 3, each of the five nodes lacked two
+/// fifths of the ranges, so about two fifths of the new replicas must be transferred.
 #[test]
 fn leave_from_five_nodes_moves_two_fifths_of_replicas() {
     // The leave begins at 10 s, and takes six ticks of 10 s.
@@ -107,7 +108,8 @@ fn two_vnodes_on_one_node_satisfy_primary_quorum() {
 fn duplicate_response_does_not_count_for_another_vnode() {
     let mut scenario = with(scenario_with_owners(&["A", "B", "B", "C"]), "network.duplicate", 1);
     scenario["cluster"]["storage"] = json!({ "read": "10ms", "workers_per": "node" });
-    // B serves the first vnode, its duplicate, and only then the second.
+    // Every message is duplicated. B reads for its first vnode, then for that request's duplicate, and only then for
+    // its second vnode: three reads of 10 ms, plus a 2 ms round trip.
     assert_eq!(simulate(scenario, &[get("X", 3)]).last_outcome(), ("ok", 32));
 }
 
@@ -137,7 +139,8 @@ fn nines_treats_colocated_vnodes_as_failing_together() {
     // A machine is down for q = 1/1,000 of the time, and the lists that contain it twice lose their quorum: q/2.
     let outages = nines(json!({ "machine": { "mtbf": "999h", "back_after": "1h" } }));
     is_near(outages.settings().next().unwrap().reads_without_quorum(), 5e-4);
-    // Any second disk fails within a day of the first: 3λ × 2λ × 1 d.
+    // Data is lost if one of the three disks fails, and either of the others fails in the day before it is replaced.
+    // With λ = 0.02 failures per year, that happens at a rate of 3λ × 2λ × 1 day.
     let disks = nines(json!({ "disk": { "afr": 0.02, "replaced_after": "1d" } }));
     is_near(disks.settings().next().unwrap().any_loss(), 6.0 * 0.02 * 0.02 / 365.0);
 }

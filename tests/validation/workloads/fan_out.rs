@@ -11,7 +11,7 @@ const DISK_ERRORS: (&str, &str) =
 #[test]
 fn multi_get_latency_is_max_of_its_reads() {
     let run = run_passing(ideal_scenario(&[(FAN_OUT, "10"), EXPONENTIAL]));
-    // The tenth harmonic number, and −ln(1 − 0.99^0.1).
+    // The maximum of ten exponential 1 ms reads has mean 1 + 1/2 + … + 1/10, and a P99 of −ln(1 − 0.99^0.1).
     assert_close(&run, "multi_get.latency.mean", 2.929, 0.013);
     assert_close(&run, "multi_get.latency.p99", 6.903, 0.045);
     assert_close(&run, "multi_get.count", 10_000.0, 0.03);
@@ -27,7 +27,8 @@ fn rare_slow_read_dominates_100_key_multi_get() {
 
 #[test]
 fn multi_get_reads_queue_as_one_job() {
-    // M/G/1 with Erlang service time: 4 + 0.125 × 20 / (2 × 0.5).
+    // An M/G/1 queue whose service time S is the sum of four reads. Its mean latency in milliseconds is E[S] + λ E[S²]
+    // / (2 (1 − ρ)) = 4 + 0.125 × 20 / (2 × 0.5).
     let run = run_passing(ideal_scenario(&[
         (FAN_OUT, "4"),
         EXPONENTIAL,
@@ -98,7 +99,7 @@ fn fan_out_of_one_only_adds_metrics() {
 
 #[test]
 #[ignore = "slow"]
-fn choose_and_plot_pool_stored_multi_gets() {
+fn multi_get_latencies_are_pooled_by_choose_and_plotted() {
     // Four gets of 1 ms take 4, 2 and 1 ms on 1, 2 and 4 workers.
     let scenario = r#"{ "version": 1, "duration": "2s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "1ms" } },

@@ -24,7 +24,8 @@ impl Observer for KeyCounts {
 fn hottest_keys_and_their_frequencies_match_ycsb() {
     // YCSB's hashes of 0 and 1, known from its first keys: user6284781860667377211 and user8517097267634966620.
     let hashes = [6_284_781_860_667_377_211_u64, 8_517_097_267_634_966_620];
-    // The total weight is YCSB's ZETAN, or with the exponent 1 a harmonic number.
+    // The hottest key has weight 1, and the next has weight `second`. `total` is the sum of all weights: YCSB's
+    // constant `ZETAN` for the exponent 0.99, and a harmonic number for the exponent 1.
     for (count, exponent, total, second) in [(1_000, 0.99, 26.469, 0.5035), (20_000, 1.0, 23.603, 0.5)] {
         let keys = format!(r#"{{ "zipf": {{ "count": {count}, "exponent": {exponent} }} }}"#);
         let set = [("clients.u.keys", keys.as_str()), ("clients.u.scrambled", "true"), (RATE, "5000/s")];

@@ -27,7 +27,8 @@ fn mixed_value_sizes_match_mg1_queue() {
             ideal_scenario(&[DISK, (SIZE, sizes), keys, (RATE, "250/s"), ("duration", "600s")]),
             &cluster,
         ));
-        // 2 + 0.25 × 13 / (2 × 0.5).
+        // The service time S is 1 ms (90 %) or 11 ms (10 %). The mean latency of an M/G/1 queue is E[S] + λ E[S²] / (2
+        // (1 − ρ)) = 2 + 0.25 × 13 / (2 × 0.5).
         assert_close(&run, "get.latency.mean", 5.25, 0.04);
         assert_close(&run, "storage.utilization", 0.5, 0.02);
     }
@@ -44,11 +45,11 @@ fn run_three_operations(set: OverrideList<'_>) -> Run {
 }
 
 #[test]
-fn read_transfers_all_siblings_and_write_one_version() {
+fn disk_time_covers_all_siblings_for_reads_but_one_version_for_writes() {
     let blind = [("clients.u.mix", r#"{ "write_then_read": 1 }"#), ("clients.u.context", "none"), (READ, "1ms")];
     let run = run_three_operations(&blind);
     assert_close(&run, "put.latency.max", 10.0, 0.0);
-    // The reads return 2, 3 and 4 siblings.
+    // The reads return 2, 3 and 4 siblings, which take 10 ms each, on top of the 1 ms access time.
     assert_close(&run, "get.latency.mean", 31.0, 0.0);
 }
 

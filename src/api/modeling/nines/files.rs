@@ -37,7 +37,7 @@ impl Scenario {
         existing: Existing,
         notify: &dyn Fn(&str),
     ) -> Result<(Nines, PathBuf), Error> {
-        let (loaded, goal) = self.nines_goal()?;
+        let (loaded, goal) = self.load_with_episode_options()?;
         let path = path.map_or_else(|| default_folder(&loaded.name).join("nines"), Path::to_path_buf);
         for name in sorted_entries(&path).unwrap_or_default() {
             if name == SUMMARY || name == TABLE || is_generated_file(&name) {
@@ -82,7 +82,8 @@ fn prepare_directory(
     Err(OutputError { path: path.into(), reason: reason.into() }.into())
 }
 
-/// Returns whether `name` is that of a loss scenario or a figure that `nines_into` may have written.
+/// Returns whether `nines_into` may have written a file with this name: a scenario that demonstrates data loss
+/// (`loss-N.json`), or a figure.
 fn is_generated_file(name: &str) -> bool {
     let number = name.strip_prefix("loss-").and_then(|rest| rest.strip_suffix(".json"));
     number.is_some_and(|number| number.parse::<u32>().is_ok())

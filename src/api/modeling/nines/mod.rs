@@ -20,11 +20,11 @@ use crate::results::files::pretty;
 use crate::scenario::Loaded;
 use crate::view;
 
-/// The default precision.
+/// The default target for the relative error of the simulated loss rates: 20 %.
 const DEFAULT_PRECISION: f64 = 0.2;
-/// The finest precision. It takes millions of episodes.
+/// The smallest relative error that may be requested: 0.1 %. Reaching it takes millions of simulated failure episodes.
 const MIN_PRECISION: f64 = 0.001;
-/// The default number of episodes for a setting.
+/// The default limit on the number of simulated failure episodes per setting.
 const DEFAULT_BUDGET: u64 = 20_000;
 
 /// The estimated durability and availability of each setting.
@@ -65,9 +65,9 @@ impl Scenario {
     /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums. See [`Nines`]
     /// for an example.
     ///
-    /// With a [`precision`](Scenario::precision) or a [`budget`](Scenario::budget), simulated failure episodes
-    /// cross-check the losses caused by single disks, until either limit is reached. A limit that is not given defaults
-    /// to 0.2, or 20,000 episodes.
+    /// The estimate is analytic. If a [`precision`](Scenario::precision) or a [`budget`](Scenario::budget) is set,
+    /// failures of single disks are also simulated as a cross-check, until either limit is reached. If only one limit
+    /// is set, the other defaults to a precision of 0.2 or a budget of 20,000 simulated failure episodes.
     ///
     /// # Errors
     ///
@@ -78,11 +78,11 @@ impl Scenario {
     /// - [`Error::Interrupted`] if the host cancels the work.
     /// - [`Error::Bug`] if a simulated episode panics.
     pub fn nines(&self) -> Result<Nines, Error> {
-        let (loaded, goal) = self.nines_goal()?;
+        let (loaded, goal) = self.load_with_episode_options()?;
         self.estimate_nines(loaded, goal, |_, _| Ok(()))
     }
 
-    fn nines_goal(&self) -> Result<(Loaded, EpisodeOptions), Error> {
+    fn load_with_episode_options(&self) -> Result<(Loaded, EpisodeOptions), Error> {
         self.reject_setting_selection()?;
         let precision = self.goal.precision.unwrap_or(DEFAULT_PRECISION);
         let budget = self.goal.budget.unwrap_or(DEFAULT_BUDGET);
@@ -118,8 +118,8 @@ impl Scenario {
             RiskAnalysis::new(setting, &loaded.files, goal.seed, RiskKind::ALL)
                 .map_err(|error| self.input_error(error.into()))
         };
-        // Only the first setting's experiment is kept, because the cut sets of all settings might not fit into memory
-        // together.
+        // Build every setting's `RiskAnalysis` now to validate it, but keep only the first. Each holds its cut sets
+        // (the sets of failures that lose data or a quorum), which might not fit into memory for all settings at once.
         let mut first = Some(experiment(&loaded.settings[0])?);
         loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
@@ -252,12 +252,12 @@ impl NinesSetting<'_> {
         self.0.risk(RiskKind::Writes)
     }
 
-    /// Returns how often in a year some range loses the quorum of its reads.
+    /// Returns how many times a year some key range has too few replicas available for a read quorum.
     pub fn read_outages(&self) -> Option<Risk> {
         self.0.risk(RiskKind::ReadOutages)
     }
 
-    /// Returns how often in a year some range loses the quorum of its writes.
+    /// Returns how many times a year some key range has too few replicas available for a write quorum.
     pub fn write_outages(&self) -> Option<Risk> {
         self.0.risk(RiskKind::WriteOutages)
     }

@@ -80,8 +80,8 @@ pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
 ];
 
 impl Bound {
-    /// Returns the comparison symbol. `is_mirrored` flips it, to state a bound on a fraction in terms of its
-    /// complement.
+    /// Returns the comparison symbol, such as `<`. `is_mirrored` reverses it, for example to show a success rate `>
+    /// 99%` as a failure rate `< 1%`.
     pub(crate) fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
         comparison_symbol(match (is_mirrored, self.comparison?) {
             (true, BoundKind::Below) => BoundKind::Above,
@@ -104,8 +104,9 @@ record! {
     #[doc(alias = "BoundVerdict")]
     pub struct BoundFit {
         pub fit: Fit,
-        /// The value shown in tables, or the statistic named by the bound's `over`; for a property, the fraction of
-        /// violating runs. Absent for a latency that failed operations reach, and for a time with only a lower bound.
+        /// The value shown in tables, or the statistic named by the bound's `over`. For a property, it is the fraction
+        /// of runs that violate it. Absent if so many operations failed that the latency has no value, or if only a
+        /// lower bound of a time is known.
         pub value: Option<f64> [Rounded],
         /// The ends of the confidence interval, which is wider than 95 % so that all verdicts jointly have 95 %
         /// confidence. If the bound applies to each run, they are the range of the runs.
@@ -115,7 +116,8 @@ record! {
         pub violated_runs: usize,
         /// The reason why there is no verdict, or how rare a problem the runs may have missed.
         pub note: String,
-        /// The fraction of failed or unfinished operations, if they reach the percentile.
+        /// The fraction of operations that failed or never ended, if it is too large for the latency to have a value
+        /// (over 1 % for P99).
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }

@@ -28,7 +28,7 @@ pub enum Reading {
     Percentile {
         over_limit: EventCount,
         near_limit: u64,
-        /// The percentile itself, unless failures reach it.
+        /// The value of the percentile. `None` if too many operations failed, such as over 1 % for P99.
         time_ns: Option<u64>,
     },
     /// Any other number; for a property, 1 if it was violated.
@@ -87,7 +87,8 @@ pub(in crate::campaign::advice) fn is_guaranteed_zero(readings: &[Reading]) -> b
         && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
 }
 
-/// Returns a reading for a sampled run in which so many operations failed that the latency percentile falls among them.
+/// Returns a reading for a scaled-down (sampled) run if its failures alone exceed what the percentile allows, such as 1
+/// % for P99. Such a run measures no latencies, but a failed operation counts as slower than any limit.
 fn sampled_failures_reading(
     metric: &Metric,
     row: &Row,
@@ -131,8 +132,8 @@ fn event_counts(
 }
 
 impl Requirement {
-    /// Returns whether a guarantee rules the harm out and this run does not refute it. One refuting run voids the
-    /// guarantee for all runs of the setting.
+    /// Returns whether the configuration guarantees that the bounded harm cannot occur, and this run shows no violation
+    /// of that guarantee. If one run does, the guarantee is void for all runs of the setting.
     fn is_ruled_out(&self, run: &RunSummary, row: &Row) -> bool {
         let Some(Some(clients)) = self.guaranteed_clients.get(run.setting as usize) else { return false };
         self.zero_guarantees().into_iter().all(|property| {
@@ -236,13 +237,14 @@ impl Requirement {
         }
     }
 
-    /// Returns whether pooling needs a weight or samples, which a run's reading lacks.
+    /// Returns whether combining the runs into one value needs more than each run's `Reading`, namely the denominator
+    /// of a fraction or mean, or the samples of a distribution. Only a run's whole row has those.
     pub(in crate::campaign::advice) fn needs_whole_row(&self) -> bool {
         let is_pooled = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
         self.percentile().is_none() && self.query().is_some_and(is_pooled)
     }
 
-    /// Returns a run's contribution to the pooled value, if its reading is not enough.
+    /// Returns the denominator or samples needed to combine this run with the others, or `None` if `reading` is enough.
     pub(in crate::campaign::advice) fn pooling_input(
         &self,
         reading: Reading,

@@ -20,15 +20,18 @@ pub struct Requirement {
     /// The bound as stored in results.
     pub bound: Bound,
     pub(super) target: Target,
-    /// For a bound on nines: the computed value of each setting, which needs no run. Empty for other bounds.
+    /// For a bound on the nines of durability or availability: the value for each setting, which is computed without a
+    /// run. Empty for other bounds.
     pub(super) computed_nines: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     pub(super) settings: Option<Vec<u32>>,
-    /// By setting: the clients whose guarantees rule out the harm that this bound limits. Empty for any other bound.
+    /// For each setting, the clients (all, or one group) who are guaranteed never to suffer the bounded harm, or `None`
+    /// if there is no such guarantee. Empty if no guarantee can meet this kind of bound.
     pub(super) guaranteed_clients: Vec<Option<Narrow>>,
     /// The statistic over runs that the expectation names.
     pub(super) over: Option<Over>,
-    /// Whether each run needs enough samples for a sweep to pass. For `--require`, the pooled samples suffice.
+    /// Whether a sweep passes only if every single run has enough samples for the metric. False for a bound from
+    /// `--require`, where the samples of all runs count together.
     pub(super) needs_samples_per_run: bool,
     /// This bound, narrowed to each region and each group of clients.
     pub(in crate::campaign::advice) subsets: Vec<(ClientSubset, Requirement)>,
@@ -53,8 +56,9 @@ pub(super) enum Target {
     },
 }
 
-/// Collects the expectations that act as bounds on every setting. Expectations with `where`, `versus` or `along`
-/// describe particular settings, and those that need to hold for only some seeds are demonstrations; both are skipped.
+/// Collects the expectations that act as bounds on every setting. Skips those with `where`, `versus` or `along`, which
+/// describe particular settings. Also skips those that must hold for only some seeds, which merely show that something
+/// can happen.
 pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requirement> {
     let mut requirements = Vec::new();
     for (index, (declared, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
@@ -149,7 +153,8 @@ impl Requirement {
             comparison,
             scope: format_scope(query),
         };
-        // A lower bound on the maximum requires only one slow operation per run, so it cannot be tested as a fraction.
+        // Other percentiles are tested as a fraction of slow operations. That does not work for a bound such as `max >
+        // 1s`, which one slow operation per run satisfies.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
         Some(Requirement::for_all_settings(bound, target))
@@ -207,7 +212,8 @@ impl Requirement {
         }
     }
 
-    /// Returns whether this is a bound on nines, which no run measures.
+    /// Returns whether this is a bound on the nines of durability or availability, which are computed rather than
+    /// measured in a run.
     pub(crate) fn is_nines_bound(&self) -> bool {
         self.query().is_some_and(|query| matches!(query.metric, Metric::Nines(_)))
     }

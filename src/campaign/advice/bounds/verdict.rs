@@ -6,8 +6,8 @@
 //! | count, level | the mean per run, with its interval |
 //! | maximum, minimum, one value per run | every run, or the statistic that `over` names |
 //!
-//! The first two are not checked per run, because with enough seeds some run would violate any bound on a varying
-//! quantity.
+//! The metrics in the first two rows are not checked per run, because with enough seeds some run would violate any
+//! bound on a varying quantity.
 
 use super::reading::{Reading, is_guaranteed_zero};
 use super::requirement::{Requirement, Target};
@@ -89,7 +89,9 @@ impl Requirement {
                 percentile_range: None,
             };
         }
-        // A run without events counts as zero on its own, and contributes no samples when pooled with other runs.
+        // `NoEvent` means, for example, that a run has no age of stale reads because no read was stale. Treat it as
+        // zero if runs are evaluated one by one, or if no run had an event. Otherwise such a run just adds no samples
+        // to the pool.
         if readings.contains(&Reading::NoEvent)
             && (self.applies_to_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
@@ -162,7 +164,9 @@ impl Requirement {
         !has_too_few_samples && !may_still_meet && self.value(reading).is_some_and(|value| !self.allows_reading(value))
     }
 
-    /// Nines are computed, not sampled, so more seeds change nothing.
+    /// Evaluates a bound on the nines of durability or availability. They are computed rather than measured, so more
+    /// seeds change nothing. If the computed value is only a lower bound, the verdict must also hold for `margin` times
+    /// that value.
     fn analyze_nines(&self, margin: f64, reading: Reading) -> InterimAnalysis {
         let value = self.value(reading);
         let worst_case = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
@@ -184,8 +188,9 @@ impl Requirement {
         }
     }
 
-    /// Converts the verdict on a percentile from a fraction of operations to milliseconds. The interval is adjusted to
-    /// contain the limit exactly when the fraction's interval does, so that interval and verdict agree.
+    /// Rewrites the verdict on a percentile in milliseconds. The verdict itself was reached from the fraction of
+    /// operations slower than the limit. To agree with it, the new interval is adjusted to span the limit if and only
+    /// if the fraction's interval spanned the allowed fraction.
     pub(in crate::campaign::advice) fn convert_to_latency(
         &self,
         analysis: &mut InterimAnalysis,
@@ -414,7 +419,8 @@ impl Requirement {
         (estimate.runs == 0).then(|| "no data".into())
     }
 
-    /// Returns a note if a percentile has too few samples. Tables withhold such a percentile, so it meets no bound.
+    /// Returns a note if the runs together have too few samples for the percentile. Tables show no value in that case,
+    /// so the bound must not count as met.
     fn too_few_samples_note(&self, readings: &[Reading], is_choice: bool) -> Option<String> {
         let needed = self.percentile()?.metric.samples_needed();
         let operations: u64 =
@@ -515,7 +521,8 @@ mod tests {
             [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]
         );
         assert_eq!(interim_and_final_fit(&bound, &good[..4]), [Fit::Undecided; 2]);
-        // One very bad run in 40 makes 2.5 % of all operations slow, yet any average of percentiles would pass.
+        // In one run of 40, all operations are slow. That is 2.5 % of all operations, more than the 1 % that P99
+        // allows, although the other 39 runs look perfect.
         let analysis = bound.analyze(&[event_readings(&[0; 39]), event_readings(&[10_000])].concat(), TAIL_95, true);
         assert_eq!(
             (analysis.verdict.fit, analysis.verdict.value, analysis.verdict.violated_runs),
@@ -536,7 +543,8 @@ mod tests {
         ];
         for bound in bounds {
             assert_eq!(interim_and_final_fit(&bound, &event_readings(&[1; 20])), [Fit::Undecided, Fit::Meets]);
-            // 1 − 0.025^(1/20) = 1 / 5.94
+            // If 20 runs show no problem, the upper confidence limit for the fraction of runs with one is 1 −
+            // 0.025^(1/20) = 0.168, or about 1 in 6.
             let note = bound.analyze(&event_readings(&[1; 20]), TAIL_95, true).verdict.note;
             assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
         }

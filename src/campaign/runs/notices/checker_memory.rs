@@ -3,8 +3,9 @@
 use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::Measured;
 
-/// Returns a notice if session violations may be undercounted. A session that misses its own write has a stale read, so
-/// only stale reads that are old enough can go uncounted.
+/// Returns a notice if violations of session guarantees may be undercounted, because the checker forgets old session
+/// history. A read that misses its session's own write is also stale, so this can happen only if some stale read missed
+/// a write older than what the checker remembers.
 pub(crate) fn undercount_notice(measured: &Measured) -> Option<Notice> {
     let text = "violations of session guarantees are lower bounds: reads missed writes that are older than what the judge \
                 remembers of sessions";

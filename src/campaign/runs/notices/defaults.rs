@@ -35,23 +35,26 @@ fn times_out_without_fault(measured: &Measured) -> bool {
     timeouts > 0.0 && failures > count(Metric::FaultsFailures)
 }
 
-/// Warns about updates in the default mix. Users who compare consistency levels expect plain writes, which last write
-/// wins does not lose.
+/// Warns if writes were lost because the default operation mix has updates (a read, then a write). Under last write
+/// wins, one of two overlapping updates is lost. Users who compare consistency levels expect plain writes, which are
+/// not lost this way.
 fn default_mix_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     const DEFAULT_MIX: [(OperationKind, f64); 2] = [(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)];
     let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
     let has = |metric| measured.value(&metric, &Scope::default()).number() > Some(0.0);
-    // Shadowed writes show that clocks are the cause, and these would harm plain writes too.
+    // Shadowed writes (which lost to an earlier write's timestamp) show that clocks are the cause, and those would harm
+    // plain writes too.
     if !is_default || !has(Metric::Lost(LossCause::LastWriteWins)) || has(Metric::ShadowedWrites) {
         return None;
     }
     Some(r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into())
 }
 
-/// Warns about unannounced rolling crashes. An operator drains each node of a rolling restart, so clients notice
-/// nothing.
+/// Warns if operations failed during a rolling crash that is not announced. The user probably meant a rolling restart,
+/// in which an operator drains each node first so that clients notice nothing.
 fn rolling_crash_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
-    // An operation that needs every replica also fails while a node is drained, and draining keeps it away for longer.
+    // Don't suggest draining if an operation needs every replica. It would also fail while a node is drained, and
+    // draining keeps the node away for longer.
     let mut profiles = config.groups.iter().map(|group| &config.node.profiles[usize::from(group.profile.0)]);
     if profiles.any(|profile| profile.r.max(profile.w) >= profile.n) {
         return None;

@@ -60,7 +60,7 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
 
     let mut names = Vec::new();
     for fault in ineffective() {
-        // Taking the counts names each step only once.
+        // `take` resets the counts to zero, so each step is named only once.
         match std::mem::take(&mut counts[step_of(fault)]) {
             (0, _) => {}
             (ineffective, total) if ineffective == total => names.push(describe_step(config, fault.step)),
@@ -108,8 +108,8 @@ fn explain_ineffective_skew(config: &RunConfig, fault: &FaultResult) -> Option<&
     }
 }
 
-/// Returns whether each fault that is `ineffective` in one setting had an effect in all runs of another. The first
-/// setting is then a deliberate control.
+/// Returns whether every fault that had no effect in one setting did have an effect in all runs of another setting. The
+/// first setting is then a deliberate control. `ineffective` has the names of such faults for each setting.
 pub(crate) fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<String>]) -> bool {
     for (setting, steps) in settings.iter().zip(ineffective) {
         for name in steps {

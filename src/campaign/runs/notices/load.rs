@@ -64,7 +64,8 @@ const DURING: &str = "during";
 /// An overload shorter than this is absorbed by queues.
 const MIN_OVERLOAD_DURATION: Span = Span::from_secs(1);
 
-/// A latency counts as a stall if it exceeds this many typical cycles of a closed-loop session.
+/// A latency counts as a stall if it exceeds this many cycles of a closed-loop session. A cycle is the mean think time
+/// plus the median latency.
 const STALL_CYCLES: f64 = 10.0;
 
 /// Returns the notices for a finished run, such as overloaded resources, stalls that closed-loop clients hide, and idle
@@ -131,7 +132,8 @@ fn utilization_notice(
     let threshold = if is_busy_overall { SATURATED_UTILIZATION } else { HIGH_UTILIZATION };
     let busy_windows = busy_window_names(config, &usages, threshold);
 
-    // A window in which clients noticed nothing must not hide one in which they did.
+    // Prefer the windows in which clients were slower or had failures, even if the resource was busier in another
+    // window.
     let hurts_clients =
         |usage: &ResourceUsage| usage.utilization >= threshold && !clients_unaffected(config, measured, usage.window);
     if usages.iter().any(hurts_clients) {
@@ -288,7 +290,8 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
     let stalled = latency.histogram().cells().filter(|(lower_edge, ..)| *lower_edge > stall && cycle > 0.0);
     let omitted: f64 = stalled.map(|(lower_edge, _, count)| count as f64 * (lower_edge as f64 / cycle - 1.0)).sum();
     let omitted_fraction = omitted / (omitted + latency.count() as f64);
-    // Require twice the fraction that lies above the percentile, so that open-loop clients would surely show the stall.
+    // Warn only if the omitted operations are at least twice the fraction above the percentile (2 % for P99). With
+    // open-loop clients, the percentile would then surely show the stall.
     let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
@@ -299,8 +302,9 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
     ))
 }
 
-/// Returns a notice if trace rows queued for their session. A client of a trace is one sequential session, so if it
-/// represents a whole service, its rows queue even in an idle cluster, or behind each slow row.
+/// Returns a notice if operations replayed from a trace had to wait for earlier ones of the same client. Each client in
+/// a trace is replayed as one sequential session. If that client really is a whole service, its operations queue even
+/// in an idle cluster, or behind each slow operation.
 fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     // A short trace is a script, whose rows may be meant to wait.
     const MIN_ROWS: usize = 100;
@@ -378,7 +382,7 @@ pub(crate) fn predict_overload(config: &RunConfig) -> Option<String> {
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
         && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
         && phase.up.len() > usize::from(config.node.n);
-    // The workers of a disk share its throughput.
+    // Don't suggest more workers if the disk's throughput is limited, since they would all share it.
     let more_workers = match storage.throughput {
         Some(_) => String::new(),
         None => format!(" or raise {}", pool.describe_field(storage)),
@@ -466,7 +470,8 @@ mod tests {
 
     #[test]
     fn offered_load_is_compared_with_disk_capacity() {
-        // Three replicas take 1 or 2 ms each, so an operation uses 4.5 ms of the 6 s of disk time available per second.
+        // An operation takes 1.5 ms on average at each of three replicas, or 4.5 ms in total. Six disks provide 6 s per
+        // second, so they can serve 6 s / 4.5 ms = 1,333 operations per second.
         assert_eq!(predict_overload(&config(1_000)), None, "75%");
         let notice = predict_overload(&config(2_000)).expect("150%");
         assert!(notice.contains("150% of the disks (2000 of 1333 ops/s)"), "{notice}");

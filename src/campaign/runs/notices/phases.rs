@@ -85,7 +85,8 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
     for step in &config.steps {
         let start = match &step.when {
             When::At(time) => Some(*time),
-            // Assume that recovery is immediate. The last turn of a step may come later in the list.
+            // Assume that recovery is immediate. The awaited step may have no entry in `ends` yet, because the last
+            // turn of a rolling fault can come later in the list.
             When::After { step, plus } | When::Recovered { step, plus } => {
                 ends.get(*step as usize).copied().flatten().map(|end| add_ns(end, plus.mean()))
             }

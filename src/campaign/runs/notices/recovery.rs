@@ -45,7 +45,8 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
 }
 
 fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {
-    // Hints may be for a node that stays down, or for one that was only slow long after the fault.
+    // Pending hints alone do not show that recovery is incomplete. They may be for a node that stays down, or for one
+    // that was merely slow long after the fault.
     let (last, fault_end) =
         faults.iter().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
     let is_after_fault = |to: SimTime| fault_end < to && to <= load_ends;
@@ -55,8 +56,9 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
     if last.to.is_some() && are_pending && !were_delivered && !was_in_sync { Some(last.step) } else { None }
 }
 
-/// Returns the step of a fault whose copies were still missing when the load ended, if some reads were stale and the
-/// load continued for less than half of the fault's duration. Most of its stale reads are then still to come.
+/// Returns the step of a fault whose stale reads are mostly still to come when the load ends. This is assumed if some
+/// reads were stale, replicas still lacked writes from the fault, and the load continued after the fault for less than
+/// half of the fault's duration.
 fn step_with_unread_stale_copies(measured: &Measured, load_ends: SimTime) -> Option<u32> {
     let stale_fraction = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
     if stale_fraction == 0.0 {

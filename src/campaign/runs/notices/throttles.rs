@@ -9,14 +9,16 @@ use crate::protocol::stats::Stats;
 /// A single batch defeats the throttle if it takes more than this fraction of the total time.
 const MAX_BATCH_FRACTION: f64 = 0.25;
 
-/// Hints and anti-entropy send about a second's worth at a time. Only a single large value makes a batch this long.
+/// The throttle delay, in milliseconds, above which a batch of hints or anti-entropy counts as oversized. They send
+/// about a second's worth at a time, so only a single large value makes a batch this long.
 const OVERSIZED_MS: f64 = 2_000.0;
 
 const LARGE_VALUES_CAUSE: &str = "values are";
 
 /// Returns a notice for each throttle where a single batch made up a large part of the work.
 pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &Measured) -> Vec<String> {
-    // Skip runs whose keys represent more data, since the simulator chose their batch sizes.
+    // Skip scaled-down runs, in which each simulated key represents more real data. The simulator chose their batch
+    // sizes, not the user.
     if config.bulk.is_some() || !measured.has_full_load() {
         return Vec::new();
     }

@@ -87,7 +87,8 @@ impl ClientGroup {
 
     /// Returns the maximum nanoseconds that a request takes including all retries, if each attempt has this `timeout`.
     pub(crate) fn max_request_ns(&self, timeout: Span) -> u64 {
-        // A hedged request may be sent just before the first request times out.
+        // Hedging can double the time of an attempt, because the second request may be sent just before the first times
+        // out.
         let per_attempt = timeout.0.saturating_mul(if self.hedge == Hedge::Never { 1 } else { 2 });
         let waits = self.retry_rule.backoff.map_or(Span::ZERO, |backoff| backoff.cap * self.retries.into());
         per_attempt.saturating_mul(u64::from(self.retries) + 1).saturating_add(waits.0)
@@ -120,7 +121,8 @@ impl ClientGroup {
         let by_time = match &self.arrival {
             Arrival::Open(open) => {
                 let factor: f64 = open.phases.iter().map(|phase| phase.factor.max(1.0)).product();
-                // A Poisson count exceeds this bound in fewer than one of 10^20 runs.
+                // Allow twice the expected arrivals, plus 100. Poisson arrivals exceed that in fewer than one of 10^20
+                // runs.
                 2.0 * open.rate.per_second() * factor * load_factor * seconds + 100.0
             }
             Arrival::Closed(closed) => sessions * (1.0 + duration.0 as f64 / duration_bounds(&closed.think)[0] as f64),
@@ -161,7 +163,8 @@ pub(super) fn duration_bounds(dist: &DistSpec<Span>) -> [u64; 2] {
     }
 }
 
-/// Returns, for each of N, R and W, the client groups that override it, and whether the cluster's value is unused.
+/// Returns one entry each for N, R and W: the names of the client groups that override the value, and whether the
+/// cluster's own value is unused because every group that needs it overrides it.
 pub(crate) fn quorum_overrides(spec: &Spec) -> [(Vec<&str>, bool); 3] {
     std::array::from_fn(|index| {
         let users = || spec.clients.iter().filter(|group| uses_quorums(group)[index]);

@@ -16,16 +16,19 @@ const MAX_EXPANDED_REPETITIONS: u32 = 10_000;
 
 /// The behaviour of a script, as sorted hashes of its individual events.
 pub(crate) struct Fingerprint {
-    /// The faults with their selectors unresolved, so that the same experiment matches in a cluster of another size.
+    /// The faults with their selectors as written, such as `rack:r1`, so that the same experiment matches in a cluster
+    /// of another size.
     faults: Vec<u64>,
-    /// The faults of each node, where a crash ends with its restart.
+    /// The faults as one event per affected node. A crash and its restart are a single event, as if the crash had a
+    /// `for`.
     faults_by_node: Vec<u64>,
     /// The operations and commands that do not disrupt the cluster.
     others: Vec<u64>,
 }
 
 impl Fingerprint {
-    /// Computes the fingerprint of a script. `common_name` maps each client group to a name shared by both scenarios.
+    /// Computes the fingerprint of a script, for comparison with that of another scenario. `common_name` maps each
+    /// client group to the name that identifies it in both scenarios.
     pub fn new(spec: &Spec, common_name: &dyn Fn(&str) -> String) -> Fingerprint {
         let name_table = NameTable::of(spec);
         let events = EventEncoder::from_timeline(Timeline::new(spec, &name_table), common_name);
@@ -60,8 +63,8 @@ struct EventEncoder<'a> {
     timeline: Timeline<'a>,
     /// For each step, a hash of its time and action, which is used in place of its name.
     step_hashes: Vec<u64>,
-    /// The name that each client has in both scenarios. A scripted client is named by the number of its first
-    /// operation.
+    /// Maps each client to a name that is the same in both compared scenarios. A scripted client whose first operation
+    /// is the script's third in time order is called `#2`.
     client_names: BTreeMap<&'a str, String>,
     step_indices: BTreeMap<&'a str, usize>,
 }

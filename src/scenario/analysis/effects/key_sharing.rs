@@ -25,7 +25,8 @@ impl<'a> KeySharingClients<'a> {
         if spec.clients.iter().any(may_use_any_key) || spec.clients.len() + usize::from(!scripted.is_empty()) <= 1 {
             return vec![KeySharingClients::all(spec)];
         }
-        // `sample` and `cluster.data` change the key counts.
+        // `sample` and `cluster.data` change how many keys a group generates, so with either, assume that any key
+        // number is in range.
         let is_scaled = spec.sample.is_some() || spec.cluster.data.is_some();
         let ranges = spec.clients.iter().filter_map(key_range);
         let prefixes: Vec<_> =
@@ -69,7 +70,8 @@ fn key_range(group: &ClientGroup) -> Option<(&str, u32)> {
     Some((&group.key_prefix, group.keys.count()?))
 }
 
-/// Returns `keys`, plus the prefix of each generated key range that may contain one of them.
+/// Returns `keys`, plus the prefix of each generated key range that may contain one of them. For example, the key `k7`
+/// adds `k` if `prefixes` has `("k", 1000)`, which stands for `k1` to `k1000`.
 fn keys_and_prefixes<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]) -> Vec<&'k str> {
     let matching_prefixes = |key: &'k str| {
         prefixes.iter().filter_map(move |&(prefix, count)| {

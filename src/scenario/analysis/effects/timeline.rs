@@ -12,11 +12,12 @@ use crate::scenario::values::names::{Select, Selector};
 const UNKNOWN: u64 = u64::MAX;
 /// The timeout of a scripted client, unless its step sets one.
 const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);
-/// The maximum number of passes over the script. A step may wait for a crash that a later step ends, and each pass
-/// resolves one more link of such a chain.
+/// The maximum number of passes that compute the times of the steps. One is not always enough: a step may wait for a
+/// crash to end, and that end is known only once a later `restart` step has its time. Each pass resolves one more such
+/// dependency.
 const MAX_PASSES: usize = 4;
-/// The maximum number of a node's restarts to examine when searching for one that certainly follows a crash. The search
-/// starts at the first restart that may follow it.
+/// The maximum number of restart steps that `restart_after` examines for one node. It begins at the first restart that
+/// may follow the crash, and looks for one that certainly does.
 const MAX_RESTARTS_EXAMINED: usize = 8;
 
 /// Bounds on a point in time during the run, in nanoseconds.
@@ -46,7 +47,8 @@ impl StepTime {
         StepTime { earliest, latest, offset, ..self }
     }
 
-    /// Returns a time between `min` and `max` nanoseconds later.
+    /// Returns a time between `min` and `max` nanoseconds later. Unless these are equal, the result varies between
+    /// runs, and `anchor` identifies it.
     fn plus_range(self, [min, max]: [u64; 2], anchor: Anchor) -> StepTime {
         if min == max {
             return self.plus(min);
@@ -68,8 +70,9 @@ pub(crate) struct Timeline<'a> {
     pub(super) name_table: &'a NameTable,
     /// For each step, the index of the step that it waits for, if any.
     pub(super) dependencies: Vec<Option<usize>>,
-    /// For each step, the start of its chain of `after` dependencies. A step's first follower continues its chain, so
-    /// that a search can skip a whole chain at once.
+    /// For each step, the index of the first step in its chain. A chain is a sequence of steps in which each is `after`
+    /// the previous one. If several steps wait for the same step, the first continues its chain and the others start
+    /// new ones. This lets `waits_for` skip a whole chain at once.
     chain_starts: Vec<usize>,
     /// For each step, the start of its first repetition.
     starts: Vec<StepTime>,
@@ -183,8 +186,9 @@ impl<'a> Timeline<'a> {
             .min_by_key(|restart| self.starts[*restart].latest)
     }
 
-    /// Returns each target of a per-node action with its delay from the step's start. Returns `None` for other steps,
-    /// or if the times of the turns are unknown.
+    /// Returns each node that a per-node action affects, with the nanoseconds from the step's start until it is
+    /// affected. The delay is zero unless the step has `in_turn`. Returns `None` for other actions, or if the times of
+    /// the turns are unknown.
     pub(super) fn target_offsets(&self, step: usize) -> Option<Vec<(String, u64)>> {
         let step = &self.spec.script[step];
         let selector = node_selector(&step.action)?;
@@ -276,7 +280,8 @@ impl<'a> Timeline<'a> {
         self.restarts.clear();
         for (index, step) in self.spec.script.iter().enumerate() {
             let Action::Restart(restart) = &step.action else { continue };
-            // A random selector may pick different nodes each time it is evaluated.
+            // A restart with a random selector gets no targets: it may pick other nodes than the crash did, even with
+            // the same selector.
             let targets = match &restart.nodes.0[..] {
                 [Select::All] => vec![EVERY_NODE.into()],
                 terms if terms.iter().any(|term| matches!(term, Select::Some(..))) => Vec::new(),
@@ -307,7 +312,7 @@ impl<'a> Timeline<'a> {
     }
 }
 
-/// The target of a restart of `all`. No node has this name.
+/// The key in `Timeline::restarts` for steps that restart `all`. It cannot clash with a node name.
 const EVERY_NODE: &str = "*";
 
 /// Returns the node selector of an action that applies to each of its nodes separately.

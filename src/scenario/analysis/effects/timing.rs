@@ -1,8 +1,8 @@
 //! Bounds on how long things take without faults. All reasoning about time takes its bounds from here.
 //!
-//! The destructuring patterns list all fields, without `..`, so a new field does not compile until it is classified.
-//! Queueing delay is unbounded. Whether a queue has drained by the end is checked in the run itself, which is
-//! inconclusive otherwise.
+//! The destructuring patterns list all fields, without `..`, so a new field causes a compile error until someone
+//! decides how it affects timing. Queueing delay has no bound here. Instead, the run itself checks whether its queues
+//! have drained by the end, and is inconclusive if they have not.
 
 use crate::kernel::math::ln;
 use crate::kernel::time::Span;
@@ -13,14 +13,16 @@ use crate::scenario::distributions::delay_for_leg;
 use crate::scenario::spec::admission::AdmissionLimits;
 use crate::scenario::spec::*;
 
-/// The tail probability of a message that is faster than the assumed minimum delay. A tie of timestamps needs two such
-/// messages in a row.
+/// The quantile of a delay that is treated as its minimum: one message in 10,000 is faster. That is rare enough,
+/// because two timestamps tie only if two messages in a row are that fast.
 const FAST_TAIL: f64 = 1e-4;
-/// The tail probability of a step that is slower than its assumed maximum.
+/// The tail probability at which a delay is treated as its maximum: one in a billion takes longer.
 const SLOW_TAIL: f64 = 1e-9;
-/// A long series of steps is assumed to take no longer than if each had this tail probability.
+/// The tail probability used for a long series of messages or storage accesses. The series is assumed to take no longer
+/// than if each of them took its 95th percentile.
 const SERIES_TAIL: f64 = 0.05;
-/// The assumed minimum of measured delays, and their assumed length in a series, in nanoseconds.
+/// The values assumed for a delay that comes from a data file, in nanoseconds: its minimum (1 µs), and its length
+/// within a long series of messages or storage accesses (200 ms).
 const MEASURED_DELAY_NS: [f64; 2] = [1e3, 2e8];
 /// The number of gossip periods in which a heartbeat or a refutation reaches all nodes of a small cluster.
 const SPREADING_PERIODS: u64 = 3;
@@ -39,7 +41,7 @@ struct NetworkTiming<'a> {
     /// Whether additional delays come from a file of round trips.
     has_measured_delays: bool,
     can_queue: bool,
-    /// Whether a message waits for earlier ones of any leg.
+    /// Whether some link delivers in order, so that a message can be held up by a slower one of any leg (message type).
     is_fifo: bool,
     connections: Option<&'a Connections>,
     reconnect_every: Span,
@@ -98,7 +100,8 @@ impl<'a> NetworkTiming<'a> {
         messages
     }
 
-    /// Returns the largest delay between nodes at tail probability `tail`. A delay from a file counts as `measured`.
+    /// Returns the delay between nodes that the slowest of `legs` exceeds with probability `tail`, in nanoseconds. A
+    /// delay that comes from a data file is taken to be `measured`.
     fn max_delay(&self, legs: &[Leg], tail: f64, measured: f64) -> f64 {
         let legs = if self.is_fifo { &Leg::ALL[..] } else { legs };
         let leg_delays = legs.iter().map(|leg| max_upper_quantile(&self.node_delays, *leg, tail, measured));
@@ -193,8 +196,8 @@ impl<'a> Timing<'a> {
             coordination,
             storage,
             cpu,
-            // Callers compare the periods of background work with `round_duration`, and divide its storage accesses by
-            // the node capacities.
+            // Callers handle these themselves. They compare the period of background work with `round_duration`, and
+            // scale its storage accesses by the node capacities.
             membership: _,
             anti_entropy: _,
             hints: _,
@@ -313,8 +316,8 @@ pub(crate) fn detection_time(detector: Detector) -> Span {
 }
 
 impl Spec {
-    /// Returns this scenario with timing that satisfies every timing assumption: nodes take no time, and clients are
-    /// far away.
+    /// Returns a copy of this scenario whose timing cannot violate any property's preconditions: nodes process and
+    /// exchange messages instantly, and each message to or from a client takes one second.
     pub(crate) fn with_ideal_timing(&self) -> Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);

@@ -36,7 +36,8 @@ impl KeySetFacts<'_> {
 
     /// Returns whether a node may accumulate this many hints.
     pub(super) fn may_accumulate_hints(&self, hints: u64) -> bool {
-        // A write may be duplicated on each of two hops, and leaves a hint for each owner.
+        // Worst case: the network duplicates a write on both of its hops, and each of the four copies leaves a hint for
+        // each of the N owners.
         let per_write = 4.0 * f64::from(self.requirements.max_n());
         let is_scaled = self.spec.sample.is_some() || self.has(Threat::CopiesChange);
         self.runs_forever || is_scaled || self.spec.max_writes() * per_write >= hints as f64

@@ -105,8 +105,8 @@ impl<'a> KeySetFacts<'a> {
         self.clients.groups.iter().copied()
     }
 
-    /// Returns whether the scenario writes only other clients' keys, and every owner keeps the initial values of these
-    /// clients' keys. Any single owner is then a quorum.
+    /// Returns whether these clients' keys always keep their initial values at every owner: the scenario has writes,
+    /// but only to other keys, and no owner can lack a copy. Reading from any single owner is then as good as a quorum.
     fn has_constant_keys(&self) -> bool {
         let is_written = self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action));
         !is_written && has_writes(self.spec) && !self.may_lack_copies()
@@ -213,16 +213,17 @@ impl Threats<'_> {
         self
     }
 
-    /// Returns whether `"all"` asserts a property: either its preconditions hold, or only late writes violate them,
-    /// which most runs do not have. A user-defined policy is assumed to be correct, although nothing guarantees that.
+    /// Returns whether the expectation `"property": "all"` checks `property`. It does if all of the property's
+    /// preconditions hold, with two exceptions that are ignored. One is late writes (`Threat::OF_LATE_WRITES`), which
+    /// most runs do not have. The other is a user-defined merge policy, which is assumed to be correct.
     pub fn is_asserted(&self, property: Property) -> bool {
         !property.threats().any(|threat| {
             !Threat::OF_LATE_WRITES.contains(&threat) && threat != Threat::MergesByPolicy && self.has(threat)
         })
     }
 
-    /// Returns whether only a short `settle` keeps a property from being guaranteed. A run that violates it ended too
-    /// early.
+    /// Returns whether a longer `settle` is all that is needed to guarantee `property`. If so, a run that violates the
+    /// property merely ended too early.
     pub fn needs_only_longer_settle(&self, property: Property) -> bool {
         let mut present = property.threats().filter(|threat| self.has(*threat)).peekable();
         present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))

@@ -10,13 +10,14 @@ use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{Pairs, TombstoneTtlStart};
 use crate::scenario::spec::*;
 
-/// The rounds of anti-entropy needed, per six peers, for one of three replicas to meet another in all but one in
-/// millions of runs. There are two other replicas, and either side of a pair can start the exchange.
+/// The rounds of anti-entropy that a node needs for every six peers that it has. With three replicas, it has then
+/// exchanged with another replica in all but one in millions of runs. That estimate counts both other replicas, and
+/// that either side of a pair can start the exchange.
 const ANTI_ENTROPY_ROUNDS: u64 = 20;
 
 impl Spec {
-    /// Returns the shortest standard cool-down, no shorter than `settle`, in which anti-entropy reaches every range.
-    /// Falls back to the shortest candidate if none is long enough.
+    /// Returns a `settle` time in which anti-entropy reaches every range: the first multiple of `REPAIR_SETTLE_TIME`
+    /// that suffices, or the current `settle` if that is longer. If no candidate suffices, returns the shortest.
     pub(crate) fn min_settle_for_repair(&self) -> Span {
         let mut spec = self.clone();
         for factor in [1, 3, 6, 12, 24, 48] {
@@ -50,7 +51,8 @@ impl KeySetFacts<'_> {
                 ANTI_ENTROPY_ROUNDS.max((ANTI_ENTROPY_ROUNDS * peers).div_ceil(6))
             }
         };
-        // An exchange descends the tree, and then reads and writes keys at the slowest owner.
+        // An exchange descends the Merkle tree with one message per level. It then reads and writes keys, at worst on
+        // the node with the lowest capacity.
         let capacities = self.name_table().nodes.iter().map(|node| node.capacity).filter(|capacity| *capacity > 0.0);
         let exchange_time = || {
             self.timing.round_duration(
@@ -98,7 +100,8 @@ impl KeySetFacts<'_> {
         } else {
             0
         };
-        // The required round counts already include a 10% margin.
+        // The required round counts already include a 10% margin, so subtract only the blocked time that exceeds a
+        // tenth of the total.
         let time = self.settling_time_ns();
         time.saturating_sub(blocked.saturating_sub(time / 10)) / every.0.max(1)
     }

@@ -63,7 +63,8 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert!(converges(6, "20s", ""));
     assert!(!converges(6, "19s", ""));
     assert!(!converges(49, "160s", "") && converges(49, "170s", ""), "many peers are met more seldom");
-    // A fault adds 6 s for broken exchanges and suspicions.
+    // After a fault, 26 s are needed instead of 20 s: 5 s for an interrupted exchange to time out, and 1 s for
+    // suspicions to clear.
     let cut = |duration| format!(r#"{{ "at": "1s", "cut": {{ "between": ["n1", "n2"] }}, "for": "{duration}" }}"#);
     assert!(converges(6, "26s", &cut("9s")) && !converges(6, "26s", &cut("10s")), "a fault that outlasts the work");
 
@@ -113,7 +114,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves"));
     assert_eq!(guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, join), Guaranteed);
 
-    // The client times out after 2 s, and the coordinator after 1 s.
+    // `settle` must exceed 3 s: the client's timeout of 2 s plus the coordinator's of 1 s.
     let is_leak_free = |settle: &str, coordination: &str| {
         guarantee_with_settle(Property::NothingLeaks, 5, settle, coordination, "") == Guaranteed
     };

@@ -47,8 +47,9 @@ impl KeySetFacts<'_> {
         }
     }
 
-    /// Returns whether two sequential writes may get the same timestamp. At least two client messages separate the
-    /// assignment of their timestamps.
+    /// Returns whether two sequential writes may get the same timestamp. At least two client messages, the first
+    /// write's response and the second's request, lie between their timestamps. A tie thus needs messages that are
+    /// faster than a clock tick.
     pub(super) fn has_tied_timestamps(&self) -> bool {
         let Some(timestamps) = self.last_write_wins() else { return false };
         if self.has_lamport_clocks() {

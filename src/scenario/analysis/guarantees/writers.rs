@@ -79,8 +79,8 @@ impl KeySetFacts<'_> {
         self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action))
     }
 
-    /// Returns whether a write may get a second coordinator. Client retries do not count: they follow an abandoned
-    /// attempt.
+    /// Returns whether one write may be coordinated twice, because it is duplicated or forwarded again. Client retries
+    /// do not count, because `may_abandon_writes` covers the failed attempt that precedes them.
     pub(super) fn may_coordinate_twice(&self) -> bool {
         self.has_writers() && (self.duplicates_messages() || self.may_forward_twice())
     }

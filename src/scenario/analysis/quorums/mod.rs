@@ -79,7 +79,8 @@ pub struct ReplicationFactors<'a> {
     /// The replicas in each region, by region index. Empty if replication is not configured per region.
     pub per_region: Vec<u32>,
     region_count: u32,
-    /// Whether a step changes the replication factor, and with it the counts that levels require.
+    /// Whether a script step changes the replication factor. The number of responses that a level such as `quorum`
+    /// requires then changes during the run.
     may_change: bool,
 }
 

@@ -1,8 +1,8 @@
 //! Chooses the keys that a sample simulates, by stratified sampling.
 //!
-//! The real keys of a prefix are split into strata wherever their popularity changes. In each stratum, one key is
-//! simulated per `sample` real keys, and so gets as many operations as a real key. A stratum keeps more keys if a group
-//! would otherwise have too few.
+//! The real keys that share a `key_prefix` are split into strata, which are ranges of about equally popular keys. In
+//! each stratum, one key is simulated per `sample` real keys. Operations are reduced by the same factor, so a simulated
+//! key gets as many as a real key. A stratum keeps more keys if a group would otherwise have too few.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -14,19 +14,22 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
 use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
-/// The minimum number of keys of a group, in total and per node. With fewer, a node's share would be too coarse.
+/// The minimum number of simulated keys of a client group, in total and on each node. With fewer, the fraction of the
+/// keys that a node holds would be too inaccurate.
 const MIN_KEYS: f64 = 60.0;
 const MIN_KEYS_PER_NODE: f64 = 30.0;
 /// The target number of simulated keys for a group that has enough operations.
 const TARGET_KEYS: f64 = 500.0;
-/// The number of writes per key during a fault at which a key almost surely misses one, as do the busier real keys that
-/// it represents.
+/// The writes that each simulated key should get during a fault. With this many, a faulty replica almost surely misses
+/// a write to the key, as it would for each of the busier real keys that the key represents.
 const WRITES_PER_KEY: f64 = 5.0;
-/// The minimum number of operations per hot key. With fewer, it would stay stale for a large part of the run.
+/// The minimum number of operations on each simulated hot key. With fewer, a stale key would wait for its next
+/// operation for a large part of the run.
 const OPERATIONS_PER_HOT_KEY: f64 = 200.0;
 /// The minimum and maximum number of keys that are simulated for a membership change.
 const KEYS_TO_MOVE: (f64, f64) = (20_000.0, 500_000.0);
-/// The number of keys that each stream source should send, so that its share is accurate to a few percent.
+/// The number of keys that each node should stream in a membership change, so that its fraction of the moved data is
+/// accurate to a few percent.
 const KEYS_PER_SOURCE: f64 = 500.0;
 
 /// The simulated keys of a scenario.
@@ -74,7 +77,8 @@ impl<'a> Group<'a> {
     fn operation_fraction(&self, range: &Range<u64>) -> f64 {
         let fraction_of = |count: u64| (range.end - range.start) as f64 / count as f64;
         match &self.spec.keys {
-            // Ranks above the key count are spread evenly over all keys.
+            // A scrambled Zipf distribution has far more popularity ranks than keys. The operations of the extra ranks
+            // (`tail`) are spread evenly over all keys.
             KeyChoice::Zipf(zipf) if self.spec.scrambled => {
                 let sum = |first, last| zipf_sum(zipf.exponent, first, last);
                 let tail = sum(self.count + 1, SCRAMBLED_RANKS) * fraction_of(self.count);
@@ -193,8 +197,8 @@ impl KeySample {
         }
     }
 
-    /// Adds a stratum, dividing its real keys among the simulated ones. Weights are integers, so the first keys may
-    /// represent one more real key.
+    /// Adds a stratum, dividing its `real` keys among the `simulated` ones. Weights are integers, so a remainder splits
+    /// it in two: 10 real keys over 4 simulated ones give two keys of weight 3 and two of weight 2.
     fn add_stratum(&mut self, mut stratum: Stratum, real: u64, simulated: u64) {
         let weight = real / simulated;
         let heavier = real % simulated;

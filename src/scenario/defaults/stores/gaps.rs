@@ -334,7 +334,8 @@ fn timeout_count(run: &Measured, op: MetricOp) -> f64 {
     metric_value(run, Metric::Failures(op, FailureReason::Timeout)) - closed as f64 * sample
 }
 
-/// Returns whether clients may have seen reads time out at the coordinator. A driver that gives up first never does.
+/// Returns whether clients may have received a coordinator's read timeout. That needs a client that waits longer than
+/// its coordinator does.
 fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     let outwaits_coordinator = config.groups.iter().any(|group| {
         let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
@@ -353,7 +354,9 @@ fn skews_past_timeout(spec: &Spec) -> bool {
     any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
 }
 
-/// Returns whether a driver may have reached its in-flight limit: at a silent node, or on average by Little's law.
+/// Returns whether a driver may have reached its limit of requests in flight to one node. Either that many requests
+/// timed out, as at an unresponsive node, or the mean number in flight (rate × latency, by Little's law) exceeds the
+/// limit.
 fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
     let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
@@ -363,8 +366,9 @@ fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
         || metric_value(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
 }
 
-/// Returns whether gets that wait for their last replica could occupy half of a node's request slots, by Little's law.
-/// Source: `riak_kv_get_fsm`, which ends after `waiting_read_repair`.
+/// Returns whether gets could occupy half of a node's request slots if each kept its slot until the last replica
+/// responded, as in Riak. The estimate is rate × waiting time (Little's law). Source: `riak_kv_get_fsm`, which ends
+/// after `waiting_read_repair`.
 fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
     let Some(limit) = config.node.coordination.admission.limit else { return false };
     let end = run.end();

@@ -26,7 +26,8 @@ words! {
     }
 }
 
-/// The store that a file names, and the store whose defaults have already been merged in. No file sets the latter.
+/// The `store` field of a scenario. The first value is the store as written in the file. The second records the store
+/// after its defaults have been merged in and the field removed; a file cannot set it.
 #[derive(Clone, Copy, Debug)]
 pub struct StoreField(pub Option<Store>, pub Option<Store>);
 
@@ -51,7 +52,8 @@ impl Decode for StoreField {
     }
 }
 
-/// The fields whose value is one of several variants. A different variant replaces the store's, instead of merging.
+/// The fields whose value is one of several variants. If a file chooses a different variant than the store does, the
+/// store's default for that field is ignored instead of merged in.
 const VARIANT_FIELDS: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes", "routing", "failures_known"];
 
 impl Store {
@@ -139,7 +141,7 @@ pub fn apply_store_defaults(tree: &Node) -> Option<Node> {
     Some(tree)
 }
 
-/// Defaults the timeout of a group that names its driver to that driver's timeout.
+/// If a client group names its driver and sets no `timeout`, gives it that driver's default timeout.
 fn apply_driver_timeout(group: &mut Node) -> Option<()> {
     let driver = group.get("failures_known")?.get("by_effects")?.get("driver")?;
     let timeout = DriverKind::decode(driver, &mut Errors::default())?.default_timeout()?;
@@ -193,7 +195,8 @@ fn merge_defaults(node: &mut Node, default: &Node, field: &str) {
         Value::Text(text) if is_shorthand(text) => *node = default.clone(),
         Value::Bool(true) if is_shorthand("on") => *node = default.clone(),
         Value::Map(entries) if variant.is_none_or(|variant| entries.iter().any(|entry| entry.name == variant)) => {
-            // A per-node partition count excludes a ring-wide one.
+            // `per_node` and `partitions` are mutually exclusive, so a file that sets `per_node` must not inherit
+            // `partitions`.
             let has_per_node = entries.iter().any(|entry| entry.name == "per_node");
             for default in defaults {
                 match entries.iter_mut().find(|entry| entry.name == default.name) {

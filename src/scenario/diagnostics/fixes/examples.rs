@@ -63,7 +63,8 @@ pub(super) fn fill_required_fields(object: &mut Node, cursor: &SchemaCursor<'_>)
     }
 }
 
-/// Returns whether `example` would enable what the user's `false` disables, or vice versa.
+/// Returns whether `example` means the opposite of the boolean that the user wrote: it enables something where the user
+/// wrote `false`, or disables it where the user wrote `true`.
 pub(super) fn contradicts(example: &Node, written: &Node) -> bool {
     written.value == Value::Bool(matches!(example.as_text(), Some("off" | "never")))
 }

@@ -89,7 +89,7 @@ impl Fix {
         if matches!(origin, Origin::Command(_) | Origin::Point { .. }) {
             let mut path = self.to.join(".");
             let mut value = &self.value;
-            // A whole list would replace the existing groups.
+            // Advise setting `clients.0`, because setting `clients` to a list would replace the existing groups.
             if let Value::List(groups) = &value.value
                 && let [group] = &groups[..]
                 && self.to == ["clients"]

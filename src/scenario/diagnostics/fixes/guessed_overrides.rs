@@ -16,7 +16,8 @@ struct Mechanism {
     names: &'static str,
     /// The path of the object that holds its fields, relative to `cluster`.
     path: &'static str,
-    /// The fields that a bare value may be intended for, most likely first.
+    /// The fields that the user may mean by naming only the mechanism, most likely first. For example, `gossip=2s`
+    /// means `gossip_every`.
     main_fields: &'static [&'static str],
     /// The path that enables or disables it, with the values for on and off.
     switch: Option<(&'static str, [&'static str; 2])>,
@@ -98,7 +99,7 @@ const MECHANISMS: &[Mechanism] = &[
 struct Guess {
     path: Vec<String>,
     value: Node,
-    /// The number of segments of `path` that lead to the value that must be removed.
+    /// The length of the prefix of `path` at which to remove the invalid override from the tree.
     invalid_depth: usize,
 }
 
@@ -122,7 +123,8 @@ impl Guess {
     }
 }
 
-/// Splits a name into the mechanism with the longest matching name, and the name of a field, which may be empty.
+/// Splits a name such as `merkle_depth` into a mechanism and a field name, which may be empty. If several mechanism
+/// names match, the longest wins.
 fn split_name(name: &str) -> Option<(&'static Mechanism, &str)> {
     let mut matches = Vec::new();
     for mechanism in MECHANISMS {
@@ -177,7 +179,7 @@ impl Fixer<'_> {
         let (wanted, opposite) = if is_on { (on, off) } else { (off, on) };
         let value = parse_override_value(wanted, &guess.value.origin);
         let mut advice = self.try_override(error, guess, &format!("cluster.{path}"), &value)?;
-        // An axis gets one message for all its values.
+        // An axis gets only one message for all its values, so mention the values for both on and off.
         if matches!(guess.value.origin, Origin::Point { .. }) {
             advice += &format!(" or `{opposite}`");
         }

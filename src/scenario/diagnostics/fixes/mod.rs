@@ -30,8 +30,8 @@ use crate::scenario::syntax::json::{Node, Origin, Value};
 use crate::scenario::syntax::schema_cursor::SchemaCursor;
 use fix::{Fix, format_fields, node_at};
 
-/// The maximum number of JSON values decoded by all trials for a scenario, so that a large file is rejected as quickly
-/// as a small one.
+/// The budget for trying out fixes in one scenario, in decoded JSON values. Each trial decodes the whole tree, so
+/// without a limit a large file would take much longer to reject than a small one.
 const MAX_WORK: u64 = 300_000;
 
 /// The fixed cost of a trial, in JSON values, since it also decodes the defaults.
@@ -84,7 +84,7 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
         _ => u32::MAX,
     });
     for (message, DecodeError { kind, segments, problem }) in explained {
-        // All points of an axis share its path.
+        // Every point of an axis sets the same path, so report an unknown field there only once.
         let is_repeated =
             matches!(problem.origin, Origin::Point { .. }) && cx.unknown_fields().any(|path| path == problem.path);
         if !is_repeated {
@@ -197,7 +197,8 @@ impl Fixer<'_> {
                 let fixes = variants.into_iter().map(|value| Fix::replace(path, value));
                 match self.best_fix(error, reshape::fix_region_node_counts(&self.tree, path).into_iter().chain(fixes)) {
                     Some(trial) if !trial.has_nested_errors => Some(trial),
-                    // A section may have the name of a different one, such as a script called `failures`.
+                    // The user may have given a section the name of another section, such as `failures` for what should
+                    // be `script`.
                     trial if error.kind == DecodeErrorKind::Shape && parent.is_empty() => {
                         self.relocate(error, value).or(trial)
                     }
@@ -328,8 +329,9 @@ impl Fixer<'_> {
         Some(format!("{}; for a side of a cut, list `client:{name}` there instead", error.problem.message))
     }
 
-    /// Returns the message for an unknown field in a file whose most likely path, in another object, already has a
-    /// value. A less likely path would accept the value, but with a different meaning.
+    /// Returns the message for an unknown field that was probably meant for a field of another object, if the file
+    /// already sets that field. No move is suggested then: a less likely path would accept the value, but with a
+    /// different meaning.
     fn repeated_field_message(&self, error: &DecodeError) -> Option<String> {
         let is_override = matches!(error.problem.origin, Origin::Command(_) | Origin::Point { .. });
         if error.kind != DecodeErrorKind::UnknownField || is_override {
@@ -350,8 +352,8 @@ impl Fixer<'_> {
         Some(format!("unknown field; did you mean `{}`? That is already {}", path.join("."), existing.to_json()))
     }
 
-    /// Returns whether `error` is a missing field in an object with an unknown field, which was probably meant as that
-    /// one.
+    /// Returns whether `error` reports a missing field in an object that also has an unknown field. The unknown field
+    /// is probably the missing one under a wrong name, so one error is enough.
     fn is_follow_on_error(&self, error: &DecodeError) -> bool {
         matches!(error.kind, DecodeErrorKind::MissingField(_))
             && !error.segments.is_empty()

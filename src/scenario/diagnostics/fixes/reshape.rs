@@ -116,7 +116,8 @@ fn wrap_in_required_field(node: &Node, cursor: &SchemaCursor<'_>) -> Option<Node
     if !matches!(name, "name" | "version" | "at") { Some(object) } else { None }
 }
 
-/// Wraps a keyword in each field that allows it, or a quantity in each of the first two fields of its object.
+/// Returns objects that hold `node` in one of their optional fields, for a plain value written where an object is
+/// expected. A keyword is tried in each field that allows it, and a quantity in each of the first two fields.
 fn wrap_in_optional_fields(node: &Node, cursor: &SchemaCursor<'_>) -> Vec<Node> {
     let names = cursor.fields().map(|(name, _)| name.as_str());
     match &node.value {
@@ -126,7 +127,7 @@ fn wrap_in_optional_fields(node: &Node, cursor: &SchemaCursor<'_>) -> Vec<Node> 
         }
         // Toggling one field of an object would not toggle the whole object.
         Value::Text(word) if word == "on" || word == "off" => Vec::new(),
-        // A single weight would make up the whole mix.
+        // Weights are relative, so a `mix` with a single field would give that operation 100%, whatever the number.
         _ if cursor.is_type("Mix") => Vec::new(),
         Value::Text(word) if word.starts_with(char::is_alphabetic) => {
             let mut candidates = Vec::new();
@@ -233,7 +234,7 @@ pub(super) fn fix_region_node_counts(tree: &Node, error_path: &[String]) -> Opti
             .collect::<Option<_>>()?,
     };
     let mut value = json!({ "regions": Json::from_iter(counts.iter().map(|(name, _)| name.clone())) });
-    // A plain node count would be distributed evenly, so uneven counts need a list.
+    // `"nodes": N` would spread the nodes evenly over the regions, so unequal counts need a list of nodes.
     if counts.iter().any(|(_, count)| *count != counts[0].1) {
         value["nodes"] =
             counts.iter().map(|(name, count)| json!({ "name": name, "count": count, "region": name })).collect();

@@ -41,7 +41,7 @@ pub(super) fn translate_field(
             let is_on = is_true == negated.is_none();
             match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|alias| alias == name)) {
                 Some((_, path, words)) => {
-                    // A client group and a step have their own `quorum`.
+                    // Prefer a field of that name in the same object: a client group or a step has its own `quorum`.
                     let field = cursor.field_name(path.rsplit('.').next()?).map(child_path);
                     let to = field.unwrap_or_else(|| path.split('.').map(String::from).collect());
                     (to, json!(words[usize::from(!is_on)]))
@@ -77,8 +77,8 @@ fn parse_weight(name: &str, node: &Node) -> Option<f64> {
     parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
 }
 
-/// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remaining operations need a
-/// weight too.
+/// Infers a `mix` from a field such as `"read_ratio": 0.9`, or returns `None` if its meaning is unclear. Weights are
+/// relative, so the remainder must go to another operation: here `{ "get": 0.9, "put": 0.1 }`.
 fn infer_mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     let kind = mix_field(name)?;
     let Value::Map(entries) = &group.value else { return None };
@@ -88,7 +88,7 @@ fn infer_mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     let shares = entries.iter().filter_map(|entry| mix_field(&entry.name).zip(parse_weight(&entry.name, &entry.node)));
     let mut mix = Json::from_iter(shares.chain([(kind, weight)]));
     let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
-    // Unless the values are percentages, `"writes": 2` could also mean W.
+    // `"writes": 2` could also mean the write quorum W, so accept such values as weights only if they add up to 100.
     if weight > 1.0 || weight == 1.0 && ["read", "write"].contains(&name.trim_end_matches('s')) {
         return ((total - 100.0).abs() < 1e-9).then_some(mix);
     }

@@ -135,7 +135,8 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
     for step in items_mut(test, "script") {
         let Some(name) = group_name(step.get("client")) else { continue };
         let Some(group) = find_group(&groups, name, &scripted_fields)? else { continue };
-        // A substitute for a renamed group may be in another region.
+        // Adapt the request only to its original group. If that was renamed, `group` is a fallback, which may be in
+        // another region.
         if group.name == name {
             requests.adapt(step, &group.spec);
         }

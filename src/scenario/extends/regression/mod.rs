@@ -19,7 +19,8 @@ pub(crate) const INHERITED_FIELDS: [&str; 6] = ["version", "store", "cluster", "
 pub(crate) const DELAY_FIELDS: [&str; 6] =
     ["within_region", "within_rack", "between_regions", "round_trips", "client", "links"];
 
-/// Returns the part of `base` that is inherited by a test that must resolve to the scenario `target`.
+/// Returns the fields that a regression test inherits from `base`. `target` is the complete scenario that the test
+/// should produce once it is merged with `base`.
 pub(crate) fn inherited_fields(base: &Json, target: &Json) -> Json {
     let mut fields = base.as_object().cloned().unwrap_or_default();
     fields.retain(|name, _| INHERITED_FIELDS.contains(&name.as_str()));

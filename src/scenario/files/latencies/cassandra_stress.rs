@@ -15,7 +15,7 @@ use crate::workload::OpKind;
 /// cassandra-stress prints milliseconds with one decimal.
 const RESOLUTION: Span = Span(100_000);
 
-/// The shorter of Cassandra's default timeouts.
+/// Cassandra's default write timeout, which is shorter than its default read timeout.
 const WRITE_TIMEOUT: Span = Span::from_secs(2);
 
 /// Parses a report, or returns `None` if the text is not from cassandra-stress.
@@ -101,7 +101,8 @@ struct Totals {
     partitions: BTreeMap<String, u64>,
     errors: BTreeMap<String, u64>,
     seconds: Option<u64>,
-    /// The number of logged timeouts. Such a request is retried, and counts as one slow success.
+    /// The number of timeout exceptions in the log, by kind. cassandra-stress retries a request that times out, and
+    /// reports it as one slow success.
     read_timeouts: u64,
     write_timeouts: u64,
     client_timeouts: u64,
@@ -122,7 +123,8 @@ impl Totals {
         let count_in = |counts: &BTreeMap<String, u64>| counts.get(name).or(counts.get("")).copied();
         series.mean = self.means.iter().find(|(operation, _)| operation == name).map(|(_, mean)| *mean);
 
-        // A request may touch several partitions, or none if it finds no row.
+        // The partition count only approximates the request count: a request may touch several partitions, or none if
+        // it finds no row. So also estimate the count as rate × duration, and use the larger number.
         let errors = count_in(&self.errors).unwrap_or(0);
         let sent = count_in(&self.rates).zip(self.seconds).map(|(rate, seconds)| rate.saturating_mul(seconds));
         let successes = count_in(&self.partitions).max(sent.map(|sent| sent.saturating_sub(errors)));

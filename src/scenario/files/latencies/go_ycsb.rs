@@ -81,7 +81,8 @@ fn parse_summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
             }
         }
     }
-    // Old releases count in buckets, print their upper edges, and have no median.
+    // Old releases of go-ycsb count latencies in 1 ms buckets, print each percentile as the upper edge of its bucket,
+    // and print no median. Move such percentiles to the lower edge, which `centre_in_buckets` expects.
     let is_edge =
         |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET_WIDTH.0);
     if series.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {

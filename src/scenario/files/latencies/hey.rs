@@ -56,7 +56,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         Ok(())
     })?;
-    // The rate counts all requests, so it reveals the errors of a truncated report. Both factors are rounded.
+    // Duration × rate gives the number of requests sent, so unanswered requests can be counted even if the report is
+    // cut off before its list of errors. Both factors are rounded, hence the 0.1 % margin.
     let sent = seconds.zip(rate).map_or(0, |(time, rate)| (0.999 * time * rate) as u64);
     let is_complete = (1..MAX_RESPONSES).contains(&responded);
     let unanswered = unanswered.unwrap_or(if is_complete { sent.saturating_sub(responded) } else { 0 });
@@ -66,7 +67,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         unanswered_rate + (1.0 - unanswered_rate) * failure_fraction(responded - error_responses, error_responses);
     let exceeds_limit = match responded {
         0 => sent.saturating_sub(unanswered) > MAX_RESPONSES,
-        // The count of responses stops at the limit, so only the rate can show that there were no more.
+        // hey stops counting at `MAX_RESPONSES`, so the true count may be higher. Assume that it is, unless the
+        // estimate from the request rate shows otherwise.
         MAX_RESPONSES => sent == 0 || answered > MAX_RESPONSES,
         _ => responded > MAX_RESPONSES,
     };
@@ -76,8 +78,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     Ok(Some(report.with_requests((responded > 0).then_some(responded), failure_rate)))
 }
 
-/// Discards the mean, because hey divides the total time of all responses by the number that it has recorded
-/// (`finalize` in `requester/report.go`).
+/// Discards the mean of a run with more than `MAX_RESPONSES` responses. hey overstates that mean, because it divides
+/// the total time of all responses by only the number that it has recorded (`finalize` in `requester/report.go`).
 fn drop_mean(report: &mut Report) {
     for (_, series) in &mut report.operations {
         if series.mean.take().is_some() {

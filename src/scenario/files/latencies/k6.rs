@@ -10,13 +10,13 @@ use crate::scenario::text::contains;
 /// The tag of the line for successful requests.
 const SUCCESS_TAG: &str = "expected_response:true";
 
-/// Parses the latencies of HTTP requests, or of the metric or line in braces that `tag` selects. Returns `None` if the
-/// text is not from k6.
+/// Parses the latencies of HTTP requests, or returns `None` if the text is not from k6. `tag` selects another metric
+/// instead, or a sub-metric, which k6 prints in braces, as in `{ expected_response:true }`.
 pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "..:") || !contains(text, " med=") && !contains(text, " p(") {
         return Ok(None);
     }
-    // A full summary then repeats the metrics for each scenario and group.
+    // Read only the totals at the top. A full summary repeats the metrics below them for each scenario and group.
     let totals = ["█ SCENARIO:", "█ GROUP:"].iter().fold(text, |text, title| text.split(title).next().unwrap_or(text));
     let mut metric = String::new();
     let mut trends = Vec::new();
@@ -87,7 +87,8 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     Ok(Some(report))
 }
 
-/// Returns whether the mean and percentiles of all requests are close to those of the successes, so none timed out.
+/// Returns whether the mean and percentiles of all requests are at most 25 % above those of the successful ones. If so,
+/// the failed requests were not timeouts.
 fn have_similar_latencies(requests: &str, successes: &str) -> bool {
     let time = |pair: &str| parse_span(pair.split_once('=')?.1).ok();
     let mut pairs = requests.split(' ').zip(successes.split(' '));

@@ -84,7 +84,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     parse_errors.into_result(Some(report))
 }
 
-/// Fails unless each cycle makes one request. A cycle is one function call, which may make several.
+/// Fails unless each cycle makes exactly one request. latte times cycles, which are calls of a workload function, so
+/// their latencies are request latencies only in that case.
 fn check_one_request_per_cycle(per_cycle: &str) -> Result<(), InputError> {
     if per_cycle.parse() == Ok(1.0) {
         return Ok(());

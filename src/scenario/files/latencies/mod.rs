@@ -109,7 +109,8 @@ struct SeriesCollector<'a> {
 }
 
 impl SeriesCollector<'_> {
-    /// Returns whether the label selects this series' operation. Problems in other series are not errors.
+    /// Returns whether the user's label, such as `get` in `get=FILE`, selects the operation of this series. Series that
+    /// are not selected are skipped without being validated.
     fn is_selected(&self, raw: &RawSeries) -> bool {
         self.label.kind.zip(raw.kind).is_none_or(|(wanted, actual)| wanted == actual)
     }
@@ -190,8 +191,8 @@ impl SeriesCollector<'_> {
         Ok(self.series.last_mut())
     }
 
-    /// Applies a table's R and W to the setup of a series. They take precedence over the label, with which they cannot
-    /// be compared: whether `2` is `quorum` depends on the scenario.
+    /// Copies the R and W from a table's columns into the setup of a series. They override the levels in the user's
+    /// label. The two are not checked for a conflict, because whether `2` means `quorum` depends on the scenario.
     fn apply_quorums(&mut self, setup: &mut MeasurementSetup, quorums: Quorums, kind: Option<OpKind>) {
         if quorums == Quorums::default() {
             return;
@@ -200,7 +201,8 @@ impl SeriesCollector<'_> {
             self.add_note("its columns for R and W take precedence over the levels in the label".into());
         }
         setup.write_level = quorums.write.or(setup.write_level.take()).or(setup.level.clone());
-        // Writes without a level of their own would inherit the read level.
+        // `setup.level` also applies to writes if `setup.write_level` is unset. So don't set it to R for a series of
+        // writes whose W is unknown.
         let is_write = matches!(kind, Some(OpKind::Put | OpKind::Delete));
         if quorums.read.is_some() && (setup.write_level.is_some() || !is_write) {
             setup.level = quorums.read;
@@ -264,8 +266,9 @@ impl SeriesCollector<'_> {
         Ok(())
     }
 
-    /// Selects the load generator's operations to use. If an operation is timed twice, the timing from the intended
-    /// start is used.
+    /// Returns, for each operation in a load generator's output, whether to use it. Some tools time an operation twice:
+    /// from when it was sent, and from when it was due to be sent. The second timing is used, since the first is only
+    /// part of the latency.
     fn select_operations(&mut self, operations: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
         let has = |wanted: &str| operations.iter().any(|(name, _)| *name == wanted);
         if let Some(tag) = &self.label.tag {

@@ -1,5 +1,5 @@
-//! Discards unreliable percentiles. Every parsed series is checked against two rules: one for failed requests, and one
-//! for the number of requests.
+//! Discards the unreliable percentiles of a parsed series: those that failed requests may have distorted, and those
+//! that rest on too few requests.
 
 use super::USABLE_QUANTILES;
 use super::columns::{QuantileRow, RawSeries};
@@ -9,10 +9,12 @@ use crate::scenario::input_error::InputError;
 
 pub(super) const NO_LATENCY: &str = "no quantile from P1 to P99.9 has a latency above 0";
 
-/// The minimum number of requests beyond a quantile. With fewer, it is mostly noise.
+/// The minimum number of requests in the tail beyond a quantile; for example, P99 needs 1,000 requests in total. With
+/// fewer, the quantile is mostly noise.
 const MIN_TAIL_REQUESTS: f64 = 10.0;
 
-/// A percentile above this multiple of the lowest one looks like a stall.
+/// A percentile that is more than this many times the lowest percentile may measure requests that were stalled behind a
+/// failed one.
 const STALL_FACTOR: u64 = 5;
 
 /// The maximum fraction of a mean that may come from failed requests.
@@ -21,7 +23,8 @@ const MAX_MEAN_ERROR: f64 = 0.05;
 /// A summary of what was discarded from a series.
 #[derive(Default)]
 pub(super) struct Discarded {
-    /// The fraction of requests that failed or were delayed by failures, if they may determine a percentile.
+    /// The fraction of requests that failed or were delayed by failures. `None` unless a percentile was discarded for
+    /// that reason.
     pub failure_rate: Option<f64>,
     pub notes: Vec<String>,
 }
@@ -95,7 +98,8 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
         series.mean = None;
         discarded.notes.push(format!("the mean of the {noun}s is left out, since {cause} may decide it"));
     }
-    // The maximum is used only as a bound, which holds for any number of requests.
+    // Keep the maximum however few requests there were, because it is used only as an upper bound. Drop it if failures
+    // may have affected it.
     let is_max = |row: &QuantileRow| row.fraction == 1.0 && failure_rate == 0.0 && discarded.failure_rate.is_none();
     series.quantiles.retain(|row| {
         is_max(row) || row.fraction < 1.0 && filter.is_unaffected_by_failures(row) && filter.has_enough_samples(row)
@@ -112,8 +116,9 @@ struct ReliabilityFilter {
 }
 
 impl ReliabilityFilter {
-    /// Returns whether `row` is unaffected by failures. A failure may hide a slow request or a fast one, so failures
-    /// may be at most a quarter of the requests on either side of the quantile.
+    /// Returns whether there are too few failures to distort the quantile in `row`. A failed request might otherwise
+    /// have been slow or fast, so failures may be at most a quarter of the smaller side of the quantile: 0.25 % for
+    /// P99.
     fn is_unaffected_by_failures(&self, row: &QuantileRow) -> bool {
         4.0 * self.failure_rate <= tail_fraction(row.fraction) && !self.is_possible_stall(row)
     }
@@ -139,8 +144,8 @@ impl ReliabilityFilter {
     }
 }
 
-/// Returns the fraction of requests that failed no sooner than the slowest 1 % succeeded, as timeouts do. An earlier
-/// failure hides no slow request.
+/// Returns the fraction of requests that failed slowly, as timeouts do: they took at least the P99 of the successful
+/// requests. Faster failures are ignored, because they do not take a slow request out of the statistics.
 fn slow_failure_rate(successes: &[Span], failures: &[Span]) -> f64 {
     let Some(slow) = successes.get(successes.len() * 99 / 100) else { return 0.0 };
     let count = failures.iter().filter(|latency| *latency >= slow).count();

@@ -23,7 +23,7 @@ pub(super) struct Report {
     pub level: Option<String>,
     /// The consistency level of writes, if it is printed separately.
     pub write_level: Option<String>,
-    /// The number of the line that reports the load.
+    /// The number of the line that reports the load, that is, the request rate.
     pub load_line: Option<u32>,
     /// The lines that appear to hold latencies but were not parsed.
     pub unparsed_lines: Vec<u32>,
@@ -152,8 +152,8 @@ pub(super) fn content_lines(text: &str) -> impl Iterator<Item = (u32, Cow<'_, st
     (1..).zip(text.lines().map(strip_decorations)).filter(|(_, line)| !line.trim().is_empty())
 }
 
-/// Parses a latency in units of `unit_ns`. Java prints it in the user's locale, with at most one digit after a decimal
-/// comma.
+/// Parses a latency that is a bare number, in a unit of `unit_ns` nanoseconds. Java tools print it in the user's
+/// locale, so a comma before a single final digit is a decimal comma: `1.234,5` equals `1,234.5`.
 pub(super) fn parse_latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
     const HOUR_NS: f64 = 3.6e12;
     let digits: String = text.chars().filter(|symbol| !symbol.is_whitespace() && *symbol != '\'').collect();

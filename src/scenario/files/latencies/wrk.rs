@@ -86,8 +86,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let timed_out = if slowest < Some(MIN_TIMEOUT_NS) { 0 } else { timeouts_or_idle };
     let possible_failures = error_responses.saturating_add(timed_out);
     for (name, series) in &mut report.operations {
-        // Both tools also count the requests delayed by a slow one. If those reach a percentile, the highest percentile
-        // is nearly the length of their stall.
+        // While a failing request stalls a connection, both tools also record high latencies for the requests that it
+        // holds up. If those are enough to reach a percentile, the highest percentile is nearly the length of a stall.
+        // Use that length to estimate the fraction of connection time that was spent in stalls.
         let stall =
             series.quantiles.iter().filter(|row| USABLE_QUANTILES.contains(&row.fraction)).map(|row| row.value.0).max();
         let delayed = connection_time.map_or(0.0, |time| possible_failures as f64 * stall.unwrap_or(0) as f64 / time);
@@ -95,8 +96,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         if name == "recorded" {
             series.mean = mean.map(|ns| Span(ns as u64));
         }
-        // By Little's law, the requests that wrk sent cannot take more time in total than its connections had. With
-        // wrk2 they can, since it times each request from its intended start.
+        // Each connection carries one request at a time, so real latencies cannot add up to more than connections ×
+        // duration (Little's law). If they do, wrk has added samples for requests that it never sent. This does not
+        // apply to wrk2, which times each request from when it was due to be sent.
         if let (Some(mean), Some(total), Some(time)) = (mean, total, connection_time) {
             series.has_synthetic_samples = !is_wrk2 && mean * total as f64 > 1.05 * time;
         }

@@ -18,7 +18,8 @@ use crate::workload::OpKind;
 
 const RAW_DATA_MARKER: &str = " latency raw data:";
 
-/// The lowercase prefixes of metrics that `fit` does not need. Numeric metrics are buckets, and are ignored too.
+/// The lowercase name prefixes of YCSB metrics that `fit` does not need. A metric whose name is a number is a histogram
+/// bucket, and is ignored too.
 const IGNORED_METRICS: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
 const SUCCESS_STATUSES: [&str; 3] = ["ok", "0", "batched_ok"];
@@ -110,14 +111,15 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
         .retain(|(name, series)| !name.ends_with("CLEANUP") && series.samples.len() + series.quantiles.len() > 0);
     for (name, series) in &mut report.operations {
         series.kind = ycsb_operation(name);
-        // A series' level also applies to writes unless they have their own. YCSB's default write level varies by
-        // release, so a series that writes gets the read level only if the write level is known.
+        // `series.level` is also used for writes unless the write level is known. YCSB's default write level varies by
+        // release and need not equal the read level, so leave the level of a writing series unset in that case.
         series.level =
             if series.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
     }
     report.write_level = write_level;
     add_read_modify_write_failures(&mut report);
-    // Only YCSB's histogram mode prints a variance. Old releases had no other mode, and printed milliseconds.
+    // Detect YCSB's histogram mode, in which percentiles are the lower edges of 1 ms buckets. Only that mode prints a
+    // variance. Old releases had no other mode, and are recognised by percentiles in milliseconds.
     let percentiles =
         report.operations.iter().flat_map(|(_, series)| &series.quantiles).filter(|row| row.fraction < 1.0);
     let are_whole_millis = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET_WIDTH.0));
@@ -132,8 +134,8 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
     errors.into_result(Some(report))
 }
 
-/// Sets the failures of each operation from its `Return=` counts, or else from the separate operation under which YCSB
-/// timed them.
+/// Sets the failures of each operation from its `Return=` counts, or else from the entry under which YCSB timed its
+/// failed requests, such as `READ-FAILED` for `READ`.
 fn add_failures(report: &mut Report, returns: &BTreeMap<String, ReturnCounts>) {
     let timed_failures = report.operations.iter().filter_map(|(name, series)| {
         Some((strip_failure_suffix(name)?.to_string(), (series.count.unwrap_or(0), series.samples.clone())))

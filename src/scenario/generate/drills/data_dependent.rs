@@ -1,4 +1,5 @@
-//! Drills that depend on the real size of the data. Those that last hours run on a sample.
+//! Drills that depend on the real size of the data. Those that last for hours set the scenario's `sample`, so that each
+//! simulated key and operation represents many real ones.
 
 use serde_json::{Value as Json, json};
 
@@ -12,10 +13,11 @@ use crate::scenario::build::sample::{mean_value_size, write_fraction};
 use crate::scenario::rules::key_sampling_error;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};
 
-/// The target number of keys in a sample, so that a node's share is accurate to a few percent.
+/// The number of keys that a sampled drill aims to simulate. With this many, a node's share of the keys is accurate to
+/// a few percent.
 const TARGET_KEYS: f64 = 1_000.0;
-/// The maximum number of operations that a drill simulates to cover enough keys. The count matters for how long hints
-/// take after an outage, but little for a membership change.
+/// The limits on simulated operations, which take precedence over `TARGET_KEYS`. An outage gets the higher limit,
+/// because the time to deliver its hints depends on the operation count. A membership change hardly does.
 const MAX_OUTAGE_OPERATIONS: f64 = 1e6;
 const MAX_CHANGE_OPERATIONS: f64 = 1e5;
 /// The target number of simulated operations while data moves or a node is down.
@@ -94,7 +96,8 @@ fn sampled_case(
     let active_operations = subject.total_rate() * times.active;
     let total_operations = subject.total_rate() * duration;
     let sample = (active_operations / TARGET_OPERATIONS).min(keys / TARGET_KEYS).max(total_operations / max_operations);
-    // A sample of 1 would simulate every round of gossip, and put all of `cluster.data` into the keys of the file.
+    // Use a sample factor of at least 2. A factor of 1 would simulate every round of gossip, and divide all of
+    // `cluster.data` among the keys that the scenario declares.
     let sample = round_significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
     let at_most = (times.at_most + 3_600.0).min(MAX_RECOVERY_WAIT_SECS + times.active);
     overrides["sample"] = json!(sample);
@@ -172,7 +175,7 @@ pub(super) fn long_outage(subject: &DrillContext<'_>, length: Option<Span>) -> R
         { "name": "fault", "at": duration_json(START), "for": duration_json(outage), "crash": crash_action(subject, json!(node)) },
         { "name": "repair", "after": { "recovered": "fault" }, "repair": { "nodes": node } },
     ] });
-    // Only keys written during the run can be stale or missing.
+    // Don't preload keys: only keys that are written during the run can be stale or missing after the outage.
     for group in &subject.spec.clients {
         overrides[format!("clients.{}.preload", group.name)] = json!(false);
     }

@@ -11,12 +11,13 @@ use crate::scenario::spec::{Arrival, KeyChoice};
 /// The maximum time that the load waits for recovery.
 const MAX_RECOVERY_WAIT: Span = Span::from_secs(600);
 const TYPICAL_RECOVERY: Span = Span::from_secs(25);
-/// The maximum number of nodes in a rolling restart. Further turns would add nothing new.
+/// The maximum number of nodes that a rolling restart restarts in turn. Restarting more would show nothing new.
 const MAX_TURNS: usize = 12;
 
 const ONE_REGION: &str = "there is one region";
 
-/// Builds a one-step drill with the given length and number of turns. Its load continues until the cluster recovers.
+/// Builds a drill whose script is one step with this `action`. The fault occurs `turns` times, as in a rolling restart,
+/// and lasts for `length` each time. The load continues until the cluster has recovered.
 fn single_step_case(length: Span, turns: u64, action: Json) -> Result<DrillCase, &'static str> {
     let mut step = json!({ "name": "fault", "at": duration_json(START), "for": duration_json(length) });
     step.as_object_mut().expect("it is an object").extend(action.as_object().cloned().unwrap_or_default());

@@ -132,7 +132,8 @@ impl RegionSignature {
     }
 }
 
-/// Keeps one representative of each kind: an item is dropped if an earlier item represents it.
+/// Removes redundant items: an item is dropped if `represents(earlier, item)` is true for an earlier item that was
+/// kept.
 fn representatives<T>(items: impl IntoIterator<Item = T>, represents: impl Fn(&T, &T) -> bool) -> Vec<T> {
     let mut kept: Vec<T> = Vec::new();
     for candidate in items {
@@ -160,7 +161,8 @@ impl<'s, 'a> Locations<'s, 'a> {
             subject.node_info(region.signature.largest_owner.0).region != subject.victim.region
         };
         sort::by_key(&mut regions, |region| (is_elsewhere(region), region.signature.largest_owner.0));
-        // Explicit links give each region different delays, unless there is a single link between two regions.
+        // Entries in `network.links` may give each region different delays, and then no region can represent another.
+        // The exception is a single symmetric link between the only two regions.
         let has_one_link = regions.len() == 2 && matches!(&network.links[..], [link] if link.symmetric);
         let region_count = regions.len();
         let have_equal_links = network.links.is_empty() || has_one_link;
@@ -200,7 +202,8 @@ impl<'s, 'a> Locations<'s, 'a> {
         victims.into_iter().map(location).collect()
     }
 
-    /// Adds a victim for each client group that sends to none of the existing victims.
+    /// Adds a victim for each client group that is restricted to certain nodes, unless one of those nodes is already a
+    /// victim. Otherwise no drill would hit a node that the group sends its requests to.
     fn add_pinned_victims(&self, mut victims: Vec<(NodeId, f64)>) -> Vec<(NodeId, f64)> {
         for listed in self.subject.config.groups.iter().map(|group| pinned_nodes(&group.routing)) {
             if !victims.iter().any(|(victim, _)| listed.contains(victim)) {

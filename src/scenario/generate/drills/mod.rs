@@ -37,7 +37,7 @@ const MAX_LENGTH: Span = Span::from_secs(30 * 86_400);
 /// The maximum number of locations at which one drill runs. Any others are only listed as not run.
 const MAX_LOCATIONS: usize = 8;
 
-/// The cost of simulating one second of one node's gossip, measured in operations.
+/// The cost of simulating one second of one node's gossip, relative to the cost of simulating one client operation.
 const GOSSIP_COST_PER_SECOND: f64 = 0.1;
 /// Approximately how long a sampled drill simulates gossip. The cluster is quiescent for the rest of the drill.
 const SAMPLED_GOSSIP_DURATION: Span = Span::from_secs(600);
@@ -67,7 +67,7 @@ enum Inclusion {
     /// Runs by default, but is omitted silently if it does not apply, because another drill or the assumptions cover
     /// it.
     IfApplicable,
-    /// Runs only on request, because it says little at an assumed load.
+    /// Runs only on request, because its result says little if the load in the scenario is only an assumption.
     OnRequest,
 }
 
@@ -130,8 +130,8 @@ pub(crate) struct DrillSweep {
     pub rate: f64,
 }
 
-/// Builds the drill sweep from `file`, the scenario of `subject`. `keep_expectations` says for each of the file's
-/// expectations whether it is kept as a bound.
+/// Builds the drill sweep from `file`, which is the JSON of the scenario that `subject` describes. `keep_expectations`
+/// has one flag for each of the file's expectations; those that are kept must hold in every drill.
 pub(crate) fn build_sweep(
     subject: &DrillContext<'_>,
     mut file: Json,
@@ -232,7 +232,8 @@ fn remove_fields(object: &mut Json, fields: &[&str]) {
     }
 }
 
-/// Encodes a duration as JSON. Whole multiples of an hour or a minute, from two upwards, use that unit.
+/// Encodes a duration as JSON, using hours or minutes if it is a whole number of at least two of them: `"2h"`,
+/// `"90min"`.
 fn duration_json(span: Span) -> Json {
     let units = [(3_600, "h"), (60, "min")].map(|(seconds, name)| (Span::from_secs(seconds).0, name));
     match units.into_iter().find(|(unit, _)| span.0 > *unit && span.0.is_multiple_of(*unit)) {

@@ -6,8 +6,9 @@ use super::DrillContext;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::{Name, NodeEntry, NodeSpec, Nodes, Ring};
 
-/// Returns the overrides that add a node like the victim, and the new node's name. If the node `joins` a ring with
-/// explicit tokens, it is allocated its own.
+/// Returns the overrides that add a spare node like the victim, and the new node's name. `joins` is true if the spare
+/// will join the ring rather than replace a node. On a ring with explicit tokens, it then gets tokens that are
+/// allocated to balance ownership.
 pub(super) fn spare_node_overrides(subject: &DrillContext<'_>, joins: bool) -> (Json, String) {
     let name_table = &subject.name_table;
     let mut names = (name_table.nodes.len() + 1..).map(|number| format!("n{number}"));

@@ -8,8 +8,8 @@ use crate::scenario::decode::Decode;
 use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, Fraction, Mechanism, ShapeWeights};
 use crate::scenario::syntax::json::Node;
 
-/// Disk weights that make half of the crashes power failures. A process crash loses no write that has reached the
-/// operating system, so a store that never flushes would pass a check with only such crashes.
+/// Disk weights that make half of the crashes power failures, which lose unflushed writes. A mere process crash loses
+/// no write that has reached the operating system, so without power failures a store that never flushes would pass.
 pub(crate) const CRASH_DISK_WEIGHTS: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The sampled value of one `chaos` field. It can be written into a file or applied to an already decoded scenario.

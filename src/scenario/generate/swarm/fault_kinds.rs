@@ -29,8 +29,8 @@ impl FaultKind {
     pub const ALL: [FaultKind; 10] =
         [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
 
-    /// Returns the kind under which `check` counts and blames a fault, whether random or scripted. Every fault needs
-    /// one. Returns `None` for a load change, which `check` does not count as a fault.
+    /// Classifies a random or scripted fault. `check` uses the kind to count faults and to report which ones caused a
+    /// failure, so every fault needs one. Returns `None` for a load change, which `check` does not count as a fault.
     pub fn from_fault(fault: &Fault) -> Option<FaultKind> {
         Some(match fault {
             Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,

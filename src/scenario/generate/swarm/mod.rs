@@ -47,7 +47,8 @@ pub fn built_in() -> Memory {
 pub enum Additions {
     /// Only the expectation that all properties hold, if the file expects none.
     Expectation,
-    /// That expectation, random faults if the file has none, and the values sampled for each seed.
+    /// Everything in [`Additions::Expectation`], plus random faults if the file has none, and the values sampled for
+    /// each seed.
     Chaos,
 }
 
@@ -75,8 +76,8 @@ pub struct Swarm<'a> {
     chaos_added: bool,
     properties_added: bool,
     settle_replaced: bool,
-    /// Whether an axis sets weights of `chaos.crash.disk`. Sampling the other weights would change the meaning of the
-    /// swept ones.
+    /// Whether a sweep axis sets any weight in `chaos.crash.disk`. The weights are relative, so `check` must then leave
+    /// the others alone, or it would change the meaning of the swept ones.
     sweeps_disks: bool,
     sweeps_chaos: bool,
     own_seed: u64,
@@ -172,8 +173,8 @@ impl<'a> Swarm<'a> {
         self.settle_replaced
     }
 
-    /// Returns the notice about fault classes that the file does not mention. Sampling sets all classes, so a sampled
-    /// scenario would not produce this notice.
+    /// Returns the notice that fault classes which the file does not mention are on by default. It must be computed
+    /// before sampling, which adds fields for every enabled class.
     pub(crate) fn unnamed_classes_notice(&self) -> Option<String> {
         let notice = Chaos::implicit_classes_notice(&self.draft.tree)?;
         if self.additions != Additions::Chaos {
@@ -221,8 +222,8 @@ impl<'a> Swarm<'a> {
                 profile::limit_linearizability_search(&mut sampler);
                 match self.draft.store() {
                     Some(store) => stores::sample_for_store(&mut sampler, store),
-                    // These values depend on each other and on the rest, so overriding one on the command line could
-                    // make the others invalid.
+                    // Skip the extra settings if the command line overrides a `cluster` field. They depend on each
+                    // other and on the rest of the cluster, so the override could make them invalid.
                     None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
                     None => self.sample_extensions(&mut sampler, is_register),
                 }
@@ -260,9 +261,9 @@ impl<'a> Swarm<'a> {
         self.draft(seed)?.understand()
     }
 
-    /// Returns whether each seed needs [`Swarm::loaded`], because the profile also samples the cluster, or because an
-    /// axis must be applied after sampling. Otherwise [`Swarm::resample`] suffices, and all seeds have the same
-    /// guarantees.
+    /// Returns whether the scenario must be decoded again for each seed, with [`Swarm::loaded`]. That is so for the
+    /// built-in profile, which also samples the cluster, and if a sweep axis sets `chaos`, which must happen after
+    /// sampling. Otherwise [`Swarm::resample`] suffices, and all seeds have the same guarantees.
     pub(crate) fn decodes_each_seed(&self) -> bool {
         self.is_built_in || self.sweeps_chaos && self.additions == Additions::Chaos
     }
@@ -323,8 +324,8 @@ impl<'a> Swarm<'a> {
     }
 }
 
-/// The paths whose values depend on the pace of a run. If the command line sets one, the profile keeps its own pace
-/// instead of sampling one.
+/// The paths whose values depend on the pace of a run, that is, on its think time and duration. If the command line
+/// sets one of them, the built-in profile keeps its default pace instead of sampling one.
 const PACE_PATHS: [&str; 7] =
     ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
@@ -421,7 +422,7 @@ mod tests {
         assert!(read_swarm(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
     }
 
-    /// Only samples configurations, because their guarantees are known without simulating them.
+    /// Simulates nothing, because the configuration alone determines which properties are asserted.
     #[test]
     #[ignore = "slow"]
     fn built_in_profile_asserts_each_property_in_5_percent_of_seeds() {

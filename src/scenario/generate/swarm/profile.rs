@@ -199,12 +199,14 @@ pub(super) fn sample_clients(sampler: &mut FieldSampler) {
     sampler.choose_and_set("clients.users.retries", &[(2, 0u32), (1, 2)]);
 }
 
-/// The operations per session in the profile, and the duration of one operation, including timeouts.
+/// The number of operations that each session of the built-in profile issues. `OPERATION_MS` is the assumed duration of
+/// one operation, including timeouts.
 const OPERATIONS_PER_SESSION: f64 = 200.0;
 const OPERATION_MS: f64 = 5.0;
 
-/// Samples the think time of sessions, from 0.1 to 300 ms with a median of about 40, and a duration to match. Faults
-/// then occur while sessions are active, and the amount of work is the same at any pace.
+/// Samples the mean think time of sessions, from 0.1 to 300 ms with a median of about 40 ms. The run's duration is set
+/// to the time that the sessions then need for their operations. So faults occur while sessions are active, and every
+/// seed does the same amount of work.
 pub(super) fn sample_pace(sampler: &mut FieldSampler) {
     let unit = sampler.stream("think").unit();
     let think_ms = 0.1 * pow(3_000.0, 1.0 - unit * unit);
@@ -247,15 +249,16 @@ pub(super) fn sample_fault_classes(sampler: &mut FieldSampler) {
             [(2, disk(1.0, 0.0, 0.0)), (1, disk(1.0, 1.0, 0.0))]
         };
         sampler.choose_and_set("chaos.crash.disk", &disks);
-        // A process that restarts immediately receives responses to the requests of its previous incarnation.
+        // Sometimes make crashes very brief, so that a restarted process receives responses to requests that it sent
+        // before the crash.
         if sampler.stream("crash.brief").chance(0.2) {
             sampler.set("chaos.crash.for", &exponential(Span::from_ms(5)));
         }
     }
 }
 
-/// Lowers the budget of the linearizability search if there are several writers. The property is not asserted then, and
-/// the search would take a third of the time of `check`.
+/// Lowers the budget of the linearizability search if there are several writers. Linearizability is not asserted in
+/// that case, yet a full search would take a third of the running time of `check`.
 pub(super) fn limit_linearizability_search(sampler: &mut FieldSampler) {
     if sampler.get("clients.users.count") != Some(1u32) {
         sampler.set("measure.check_budget", &2_000u64);
@@ -293,8 +296,9 @@ pub(super) fn configure_as_register(sampler: &mut FieldSampler) {
     }
 }
 
-/// Skews only the clocks of nodes, not those of clients that assign timestamps, so that each seeded bug stays in the
-/// seeds that catch it. With a store, clients are skewed too.
+/// Restricts clock skew to the nodes. By default it also affects clients that timestamp their own writes, which would
+/// change which seeds catch the deliberate bugs in `tests/mutants`. This is not called for a scenario with a `store`,
+/// so there clients are skewed too.
 pub(super) fn skew_only_nodes(sampler: &mut FieldSampler) {
     let Some(Versioning::LastWriteWins(timestamps)) = sampler.get("cluster.versioning") else { return };
     let skews_everyone = is_enabled(sampler, "chaos.skew") && sampler.get::<Node>("chaos.skew.among").is_none();

@@ -22,16 +22,17 @@ fn get_json(sampler: &FieldSampler, path: &str) -> Json {
     sampler.get::<Node>(path).map_or(Json::Null, |node| node.to_json())
 }
 
-/// Returns whether availability may still be guaranteed with the values so far. Such seeds keep the settings that it
-/// needs.
+/// Returns whether the values sampled so far still allow availability to be guaranteed. If so, callers avoid settings
+/// that would void that guarantee.
 fn may_guarantee_availability(sampler: &FieldSampler) -> bool {
     get_json(sampler, "cluster.detector") == "perfect"
         && !is_enabled(sampler, "chaos.link")
         && !is_enabled(sampler, "chaos.slow")
 }
 
-/// Samples the rarer settings. `is_register` keeps the settings that linearizability needs. `may_vary_replication`
-/// means that no other sampled values depend on replication or regions.
+/// Samples the rarer settings. If `is_register` is set, the settings that linearizability needs are left unchanged.
+/// Replication and regions are varied only if `may_vary_replication` is set, which means that no other sampled value
+/// depends on them.
 pub(super) fn sample(sampler: &mut FieldSampler, is_register: bool, may_vary_replication: bool) {
     sample_timers(sampler);
     sample_repair(sampler);
@@ -151,12 +152,14 @@ fn sample_network(sampler: &mut FieldSampler) {
 
 fn sample_faults(sampler: &mut FieldSampler) {
     if is_enabled(sampler, "chaos.link") {
-        // Factors of overlapping faults multiply, and a `fifo` link must be free again before the run ends.
+        // Keep these slowdowns moderate: the factors of overlapping faults multiply, and a `fifo` link must deliver its
+        // backlog before the run ends.
         vary(sampler, 25, "chaos.link.slower", json!([3, 10]));
         vary(sampler, 25, "chaos.link.extra", json!([{ "exponential": { "mean": "80ms" } }, "1200ms"]));
     }
     if is_enabled(sampler, "chaos.slow") {
-        // At this factor, storing a batch takes longer than its sender waits if no report arrives.
+        // At this factor, storing a batch of keys takes longer than its sender's resend timeout, so the receiver's
+        // progress reports are exercised.
         vary(sampler, 20, "chaos.slow.storage", json!([400]));
     }
     if is_enabled(sampler, "chaos.skew") {
@@ -187,7 +190,8 @@ fn sample_versioning(sampler: &mut FieldSampler) {
         old_identity[1]
     ]);
     vary(sampler, 8, "cluster.versioning", others);
-    // A merged clock must know of the writes that wait for storage.
+    // Use merged vector clocks more often if writes take time. Such a clock must account for writes that are still
+    // waiting for storage, which happens only then.
     if !get_json(sampler, "cluster.storage.write").is_null() {
         vary(
             sampler,
@@ -388,7 +392,7 @@ fn sample_membership_changes(sampler: &mut FieldSampler, script: &mut Vec<Json>,
         let replace = json!({ "name": "change", "at": time, "replace": { "node": "n2", "with": spare } });
         let leave = json!({ "name": "change", "at": time, "leave": { "node": "n2" } });
         let join = json!({ "name": "change", "at": time, "join": { "node": spare } });
-        // No node may leave if there are five replicas on five nodes.
+        // The cluster may have only five nodes, so with N = 5 a leave could leave too few.
         let may_leave = u64::from(get_json(sampler, "cluster.replication.n") != 5);
         let change = sampler.choose("variety.change", &[(3, replace), (2 * may_leave, leave), (1, join)]);
         let permanent_crash = json!({ "at": time, "crash": { "nodes": "n2", "disk": "lost" } });

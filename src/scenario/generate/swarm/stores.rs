@@ -8,7 +8,7 @@ use crate::protocol::config::{Detector, Fanout, Quorum};
 use crate::scenario::spec::{Map, Mechanism, Store};
 use crate::scenario::syntax::json::{Node, Origin};
 
-/// The fraction of seeds that sample any of these mechanisms.
+/// The fraction of seeds that sample any of the store mechanisms in this module.
 const SEED_FRACTION: f64 = 0.4;
 
 pub(super) fn set_json(sampler: &mut FieldSampler, path: &str, value: Json) {
@@ -29,13 +29,13 @@ pub(super) fn is_enabled(sampler: &FieldSampler, path: &str) -> bool {
     sampler.get::<Mechanism<Map<Node>>>(path).is_some_and(|mechanism| mechanism != Mechanism::Off)
 }
 
-/// Returns whether this seed has the perfect failure detector. Only then is availability guaranteed, so such seeds keep
-/// the other settings that it needs.
+/// Returns whether this seed has the perfect failure detector. Availability is guaranteed only with that detector, so
+/// callers then avoid settings that would void the guarantee.
 fn has_perfect_detector(sampler: &FieldSampler) -> bool {
     sampler.get("cluster.detector") == Some(Detector::Perfect)
 }
 
-/// Returns whether this seed samples any of these mechanisms.
+/// Returns whether this seed samples any of the store mechanisms in this module.
 pub(super) fn is_sampled(sampler: &FieldSampler) -> bool {
     sampler.stream("stores").chance(SEED_FRACTION)
 }
@@ -71,9 +71,9 @@ pub(super) fn sample(sampler: &mut FieldSampler, is_register: bool) {
     }
 }
 
-/// Adapts the sampled values to a store. The store's defaults replace the sampled values of the fields that they set,
-/// except storage and anti-entropy. Regions, consistency levels, shutdowns and the wait before a transfer are then
-/// sampled.
+/// Adapts the sampled values to a real store. Where the store has a default for a field, the sampled value is dropped,
+/// except for storage and anti-entropy. Then samples regions, consistency levels, shutdowns and the wait before a
+/// transfer.
 pub(super) fn sample_for_store(sampler: &mut FieldSampler, store: Store) {
     let defaults = store.defaults();
     let has_store_default = |path: &str| match path.split('.').collect::<Vec<_>>()[..] {
@@ -131,7 +131,8 @@ fn sample_riak(sampler: &mut FieldSampler) {
 
 /// Configures two regions, and samples their replica counts and the consistency levels.
 fn sample_regions(sampler: &mut FieldSampler) {
-    // Liveness is checked only while each region has the nodes that the levels need.
+    // Liveness is checked only while each region has enough nodes for the consistency levels, so use a larger cluster
+    // if nodes may leave.
     let has_leaves = is_enabled(sampler, "chaos.leave");
     set_json(sampler, "cluster.nodes", json!(if has_leaves { 10 } else { 7 }));
     set_json(sampler, "cluster.regions", json!(["east", "west"]));

@@ -87,7 +87,8 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
     rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, reason)| (field, reason)).collect()
 }
 
-/// Returns the `picks` of a step that do not correspond to a random choice, each with the reason.
+/// Returns the `picks` of a step that have no effect, each with the reason. A pick fixes the outcome of a coordinator's
+/// random choice, so it does nothing if the step involves no such choice.
 fn ineffective_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
     let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
     let reads = matches!(step.action, Action::Get(_) | Action::Update(_));

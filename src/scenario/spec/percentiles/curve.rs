@@ -1,13 +1,15 @@
 //! Piecewise lognormal interpolation through a set of percentiles.
 //!
-//! The logarithm of a lognormal quantile is linear in the normal score z of its fraction, with slope sigma.
+//! The normal score z of a fraction is its quantile in the standard normal distribution, such as 2.33 for 0.99. The
+//! logarithm of a lognormal quantile is linear in z, with slope sigma.
 
 use super::Percentiles;
 use crate::kernel::math::{exp, ln, normal_cdf, normal_quantile, sqrt};
 use crate::scenario::spec::distribution::{QuantilePoint, Quantity};
 use crate::scenario::values::numbers::Fraction;
 
-/// The curve is flat beyond these normal scores, which affects one sample in 30,000 and one in 50 million respectively.
+/// The curve is flat below `MIN_SCORE` and above `MAX_SCORE`. That affects one sample in 30,000 at the lower end, and
+/// one in 50 million at the upper end.
 const MIN_SCORE: f64 = -4.0;
 const MAX_SCORE: f64 = 5.5;
 
@@ -35,8 +37,8 @@ impl LognormalSegment {
         if self.sigma > 0.0 { Some((ln(value.max(1) as f64) - self.log_median) / self.sigma) } else { None }
     }
 
-    /// Returns a step size that keeps the error within bounds. A chord over a step h deviates from the curve by at most
-    /// h²·σ(σ + |z|)/8.
+    /// Returns how far to advance from `score` so that linear interpolation stays within `MAX_RELATIVE_ERROR`. Over a
+    /// step h at score z, the relative error of a straight line is at most h²·σ(σ + |z|)/8.
     fn step_size(&self, score: f64) -> f64 {
         sqrt(8.0 * MAX_RELATIVE_ERROR / (self.sigma * (self.sigma + score.abs() + MAX_STEP))).min(MAX_STEP)
     }

@@ -43,8 +43,8 @@ fn to_percent(fraction: f64) -> f64 {
     (fraction * 1e9).round() / 1e7
 }
 
-/// Returns the canonical spelling of a field name, which has no dot because that would split a path. Unknown names are
-/// returned unchanged.
+/// Returns the canonical spelling of a field name, such as `p999` for `p99.9`. It has no dot, because dots separate the
+/// segments of a path. Unknown names are returned unchanged.
 pub(in crate::scenario) fn canonical_field_name(name: &str) -> String {
     match parse_field_name(name) {
         None => name.into(),

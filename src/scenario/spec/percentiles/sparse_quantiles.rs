@@ -8,11 +8,13 @@ use crate::scenario::decode::Decode;
 use crate::scenario::spec::distribution::{QuantilePoint, Quantity, check_points};
 use crate::scenario::values::numbers::Fraction;
 
-/// The maximum ratio of linear to lognormal interpolation at the midpoint of a segment.
+/// A warning is given if linear interpolation, halfway between two quantiles, exceeds lognormal interpolation by more
+/// than this factor.
 const MAX_OVERESTIMATE: f64 = 1.5;
 
-/// Returns whether a segment ends above the median and is roughly as wide as P99 to P99.9 in normal scores, or wider. A
-/// narrower one may be an intentional step.
+/// Returns whether the gap between two quantile fractions is wide enough to warn about. It must end above the median,
+/// and span at least about as many standard deviations of a normal distribution as P99 to P99.9 does (0.76). A jump
+/// within a narrower gap may be intentional.
 fn is_wide_segment(from: f64, to: f64) -> bool {
     if to == 1.0 {
         return from <= 0.995;

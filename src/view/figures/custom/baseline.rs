@@ -1,5 +1,5 @@
-//! Divides each setting's values by those of its baseline: the setting with the `--baseline` values, and equal values
-//! on all other axes.
+//! Divides each setting's values by those of its baseline setting. For example, with `--baseline r=1`, the baseline of
+//! `r=2, w=3` is `r=1, w=3`.
 
 use std::collections::BTreeMap;
 

@@ -37,7 +37,7 @@ pub(super) fn grid_cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
     let text = cell_text(cell, &format_value);
     let interval = if cell.value.is_ok() { cell.interval } else { None };
     let detail = interval.filter(|(low, high)| low < high).map_or(String::new(), |(low, high)| {
-        // One event in a few runs gives a lower end with a dozen zeros.
+        // With one event in a few runs, the interval's lower end is tiny and would print with a dozen zeros, so show 0.
         let low = if low < value.unwrap_or(0.0) / 1e3 { 0.0 } else { low };
         let low = format_value(low);
         format!("{}–{}", if high.is_finite() { low.trim_end_matches('%') } else { &low }, format_value(high))
@@ -108,8 +108,8 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     })
 }
 
-/// Builds a table with one row per subject and one column per metric, followed by its ratio. With `x`, the columns
-/// repeat for each of its values.
+/// Builds a table with one row per subject and one column per metric. With a baseline, each metric also gets a column
+/// for its ratio. If the figure's `x` is a dimension, the columns repeat for each of its values.
 pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values, is_sweep: bool) -> Table {
     let across = if let XAxis::Dimension(across) = &figure.x { Some(across) } else { None };
     let x_values = across.map_or(vec![String::new()], |across| dimension_values(across, subjects));

@@ -10,7 +10,8 @@ use crate::scenario::show::custom_figure::{CustomFigure, DataSource};
 use crate::view::figures::common::format_list;
 use crate::view::figures::metric_labels::shared_label;
 
-/// A line has evenly spaced quantiles, plus extra points in each decade of the tail.
+/// The number of evenly spaced quantiles on a line. The tail also gets `POINTS_PER_DECADE` points for each factor of
+/// 10, as between P90 and P99.
 const QUANTILE_STEPS: u32 = 200;
 const POINTS_PER_DECADE: i32 = 25;
 /// Times are drawn on a logarithmic axis if they span this factor.
@@ -108,7 +109,8 @@ fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
     // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
     let min_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
     let is_log = figure.y[0].unit() != Unit::Count && min > 0.0 && (is_tail || max >= LOG_SPAN_MIN * min_median);
-    // Values far from 0 would otherwise make one vertical stroke.
+    // Start the axis at 0 only if the values reach down to half their maximum. Otherwise the whole distribution would
+    // be squeezed into a nearly vertical line.
     let begins_at_zero = !is_log && 2.0 * min <= max;
     Axis {
         label: shared_label(&Vec::from_iter(&figure.y)),

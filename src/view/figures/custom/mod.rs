@@ -31,7 +31,8 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
 use crate::scenario::show::options::{FigureKind, FigureOptions};
 
-/// One setting, narrowed to a window, group or region if the figure splits by these.
+/// The source of one line or point: a setting, restricted to one window, client group or region if the figure draws
+/// those separately.
 struct Subject<'a> {
     setting: usize,
     split: &'a Split,
@@ -126,7 +127,8 @@ fn build_drawing(
     let (mut options, omitted_note) = with_default_columns(options, numbers, &axes)?;
     let sole_topic = topics::single_topic(&options);
     if sole_topic.is_some() && axes.is_empty() {
-        // Like a table, a topic's scorecard needs no axis.
+        // A topic such as `hints` is drawn as a scorecard, which needs no x-axis. Parse the options as those of a
+        // table, which needs none either.
         options.kind = Some("table".into());
     }
     let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
@@ -181,7 +183,8 @@ fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&st
     let mut labels = Vec::new();
     for ((axis, value), (_, count)) in values.iter().zip(axes) {
         let axis = Dimension::Axis(axis.clone());
-        // A line that is the only one left by `where` keeps its name, and thus its style.
+        // An axis named by `by` or `x` stays in the label even if `where` leaves it a single value. The remaining line
+        // then keeps its name, and thus its style.
         let is_requested = figure.by.as_ref() == Some(&axis) || figure.x == XAxis::Dimension(axis.clone());
         if *count > 1 || is_requested {
             labels.push((axis, value.clone()));
@@ -190,8 +193,8 @@ fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&st
     labels
 }
 
-/// If `options` name no metrics, fills in the terminal output's columns. In that case, also returns a possibly empty
-/// note on the columns that the table cannot include.
+/// If `options` name no metrics, fills in the columns of the terminal output. The second value is `Some` if that
+/// succeeded. It holds a note listing the columns that the table cannot include, or an empty string if there are none.
 fn with_default_columns(
     options: &FigureOptions,
     numbers: &MetricReader,
@@ -217,7 +220,8 @@ fn with_default_columns(
     });
     match (&y[..], &rejected[..]) {
         ([], []) => Err(InputError::new("these results have no table of their own").hint("name its numbers with --y")),
-        // Keep the rejected metrics, so that the error in the other options is reported.
+        // Every metric was rejected, so another option must be at fault. Keep the metrics, so that the caller reports
+        // that error.
         ([], _) => Ok((FigureOptions { y: rejected, ..options.clone() }, None)),
         (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
         _ => Ok((
@@ -285,7 +289,8 @@ fn chart_or_facets(
         return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
     }
 
-    // Scripts rely on the file for a stored column or a measured metric, so it is written even if it has only notes.
+    // Users' scripts rely on the figure's file if it plots a stored column, or a metric that was measured but withheld,
+    // for example because of failures. Such a figure is written even if it has notes but no points.
     let is_stored_column = allows_facets && stored_file_name.is_some();
     let is_measured_but_withheld = figure.x != XAxis::Time && !content.warnings.is_empty();
     let is_required = is_stored_column || is_measured_but_withheld;
@@ -378,7 +383,8 @@ fn name_and_title(numbers: &MetricReader, figure: &CustomFigure, baseline: Optio
         FigureKind::Heatmap => "heatmap",
         FigureKind::Table => "table",
     };
-    // A table's headings name its metrics, and include their units unless an axis runs across.
+    // A table's column headings already name its metrics, so its title need not list three or more. A single metric is
+    // named with its unit, which the headings lack if they are the values of an axis.
     let subject = match (figure.kind, &figure.y[..]) {
         (FigureKind::Table, [only]) => only.axis().label,
         (FigureKind::Table, [_, _, _, ..]) => "Results by setting".into(),

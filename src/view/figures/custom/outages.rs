@@ -4,10 +4,10 @@ use super::over_time::Bucket;
 use crate::measure::humanize::{duration_ms, precise_percent};
 use crate::results::lookup::MissingReason;
 
-/// If the fullest bucket has fewer operations, a drop by half may be noise.
+/// A bucket needs this many operations to serve as the reference for a stall. With fewer, a drop by half may be noise.
 const OPERATIONS_MIN: f64 = 100.0;
 
-/// Describes the periods in which a latency falls among failed operations, each with its failure rate.
+/// Describes the periods in which so many operations failed that the latency has no value, each with its failure rate.
 pub(super) fn failure_periods(buckets: &[Bucket]) -> Vec<String> {
     let fails = |bucket: &Bucket| bucket.cell.value == Err(MissingReason::TooManyFailures);
     let periods = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|period| fails(&period[0]));
@@ -27,7 +27,8 @@ fn format_failure_period(period: &[Bucket]) -> String {
 
 /// Returns whether, during the load, operations start at less than half the rate of an earlier or later bucket.
 pub(super) fn has_stall(buckets: &[Bucket], load_ends_ms: f64) -> bool {
-    // Clients that start late may do so within a bucket.
+    // Skip the idle buckets at the start, and the bucket after them: clients that start late may be active for only
+    // part of it.
     let idle = buckets.iter().take_while(|bucket| bucket.operations == 0.0).count();
     let loaded = buckets.iter().skip(idle + idle.min(1)).filter(|bucket| bucket.to_ms <= load_ends_ms);
     let rate = |bucket: &Bucket| bucket.operations / (bucket.to_ms - bucket.at_ms);

@@ -12,7 +12,8 @@ use crate::view::figures::common::{axis, distinct, format_list, unfinished_note_
 
 /// Time axis units with their length in milliseconds. The first that fits five times into the runs is used.
 const TIME_UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
-/// Up to this many buckets are drawn as steps, so that no line rises before its bucket.
+/// A line with at most this many buckets is drawn as steps. A sloping line would start to rise before the bucket in
+/// which the value rose.
 const STEPS_MAX: usize = 100;
 const STALL_WARNING: &str =
     "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
@@ -111,7 +112,8 @@ pub(super) fn content<'a>(
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
     if lines.iter().flat_map(|line| &line.buckets).any(|bucket| bucket.cell.value == Err(MissingReason::TooFewSamples))
     {
-        // Longer buckets would close the gaps, but erase the stall.
+        // The usual note advises longer buckets to close the gaps. Omit that advice if clients stall, because longer
+        // buckets would hide the stall.
         let reason =
             if has_stall { Some("some buckets have too few samples".into()) } else { sparse_buckets_note(&series) };
         content.warnings.extend(reason.map(|reason| format!("There are gaps, because {reason}.")));
@@ -220,7 +222,8 @@ fn statistic_name(lines: &[Line], y: usize) -> Option<&'static str> {
     })
 }
 
-/// Adds the failures and stalls behind each latency, as warnings and extra metrics. Returns whether clients stall.
+/// Adds warnings and extra panels for the failures and stalls that a latency line would hide. Returns whether clients
+/// stall.
 fn add_outages<'a>(content: &mut Content<'a>, numbers: &MetricReader, lines: &[Line<'a>], time: &TimeAxis) -> bool {
     let mut has_stall = false;
     for metric_lines in lines.chunk_by(|line, next| line.y == next.y) {

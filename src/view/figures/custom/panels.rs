@@ -33,7 +33,8 @@ pub(super) enum Layout {
 
 /// The traces of one panel.
 struct PanelData<'a> {
-    /// The panel's values on all panel dimensions but the last, whose value is `column`.
+    /// The label of the panel's row in the grid. Of the dimensions that are split into panels, the last selects the
+    /// `column`, and all others together select the row.
     row: String,
     column: String,
     /// The index of the panel's vertical axis.
@@ -54,8 +55,8 @@ struct Arrangement<'a> {
 }
 
 impl<'a> Arrangement<'a> {
-    /// Assigns dimensions to lines: first `by`, then the metrics, and without `by` as many axes as there are colours
-    /// for.
+    /// Decides what gets separate lines within a panel: first the values of `by`, then the metrics. Without `by`,
+    /// further dimensions get lines as long as there are enough colours. The remaining dimensions get separate panels.
     fn new(figure: &'a CustomFigure, content: &'a Content<'a>, styles: &'a Styles) -> Arrangement<'a> {
         let count =
             |dimension: &Dimension| distinct(content.traces.iter().map(|trace| trace.subject.value(dimension))).len();
@@ -77,7 +78,8 @@ impl<'a> Arrangement<'a> {
             lines *= count(last);
             line_dimensions.push(last);
         }
-        // A single series of bars over named values uses those names' styles.
+        // If there is only one series of bars and the x-axis has names rather than numbers, give each bar the style of
+        // its name.
         if let (XAxis::Dimension(x), SeriesStyle::Bars, 1) = (&figure.x, content.style, lines)
             && let values = distinct(content.traces.iter().map(|trace| trace.subject.value(x)))
             && values.len() <= SERIES_MAX
@@ -90,7 +92,8 @@ impl<'a> Arrangement<'a> {
         }
 
         let mut panel_dimension_count = other_dimensions.len();
-        // Dots can have labels, so they get only as many panels as those need.
+        // In a scatter plot, labels can tell the dots apart. So split into panels only until each has at most
+        // `LABELLED_DOTS_MAX` dots.
         if matches!(figure.x, XAxis::Quantity(_)) {
             panel_dimension_count = 0;
             let mut capacity = LABELLED_DOTS_MAX;
@@ -173,7 +176,8 @@ impl<'a> Arrangement<'a> {
 
     fn lines(&self, cell: &PanelData, names: &[String]) -> Vec<Series> {
         let mut traces = cell.traces.clone();
-        // Beyond saturation, throughput falls as the load rises, so a curve may turn back.
+        // Connect the points in the order of the swept values, not by x. A curve may turn back: beyond saturation,
+        // throughput falls as the load rises.
         if let Some((dimension, values)) = self.curve_axis() {
             traces.sort_by_key(|trace| values.iter().position(|value| value == trace.subject.value(dimension)));
         }

@@ -18,7 +18,8 @@ use crate::view::figures::scorecard::ROWS_MAX;
 use crate::view::figures::settings::Settings;
 use crate::view::scope_labels::{describe_filters, hidden_zero_labels};
 
-/// Keeps only each topic's available and informative metrics. Returns the columns of all available ones.
+/// Removes from `figure` the metrics of each topic that the results lack or that are uninformative. Returns a column
+/// for every topic metric that the results have, including the uninformative ones.
 pub(super) fn remove_idle_metrics(
     figure: &mut CustomFigure,
     numbers: &MetricReader,
@@ -109,7 +110,8 @@ fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
     rows.collect()
 }
 
-/// Returns the value of a full-length bar. It covers the intervals, unless that would leave the bars less than half.
+/// Returns the value of a full-length bar. The scale extends to cover the confidence intervals, but only to about twice
+/// the largest value, so that the bars do not become too short.
 fn bar_scale_max(bars: &[Bar]) -> Option<f64> {
     let greatest = bars.iter().filter_map(|bar| bar.value).filter(|value| value.is_finite()).reduce(f64::max)?;
     let furthest = bars.iter().filter_map(|bar| bar.interval).map(|(_, high)| high).fold(greatest, f64::max);

@@ -28,7 +28,8 @@ pub(super) struct Values {
     pub unfinished_notes: Vec<String>,
 }
 
-/// Returns whether a metric is named as a column that is pooled over all runs.
+/// Returns whether the user requested the metric by the name of a column that is pooled over all runs: `harms.…` or
+/// `pooled.…`.
 pub(super) fn is_pooled_column(metric: &PlottedQuantity) -> bool {
     metric.column.starts_with("harms.") || metric.column.starts_with(POOLED_PREFIX)
 }
@@ -102,7 +103,8 @@ impl Values {
             relative = Some((baseline.label, ratios));
         }
         let notes = distinct(notes.iter().map(String::as_str));
-        // Users who export only the data must be warned of a value that is withheld although runs have one.
+        // A value is withheld if there are too many failures or too few samples, although some runs have one. In that
+        // case, turn the notes into printed warnings, because users who export only the data never see the notes.
         let is_withheld = |slice: &MetricSlice| slice.withholds_value(&cells[&slice.query]);
         let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
         let notes =
@@ -134,7 +136,8 @@ fn describe_statistics(cells_by_metric: &[(&PlottedQuantity, Vec<Cell>)], settin
         kinds.entry(settings.describe_statistic(cells)).or_default().push(metric.to_string());
     }
     let mut kinds = Vec::from_iter(kinds);
-    // A table may have a dozen metrics, most of them of one kind.
+    // A table may have a dozen metrics, most of them with the same statistic. If more than two share the most common
+    // one, call them "All others" instead of listing them.
     let usual = (0..kinds.len()).max_by_key(|index| kinds[*index].1.len()).filter(|index| kinds[*index].1.len() > 2);
     let usual = usual.map(|index| (kinds.remove(index).0, vec!["All others".into()]));
     kinds.extend(usual);

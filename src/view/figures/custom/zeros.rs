@@ -23,7 +23,8 @@ pub(super) fn notes(
     let guaranteed = cells().filter(|(_, cell)| cell.zero_meaning() == Some(ZeroMeaning::Guaranteed));
     let guaranteed: Vec<_> = guaranteed.map(|(subject, _)| subject.label(|_| true)).collect();
     let limit = unseen_zeros_note(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
-    // Markers and bars look the same for both kinds.
+    // A marker or bar at zero looks the same whether the zero is guaranteed or only observed. If both occur, list the
+    // guaranteed ones.
     let guaranteed_note = if limit.is_some()
         && !guaranteed.is_empty()
         && matches!(figure.kind, FigureKind::Markers | FigureKind::Bars)
@@ -37,7 +38,8 @@ pub(super) fn notes(
     [limit, guaranteed_note, assumptions_note].into_iter().flatten().collect()
 }
 
-/// Moves connected markers with a zero value to bands below the axis, as in the standard curves.
+/// Moves each marker with a zero value to a band below the axis, labelled "none seen" or "never", as in the standard
+/// trade-off curves. Applies only to figures whose markers are connected by lines.
 pub(super) fn assign_zero_bands(drawing: &mut Drawing, figure: &CustomFigure, settings: &Settings) {
     let (Drawing::Facets(facets), [y]) = (drawing, &figure.y[..]) else { return };
     let covers_whole_runs = figure.x != XAxis::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();

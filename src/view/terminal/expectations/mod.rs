@@ -163,11 +163,13 @@ fn duplicates_settings_table(verdicts: &[SweepExpectation], sweep: &SweepSummary
         let Some(&(fit, violated_runs, seeds)) = fits.get(&verdict.setting) else { return false };
         match verdict.held {
             Verdict::Held => fit != Fit::Fails,
-            // The table may show a median within the bound, which does not explain its symbol.
+            // Only some runs violated the bound. The table may then show a median within the bound, which does not
+            // explain its ✗.
             Verdict::Broken if violated_runs < seeds => false,
             // With so few seeds, the table shows the per-run verdict.
             Verdict::Broken => fit == Fit::Fails || fit == Fit::Undecided && seeds < MIN_SEEDS,
-            // Otherwise the reason explains the exit status.
+            // Omit an inconclusive verdict only if a violation decides the exit status. Otherwise its reason is needed
+            // to explain that status.
             Verdict::NotJudged => fit != Fit::Meets && sweep.status == Status::Violated,
         }
     })
@@ -282,7 +284,8 @@ fn reason_with_seed(verdict: &SweepExpectation, sweep: &SweepSummary) -> String 
     }
 }
 
-/// Maps each setting to its verdict on an expectation's metric bounds, and its violating and total run counts.
+/// Maps each setting to three values for the metric bounds of `expectation`: the worst verdict, the number of runs that
+/// violate that bound, and the total number of runs.
 fn fits_by_setting(answer: Option<&Answer>, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
     let Some(answer) = answer else { return BTreeMap::new() };
     let fits = answer.settings.iter().filter_map(|setting| {

@@ -1,4 +1,5 @@
-//! Decides which passed expectations are only counted in the headline, and describes unguaranteed properties.
+//! Decides which passed expectations get no line of their own and are only counted in the headline. Also explains why
+//! an asserted property can fail, if the configuration does not guarantee it.
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::PropertyGuarantee;
@@ -17,8 +18,9 @@ pub(super) struct DisplayedMetrics<'a> {
 }
 
 impl DisplayedMetrics<'_> {
-    /// Returns whether a passed expectation needs no line: it asserts a single property, its value is already displayed
-    /// or implied, or it is on a metric and the scenario selects its metrics with `show`.
+    /// Returns whether a passed expectation needs no line of its own. That is so if it asserts a single property. For
+    /// an expectation on a metric, it is so if the output already shows or implies the value, or if the scenario
+    /// selects its metrics with `show`.
     pub fn covers(
         &self,
         subject: Option<&ExpectationSubject>,

@@ -65,7 +65,7 @@ pub(super) fn run_row(expectation: &RunExpectation, run: &SingleRunSummary) -> (
             .find(|property| property.name == name)
         {
             Some(PropertyOutcome { asserted: true, violations: Some(violations), because: Some(example), .. }) => {
-                // The findings above already give the harm's count.
+                // Omit the number of violations if the output above already shows it as the count of a harm.
                 let mut kinds = CheckHarmKind::ALL
                     .into_iter()
                     .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|property| property.name() == name));

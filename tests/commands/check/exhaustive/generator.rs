@@ -39,8 +39,9 @@ fn is_one_in(rng: &mut TestRng, ways: u64) -> bool {
 
 /// Generates the scenario with the given number.
 ///
-/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can finish. Otherwise, even
-/// numbers above 1,000 have three replicas in each of two regions, which takes too long for CI.
+/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can finish. If `is_tiny` is false
+/// and `number` is even and above 1,000, the scenario has three replicas in each of two regions. Searching those takes
+/// too long for CI.
 pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let rng = &mut TestRng::new(number);
     let (property, has_store) = (rng.pick(&PROPERTIES), number.is_multiple_of(3));
@@ -128,7 +129,8 @@ fn cluster(rng: &mut TestRng, has_store: bool, is_tiny: bool) -> Json {
     cluster
 }
 
-/// Generates a `chaos` section with two fault classes. The first may be restricted to `place`.
+/// Generates a `chaos` section with two fault classes. The first may be restricted to `place`, which selects a node,
+/// rack or region, such as `rack:r1`.
 fn chaos(rng: &mut TestRng, place: &str) -> Json {
     let (mut chaos, mut classes) = (json!({ "present": 1, "down_at_once": 2 }), Vec::new());
     while classes.len() < 2 {

@@ -90,12 +90,13 @@ fn typical_single_fault_search_needs_tenth_of_budget() {
 }
 
 #[test]
-fn tried_lists_only_executed_faults() {
+fn only_executed_faults_are_reported_as_tried() {
     let faults = &report("regions.json --budget 40")["faults"];
     assert!(faults["tried"] == json!([]) && faults["not_tried"].to_string().contains("crashes"), "{faults}");
 }
 
-/// With R = 1, one of the first stories has a stale read. Five faults take minutes.
+/// With R = 1, the search finds a stale read in one of its first executions. Searching up to five faults takes minutes,
+/// so it is still running when it is interrupted.
 #[test]
 #[cfg(unix)]
 #[ignore = "slow"]
@@ -164,7 +165,8 @@ fn first_finding(file: &Json) -> Json {
     report_in(&folder(&[("a.json", &file.to_string())]), "a.json --faults 1")["findings"][0].take()
 }
 
-/// The only node in the east acknowledges the write, which reaches the west late.
+/// The only node in the east acknowledges the write, which reaches the west late. If that node then crashes, a client
+/// that fails over to the west misses its own write.
 #[test]
 fn client_fails_over_when_its_region_is_down() {
     for (failover, faults) in [("nearest", Some(1)), ("never", None)] {
@@ -181,7 +183,8 @@ fn client_fails_over_when_its_region_is_down() {
     }
 }
 
-/// Only the node of the second writer can be skewed, so its clock must be behind.
+/// Only n2, which coordinates the deletes, can have a skewed clock. If it is behind, a delete loses to an earlier put.
+/// If it is ahead, a delete wins over a later put.
 #[test]
 fn clock_skew_resurrects_delete_or_hides_recreated_key() {
     let group = |name, mix, node| json!({ "name": name, "rate": "9/s", "mix": mix, "routing": { "load_balancer": { "among": node } } });
@@ -205,7 +208,7 @@ fn retried_forward_is_listed_before_write_result() {
 }
 
 #[test]
-fn picks_select_read_replicas_and_warn_if_ineffective() {
+fn picks_field_selects_read_replicas_and_warns_if_ineffective() {
     let script = |node| {
         json!([
             { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1", "reaches": ["n1", "n2"] } },
@@ -221,7 +224,8 @@ fn picks_select_read_replicas_and_warn_if_ineffective() {
     }
 }
 
-/// 64 partitions do not divide evenly among three nodes, so one node owns two of the three at the ring's wrap-around.
+/// Riak's 64 partitions do not divide evenly among three nodes. Where the ring wraps around, one node therefore holds
+/// two of a key's three replicas, and two lost disks are enough to lose a write.
 #[test]
 fn explanation_mentions_node_with_two_replicas() {
     let file = json!({
@@ -245,7 +249,8 @@ fn read_can_reach_joined_node_for_any_seed() {
     assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("the pending replica n5"), "{finding}");
 }
 
-/// The read misses the first write, so the second has no context that would replace it.
+/// A session writes, reads and writes again. The read misses the first write, so the second write's context does not
+/// include the first and cannot replace it.
 #[test]
 fn explores_stale_read_between_session_writes() {
     let file = json!({

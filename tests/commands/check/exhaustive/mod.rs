@@ -80,7 +80,8 @@ fn three_lost_disks_make_three_replica_read_stale() {
     assert_eq!(story.run().unwrap().status(), Status::Violated);
 }
 
-/// Losing a write takes the disks of all its replicas. A read is stale if all replicas in both quorums have lost it.
+/// A write is lost only if all its N replicas lose their disks. A read is stale if the R + W - N replicas that are in
+/// both its quorum and the write's quorum lose theirs.
 #[test]
 #[ignore = "slow"]
 fn minimum_lost_disks_match_quorum_arithmetic() {
@@ -96,7 +97,8 @@ fn minimum_lost_disks_match_quorum_arithmetic() {
     }
 }
 
-/// Naming the property keeps the search short. The eighth example needs eleven coordinators.
+/// Each search checks only one named property, which keeps it short. The eighth example, `ce-8-truncated-clock`, is
+/// left out because it needs eleven coordinators.
 #[test]
 #[ignore = "slow"]
 fn rediscovers_shipped_counterexamples_from_cluster_config() {
@@ -112,6 +114,7 @@ fn rediscovers_shipped_counterexamples_from_cluster_config() {
     ];
     for (example, write, property, faults, cause) in harms {
         // A lost disk would violate most of these properties too, and so would a second writer under vector clocks.
+        // Limit both, so that the search finds the cause that the example shows.
         let sessions = if property == "read_your_writes" { 1 } else { 2 };
         let wipe = if example.contains("disk") { "on" } else { "off" };
         let file = json!({
@@ -126,7 +129,8 @@ fn rediscovers_shipped_counterexamples_from_cluster_config() {
     }
 }
 
-/// Each replica that two quorums would share must be replaced by a stand-in in one of them.
+/// Checks the table in `docs/course.md`. A read quorum and a write quorum share R + W - 3 replicas. For a stale read,
+/// each of those must crash and be replaced by a stand-in in one of the quorums, which only a sloppy quorum allows.
 #[test]
 #[ignore = "slow"]
 fn course_fault_table_matches_search_and_arithmetic() {
@@ -227,8 +231,8 @@ fn two_crashes_lose_write_whose_hints_expire() {
     }
 }
 
-/// With W = N, the put waits for its delayed message. A get that kept its original start time would overlap the put,
-/// and could return the old value without being stale.
+/// The counterexample delays a message of the put. Replayed with W = N, the put waits for that message, so the get must
+/// start later too. Otherwise it would overlap the put, and could return the old value without being stale.
 #[test]
 fn counterexample_read_waits_for_slower_write() {
     let file = json!({

@@ -53,7 +53,8 @@ fn variants(file: &Json) -> Vec<(&'static str, Json, bool)> {
     };
     let swaps = [("\"n1\"", "\"n2\""), ("rack:r1", "rack:r2"), ("region:east", "region:west")];
     let swapped = swaps.iter().fold(file.to_string(), |text, (from, to)| text.replace(from, to));
-    // A single session runs in the first region, which makes the regions asymmetric.
+    // Swapping the regions gives an equivalent scenario only if no client group has a single session, because a single
+    // session always runs in the first region.
     let are_alike =
         !swapped.contains("region:") || file["clients"].as_array().unwrap().iter().all(|group| group["count"] != 1);
     let mut cases = vec![("fewer kinds", without(0), true), ("fewer kinds", without(1), true)];

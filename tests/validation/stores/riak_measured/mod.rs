@@ -56,16 +56,17 @@ impl ComparisonTable {
         self.add_row(label, DATA_SOURCES.map(|side| mean_timing(side, self.experiment, what)), simulated);
     }
 
-    /// Compares the simulator's lost-write metric with the writes missing from the final reads of a bucket. The latter
-    /// include initial values, so those are added to the metric.
+    /// Adds a row for the percentage of lost writes. The real experiment counted the writes missing from the final
+    /// reads of a bucket, including initial values. The simulator's metric excludes initial values, so they are added
+    /// to it.
     fn add_lost_writes(&mut self, label: &str, bucket: &str, scenario: &Json) {
         let sum = |side, column| recorded_sum(side, self.experiment, &[&format!("final{bucket}")], "all", column);
         let [real, predicted] = DATA_SOURCES.map(|side| 100.0 * sum(side, "lost") / sum(side, "acked"));
         let runs = Runs::simulate(scenario);
         let acked = runs.count(&[bucket], &WHOLE_RUN.1, "puts") - runs.count(&[bucket], &WHOLE_RUN.1, "put_failed");
         let lost = mean_metric(scenario, "lost.fraction") + runs.initial_values_missing as f64 / acked;
-        // Version 0.5.0 reported no loss for `allow_mult: false`. Its files hold what a script derived from its
-        // histories.
+        // Version 0.5.0 itself predicted no loss for `allow_mult: false` (bucket `amf`). The losses in `predicted/`
+        // were derived from its histories by a script, so they do not count as its prediction.
         self.add_row(label, [real, if bucket == "amf" { 0.0 } else { predicted }], 100.0 * lost);
     }
 }

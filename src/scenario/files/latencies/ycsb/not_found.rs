@@ -8,7 +8,8 @@ use crate::kernel::time::Span;
 use crate::scenario::files::latencies::columns::RawSeries;
 use crate::scenario::files::latencies::report::Report;
 
-/// Merges the timings of requests for missing keys into their operations, except for a series that `tag` selects.
+/// Merges the latencies of requests for missing keys into their operation, for example `READ-NOT_FOUND` into `READ`. A
+/// series that the user has selected by `tag` stays separate.
 pub(super) fn merge_into_operations(
     report: &mut Report,
     returns: &BTreeMap<String, ReturnCounts>,
@@ -41,7 +42,8 @@ pub(super) fn merge_into_operations(
             continue;
         }
 
-        // Percentiles cannot be pooled, so those of the larger group represent the operation.
+        // Two sets of percentiles cannot be merged. Use those of the requests that found their key or of those that did
+        // not, whichever are more numerous.
         let has_fewer_found = found.quantiles.is_empty() || found.count < not_found.count;
         let note = if has_fewer_found && tag.is_none() {
             *found = RawSeries { omits_failures: true, ..not_found };

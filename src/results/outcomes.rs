@@ -28,8 +28,8 @@ pub(crate) const ALL_CLIENTS: &str = "";
 
 /// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
 pub(crate) const OPERATIONS_MIN: u64 = 20;
-/// The minimum number of samples above a percentile. Reporting that a percentile falls among the failed operations also
-/// takes this many failures, however few operations there were.
+/// A percentile is reported only if at least this many samples lie above it. It is reported as failed only if at least
+/// this many operations failed, even in a small run.
 pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
 
 record! {

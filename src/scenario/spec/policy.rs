@@ -24,7 +24,7 @@ pub struct NamedPolicy {
 }
 
 impl NamedPolicy {
-    /// Returns the policy's variant name in a scenario, which is also its segment in a path.
+    /// Returns the name that selects this policy in a scenario file and in dotted field paths.
     pub fn variant_name(&self) -> String {
         format!("{PREFIX}{}", self.name)
     }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::harms::{guarantee_caveat, is_guaranteed};
+use super::harms::{guarantee_caveat, is_ruled_out};
 use super::{Verbosity, display_width, new_table, render_table};
 use crate::campaign::harms::HarmKind;
 use crate::check::query::REGION_PREFIX;
@@ -174,7 +174,7 @@ impl<'a> Grids<'a> {
         }
 
         let mut kinds = self.panels.iter().flat_map(|panel| self.panel_blocks(panel).concat()).map(|block| block.kind);
-        if kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep))) {
+        if kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_ruled_out(harm, sweep))) {
             phrases.push(NEVER.into());
         }
         phrases.extend(guarantee_caveat(sweep));

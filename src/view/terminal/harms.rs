@@ -20,7 +20,7 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
         // The setting with the fewest runs gives an upper bound that is valid for all. A guaranteed zero needs no
         // bound.
         let has_zeros = !zeros.is_empty();
-        let weakest = zeros.into_iter().filter(|harm| !is_guaranteed(harm, sweep)).min_by_key(|harm| harm.runs);
+        let weakest = zeros.into_iter().filter(|harm| !is_ruled_out(harm, sweep)).min_by_key(|harm| harm.runs);
         let are_zeros_guaranteed = has_zeros && weakest.is_none();
         if nonzero.is_empty() {
             if are_zeros_guaranteed {
@@ -59,7 +59,7 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
 }
 
 /// Returns whether the configuration rules out this harm.
-pub(super) fn is_guaranteed(harm: &Harm, sweep: &SweepSummary) -> bool {
+pub(super) fn is_ruled_out(harm: &Harm, sweep: &SweepSummary) -> bool {
     sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.to_check_kind()))
 }
 

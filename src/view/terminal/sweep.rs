@@ -154,7 +154,7 @@ fn write_metrics(
 fn best_setting_sheet(sweep: &SweepSummary) -> outcome_tables::Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
-    // Setting `chooses_its_seeds` keeps the legend from advising `--seeds`, which `choose` refuses for stored results.
+    // Suppress the legend's `--seeds` hint, because the `choose` command rejects that flag for stored results.
     let sweep = SweepSummary { chooses_its_seeds: true, ..sweep.clone() };
     let mut table = outcome_tables::by_phase::setting_sheet(&sweep, best, DetailLevel::Standard);
     table.labels.fill(sweep.setting_name(best).into());

@@ -44,7 +44,8 @@ impl KeySetFacts<'_> {
             ring => ring.counts().1,
         };
         let rounds = match repair.pairs {
-            // Three passes over all pairs of owners. Token-based rings have so many ranges that no run is long enough.
+            // Three passes over all pairs of owners. A token-based ring has too many ranges to finish them in any run,
+            // so it counts as unbounded.
             Pairs::OneRange => partitions
                 .map_or(u64::MAX, |count| 3 * u64::from(count) * u64::from(cluster.replication.n.saturating_sub(1))),
             Pairs::Random | Pairs::InTurn | Pairs::All => {

@@ -17,7 +17,8 @@ const POINTS_PER_DECADE: i32 = 25;
 /// Times are drawn on a logarithmic axis if they span this factor.
 const LOG_SPAN_MIN: f64 = 30.0;
 
-pub(super) fn content<'a>(
+/// Builds the content of a figure whose x axis shows the values of a distribution.
+pub(super) fn build_content<'a>(
     numbers: &MetricReader,
     figure: &CustomFigure,
     subjects: &'a [Subject<'a>],

@@ -280,7 +280,7 @@ fn chart_or_facets(
 ) -> Result<(Drawing, Vec<String>), LookupError> {
     let mut content = match figure.x {
         XAxis::Time => over_time::content(numbers, figure, subjects)?,
-        XAxis::Values { is_tail } => distributions::content(numbers, figure, subjects, is_tail)?,
+        XAxis::Values { is_tail } => distributions::build_content(numbers, figure, subjects, is_tail)?,
         _ => points::content(Values::new(numbers, figure, subjects, settings)?, figure, subjects, settings.is_some()),
     };
     let has_one_unit = figure.y.iter().all(|y| y.unit() == figure.y[0].unit()) || content.baseline.is_some();

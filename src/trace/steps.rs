@@ -52,7 +52,11 @@ impl Trace<'_> {
 
     pub(super) fn on_down(&mut self, site: EventSite, crashed: bool) {
         let is_paused = !crashed;
-        self.paused[site.1.index()] = is_paused;
+        let was_paused = std::mem::replace(&mut self.paused[site.1.index()], is_paused);
+        // Overlapping pauses stop a node only once.
+        if was_paused && is_paused {
+            return;
+        }
         self.emit_node_line(site, LineTags::new(Kind::Faults, "down").global(), |_| {
             let (text, state) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };
             (text.into(), vec![("how", json!(state))])
@@ -60,7 +64,7 @@ impl Trace<'_> {
     }
 
     pub(super) fn on_up(&mut self, site: EventSite) {
-        let was_paused = self.paused[site.1.index()];
+        let was_paused = std::mem::take(&mut self.paused[site.1.index()]);
         self.emit_node_line(site, LineTags::new(Kind::Faults, "up").global(), |_| {
             (if was_paused { "resumes".into() } else { "is up again".into() }, Vec::new())
         });

@@ -329,3 +329,16 @@ fn shutdown_after_disk_error_is_a_crash_even_while_another_node_is_paused() {
     let stops: Vec<_> = stops.map(|event| (event["node"].as_str().unwrap(), event["how"].as_str().unwrap())).collect();
     assert_eq!(stops, [("B", "paused"), ("A", "crashed")]);
 }
+
+#[test]
+fn overlapping_pauses_stop_a_node_once() {
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": ["A", "B", "C"] },
+      "script": [ { "at": "1s", "for": "2s", "pause": "B" }, { "at": "2s", "for": "2s", "pause": "B" },
+        { "at": "5s", "for": "1s", "pause": "B" } ] }"#;
+    let trace = crate::common::folder(&[("x.json", scenario)]).run_ok("trace x.json --kind faults --format json");
+    let events: Vec<Json> = trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let times = |name: &str| -> Vec<f64> {
+        events.iter().filter(|event| event["event"] == name).map(|event| event["at_ms"].as_f64().unwrap()).collect()
+    };
+    assert_eq!([times("down"), times("up")], [[1000.0, 5000.0], [4000.0, 6000.0]]);
+}

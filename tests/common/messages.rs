@@ -4,7 +4,7 @@ use std::process::Output;
 
 use serde_json::Value as Json;
 
-use super::assert_command_refused;
+use super::{assert_command_refused, one_line};
 
 /// The phrase that introduces a suggested name or value. Tests that expect a suggestion and tests that expect none
 /// share this constant, so that the latter cannot pass merely because the wording changed.
@@ -45,6 +45,62 @@ pub fn assert_terms(message: &str, terms: &[&str]) {
     for term in terms {
         assert!(has_term(message, term), "no {term:?} in: {message}");
     }
+}
+
+/// Returns whether `text` contains all `parts`, in any order. Only whole numbers match: `3` is not in `30`, `3.5` or
+/// `n3`. Unlike in [`has_terms`], a part may end inside a word.
+pub fn has_all(text: &str, parts: &[&str]) -> bool {
+    let with_slashes = text.replace(std::path::MAIN_SEPARATOR, "/");
+    parts.iter().all(|part| has_part(text, part) || has_part(&with_slashes, part))
+}
+
+fn has_part(text: &str, part: &str) -> bool {
+    text.match_indices(part).any(|(start, _)| !splits_number(text, start) && !splits_number(text, start + part.len()))
+}
+
+/// Returns whether `offset` lies inside a number such as `1,250.5`, or before the digits of a name such as `n3`.
+fn splits_number(text: &str, offset: usize) -> bool {
+    match text.as_bytes().split_at(offset) {
+        ([.., b'0'..=b'9', b'.' | b','], [b'0'..=b'9', ..]) => true,
+        ([.., b'0'..=b'9'], [b'.' | b',', b'0'..=b'9', ..]) => true,
+        ([.., previous], [b'0'..=b'9', ..]) => previous.is_ascii_alphanumeric(),
+        _ => false,
+    }
+}
+
+#[track_caller]
+pub fn assert_has_all(text: &str, parts: &[&str]) {
+    assert!(has_all(text, parts), "not all of {parts:?} are in: {text}");
+}
+
+/// Returns whether one line of `output` [contains all](has_all) `parts`, after unwrapping lines and collapsing spaces.
+pub fn has_line(output: &str, parts: &[&str]) -> bool {
+    unwrapped_lines(output).iter().any(|line| has_all(line, parts))
+}
+
+#[track_caller]
+pub fn assert_line(output: &str, parts: &[&str]) {
+    assert!(has_line(output, parts), "no line has all of {parts:?}:\n{output}");
+}
+
+/// Undoes the program's line wrapping. An indented line is joined to the previous one if its first word would not have
+/// fitted there.
+fn unwrapped_lines(output: &str) -> Vec<String> {
+    // The program wraps at 100 columns, and keeps a unit such as ` min` with its number.
+    const WIDTH: usize = 100 - " min".len();
+
+    let mut lines: Vec<String> = Vec::new();
+    let mut previous_width = 0;
+    for line in output.lines() {
+        let first_word = line.split_whitespace().next().unwrap_or_default();
+        let is_continuation = line.starts_with(' ') && previous_width + 1 + first_word.chars().count() > WIDTH;
+        match lines.last_mut() {
+            Some(last) if is_continuation => last.push_str(line),
+            _ => lines.push(line.to_string()),
+        }
+        previous_width = line.chars().count();
+    }
+    lines.iter().map(|line| one_line(line)).collect()
 }
 
 /// Counts the messages, lines or sentences that have all terms.

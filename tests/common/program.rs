@@ -5,7 +5,7 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value as Json;
 
-use super::{Folder, root};
+use super::{Folder, assert_line, root};
 
 /// Path of the binary that Cargo built for these tests.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
@@ -108,62 +108,6 @@ pub fn assert_command_refused(output: &Output, code: i32, expected: &str) {
 /// Like `str::contains`, but also matches native path separators, because tests use slashes on every platform.
 fn contains_normalized(output: &str, part: &str) -> bool {
     output.contains(part) || output.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
-}
-
-/// Returns whether `text` contains all `parts`, in any order. Only whole numbers match: `3` is not in `30`, `3.5` or
-/// `n3`.
-pub fn has_all(text: &str, parts: &[&str]) -> bool {
-    let with_slashes = text.replace(std::path::MAIN_SEPARATOR, "/");
-    parts.iter().all(|part| has_part(text, part) || has_part(&with_slashes, part))
-}
-
-fn has_part(text: &str, part: &str) -> bool {
-    text.match_indices(part).any(|(start, _)| !splits_number(text, start) && !splits_number(text, start + part.len()))
-}
-
-/// Returns whether `offset` lies inside a number such as `1,250.5`, or before the digits of a name such as `n3`.
-fn splits_number(text: &str, offset: usize) -> bool {
-    match text.as_bytes().split_at(offset) {
-        ([.., b'0'..=b'9', b'.' | b','], [b'0'..=b'9', ..]) => true,
-        ([.., b'0'..=b'9'], [b'.' | b',', b'0'..=b'9', ..]) => true,
-        ([.., previous], [b'0'..=b'9', ..]) => previous.is_ascii_alphanumeric(),
-        _ => false,
-    }
-}
-
-#[track_caller]
-pub fn assert_has_all(text: &str, parts: &[&str]) {
-    assert!(has_all(text, parts), "not all of {parts:?} are in: {text}");
-}
-
-/// Returns whether one line of `output` [contains all](has_all) `parts`, after unwrapping lines and collapsing spaces.
-pub fn has_line(output: &str, parts: &[&str]) -> bool {
-    unwrapped_lines(output).iter().any(|line| has_all(line, parts))
-}
-
-#[track_caller]
-pub fn assert_line(output: &str, parts: &[&str]) {
-    assert!(has_line(output, parts), "no line has all of {parts:?}:\n{output}");
-}
-
-/// Undoes the program's line wrapping. An indented line is joined to the previous one if its first word would not have
-/// fitted there.
-fn unwrapped_lines(output: &str) -> Vec<String> {
-    // The program wraps at 100 columns, and keeps a unit such as ` min` with its number.
-    const WIDTH: usize = 100 - " min".len();
-
-    let mut lines: Vec<String> = Vec::new();
-    let mut previous_width = 0;
-    for line in output.lines() {
-        let first_word = line.split_whitespace().next().unwrap_or_default();
-        let is_continuation = line.starts_with(' ') && previous_width + 1 + first_word.chars().count() > WIDTH;
-        match lines.last_mut() {
-            Some(last) if is_continuation => last.push_str(line),
-            _ => lines.push(line.to_string()),
-        }
-        previous_width = line.chars().count();
-    }
-    lines.iter().map(|line| one_line(line)).collect()
 }
 
 /// Methods that run the program in this folder. `arguments` is split on whitespace.

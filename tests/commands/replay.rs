@@ -9,7 +9,6 @@ use dynamo_sim::{Policies, Scenario};
 
 use super::compare::directories::suites;
 use super::trace::{CE1, CE3, QUICKSTART};
-use crate::common::exit_status::assert_exit;
 use crate::common::{
     Folder, Process, assert_has_all, assert_line, copy, edit_sealed_manifest, folder, has_all, one_line, program,
     replace_result_file, root, run_in_root, text, trace_stdout,
@@ -307,9 +306,9 @@ fn verify_passes_stdin_scenario_to_both_processes() {
 fn unmerged_shards_make_replay_inconclusive() {
     let folder = suites();
     for number in [1, 2] {
-        assert_exit(&folder, &format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
+        folder.assert_exit(&format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
     }
-    assert_exit(&folder, "replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
-    assert_exit(&folder, "merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
-    assert_exit(&folder, "replay new", 0, &["3 reproduced"]);
+    folder.assert_exit("replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
+    folder.assert_exit("merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
+    folder.assert_exit("replay new", 0, &["3 reproduced"]);
 }

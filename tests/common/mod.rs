@@ -2,7 +2,6 @@
 
 pub mod advice;
 pub mod data_files;
-pub mod exit_status;
 mod file_run;
 mod files;
 mod invocation;

@@ -2,7 +2,6 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::exit_status::{assert_exit, run};
 use crate::common::{Folder, assert_line, copy_fixtures};
 
 fn verdicts_fixture() -> Folder {
@@ -19,13 +18,13 @@ const NOT_JUDGED: &str = "expectation not judged";
 fn exhaustive_check_evaluates_every_bound_equivalent_to_zero() {
     let folder = verdicts_fixture();
     // R + W ≤ N, so a read can miss a write without any fault.
-    assert_exit(&folder, &format!("{EXHAUSTIVE_CHECK} 0"), 1, &["✗ Failed: stale.reads", "stale.reads ✗ 0"]);
+    folder.assert_exit(&format!("{EXHAUSTIVE_CHECK} 0"), 1, &["✗ Failed: stale.reads", "stale.reads ✗ 0"]);
     let stale = |bound: &str| format!(r#"{EXHAUSTIVE_CHECK} 0 --set expect=[{{"metric":"stale.reads",{bound}}}]"#);
     for bound in [r#""at_most":0.5"#, r#""below":0.1"#, r#""equals":0"#, r#""at_least":0,"below":1"#] {
-        assert_exit(&folder, &stale(bound), 1, &[]);
+        folder.assert_exit(&stale(bound), 1, &[]);
     }
     for bound in [r#""below":2"#, r#""at_most":1"#, r#""below":1,"over":"mean""#, r#""above":0,"below":1"#] {
-        assert_exit(&folder, &stale(bound), 3, &["? Inconclusive: nothing"]);
+        folder.assert_exit(&stale(bound), 3, &["? Inconclusive: nothing"]);
     }
 }
 
@@ -34,11 +33,11 @@ fn exhaustive_check_reports_skipped_latency_bound_in_each_format() {
     let (folder, command) = (verdicts_fixture(), format!("{EXHAUSTIVE_CHECK} 0 --set expect.2=get.latency.p99<5ms"));
     let sentence = "get.latency.p99 below 5ms: not judged";
     let count = format!("1 {NOT_JUDGED}");
-    assert_exit(&folder, &command, 0, &["can judge", count.as_str(), sentence, "only properties"]);
-    assert_exit(&folder, &format!("{command} --format markdown"), 0, &[count.as_str(), sentence, "only properties"]);
+    folder.assert_exit(&command, 0, &["can judge", count.as_str(), sentence, "only properties"]);
+    folder.assert_exit(&format!("{command} --format markdown"), 0, &[count.as_str(), sentence, "only properties"]);
     let case = r#"name="not judged: get.latency.p99 below 5ms" time="0"> <skipped"#;
-    assert_exit(&folder, &format!("{command} --format junit"), 0, &[case, r#"errors="0""#]);
-    let json: Json = serde_json::from_slice(&run(&folder, &format!("{command} --format json")).stdout).unwrap();
+    folder.assert_exit(&format!("{command} --format junit"), 0, &[case, r#"errors="0""#]);
+    let json: Json = serde_json::from_slice(&folder.run(&format!("{command} --format json")).stdout).unwrap();
     let omission = &json["left_out"][0];
     assert_eq!(json!([omission["what"], omission["excuse"]]), json!(["get.latency.p99 below 5ms", "design"]));
 }
@@ -47,15 +46,15 @@ fn exhaustive_check_reports_skipped_latency_bound_in_each_format() {
 fn exhaustive_check_is_inconclusive_if_sole_expectation_or_fault_is_skipped() {
     let folder = verdicts_fixture();
     let command = "check union.json --exhaustive --faults 0";
-    assert_exit(&folder, command, 3, &["? Inconclusive: nothing", "resurrected.items equals 0: not judged"]);
-    assert_exit(&folder, &format!("{command} --format junit"), 3, &[r#"errors="1""#]);
+    folder.assert_exit(command, 3, &["? Inconclusive: nothing", "resurrected.items equals 0: not judged"]);
+    folder.assert_exit(&format!("{command} --format junit"), 3, &[r#"errors="1""#]);
     let only = |faults: u8, class: &str| {
         format!(r#"{EXHAUSTIVE_CHECK} {faults} --set expect=["convergence"] --set chaos=["{class}"]"#)
     };
-    assert_exit(&folder, &only(1, "leave"), 3, &["chaos.leave: not judged"]);
+    folder.assert_exit(&only(1, "leave"), 3, &["chaos.leave: not judged"]);
     // The cluster has no spare node that could join.
-    assert_exit(&folder, &only(1, "join"), 3, &["chaos.join: not judged"]);
-    assert_exit(&folder, &only(0, "leave"), 0, &[]);
+    folder.assert_exit(&only(1, "join"), 3, &["chaos.join: not judged"]);
+    folder.assert_exit(&only(0, "leave"), 0, &[]);
 }
 
 #[test]
@@ -68,18 +67,12 @@ fn drill_and_choose_report_skipped_expectations() {
         folder.write("own.json", file);
         "drill own.json node-down=1s -o drills --force"
     };
-    assert_exit(&folder, drill(demonstration), 3, &["? own-drills: nothing"]);
+    folder.assert_exit(drill(demonstration), 3, &["? own-drills: nothing"]);
     let both = format!(r#"{demonstration}, "ops.success > 1%""#);
-    assert_exit(
-        &folder,
-        drill(&both),
-        0,
-        &["1 of 1 expectation passed; 1 expectation not judged", "get.count above 9"],
-    );
-    assert_exit(&folder, "replay drills", 0, &["Reproduced: the digests of 2 runs and all"]);
-    assert_exit(&folder, "drill own.json node-down=1s --write written.json", 0, &["note: get.count above 9"]);
-    assert_exit(
-        &folder,
+    folder.assert_exit(drill(&both), 0, &["1 of 1 expectation passed; 1 expectation not judged", "get.count above 9"]);
+    folder.assert_exit("replay drills", 0, &["Reproduced: the digests of 2 runs and all"]);
+    folder.assert_exit("drill own.json node-down=1s --write written.json", 0, &["note: get.count above 9"]);
+    folder.assert_exit(
         "choose own.json --budget 5 --set duration=1s",
         0,
         &["1 expectation not judged", "get.count above 9"],
@@ -90,7 +83,7 @@ fn drill_and_choose_report_skipped_expectations() {
 fn expectations_filtered_out_by_user_are_reported_and_pass() {
     let folder = verdicts_fixture();
     let command = "run linearizable.json --set duration=100ms --where read_repair=off -o out";
-    let output = assert_exit(&folder, command, 0, &["read_repair=mode blocking: not judged"]);
+    let output = folder.assert_exit(command, 0, &["read_repair=mode blocking: not judged"]);
     assert!(!output.contains(NOT_JUDGED), "{output}");
     let summary = folder.json("out/summary.json");
     let omission = &summary["left_out"][0];
@@ -102,13 +95,13 @@ fn expectations_replaced_by_require_are_reported() {
     let (folder, named) = (verdicts_fixture(), ["lost.writes equals 0", "not judged", "--require"]);
     for command in ["sweep lww.json", "drill lww.json node-down=1s"] {
         assert_line(&folder.run_expecting(&format!("{command} --require ops.success>1% -o out --force"), 0), &named);
-        assert_exit(&folder, "replay out", 0, &["Reproduced"]);
+        folder.assert_exit("replay out", 0, &["Reproduced"]);
     }
 }
 
 #[test]
 fn unguaranteed_property_is_reported_as_not_violated() {
     let output =
-        assert_exit(&verdicts_fixture(), "sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
+        verdicts_fixture().assert_exit("sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
     assert!(output.contains("linearizable, monotonic_reads: not violated in 3 runs"), "{output}");
 }

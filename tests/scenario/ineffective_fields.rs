@@ -3,7 +3,6 @@
 use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
 
-use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, TestRng, assert_line, copy, copy_fixtures, folder};
 
 const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],
@@ -22,13 +21,8 @@ fn faults_after_load_get_notice_with_cause_and_fix() {
     // The first restart is at 1 s, and the cluster needs 29 s to recover from it, but the load ends at 20 s.
     assert_line(&folder.run_expecting(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
     let until_recovered = r#"--set duration={"after_recovery":"1s","at_most":"LIMIT"} --set clients.app.rate=20/s"#;
-    assert_exit(
-        &folder,
-        &format!("{run} {}", until_recovered.replace("LIMIT", "20s")),
-        0,
-        &["raise `duration.at_most`"],
-    );
-    let output = assert_exit(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
+    folder.assert_exit(&format!("{run} {}", until_recovered.replace("LIMIT", "20s")), 0, &["raise `duration.at_most`"]);
+    let output = folder.assert_exit(&format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
     assert!(!output.contains(TOO_LATE), "{output}");
 }
 
@@ -38,14 +32,14 @@ fn base_axis_overriding_value_gets_notice() {
     let folder = with_r(3);
     let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
     assert_line(&folder.run_expecting("run x.json -o out", 0), &warning);
-    assert_exit(&folder, "replay out", 0, &["Reproduced"]);
-    assert!(!assert_exit(&with_r(2), "run x.json", 0, &[]).contains(NO_EFFECT));
+    folder.assert_exit("replay out", 0, &["Reproduced"]);
+    assert!(!with_r(2).assert_exit("run x.json", 0, &[]).contains(NO_EFFECT));
 }
 
 #[test]
 fn base_seed_range_overriding_seed_gets_notice() {
     let folder = with_base(r#""seed": 50"#);
-    assert!(!assert_exit(&folder, "validate x.json", 0, &[]).contains(NO_EFFECT));
+    assert!(!folder.assert_exit("validate x.json", 0, &[]).contains(NO_EFFECT));
     folder.write("base.json", BASE.replace(r#""axes""#, r#""seeds": "1..2", "axes""#));
     assert_line(&folder.run_expecting("validate x.json", 0), &["seed ", NO_EFFECT]);
 }
@@ -54,16 +48,15 @@ fn base_seed_range_overriding_seed_gets_notice() {
 fn null_axis_value_gets_notice() {
     for (axis, label) in [(r#""chaos": [null, ["crash"]]"#, "chaos"), (r#""w": [1, null, 2]"#, "w")] {
         let folder = with_base(&format!(r#""sweep": {{ "axes": {{ {axis} }} }}"#));
-        assert_exit(
-            &folder,
+        folder.assert_exit(
             "run x.json",
             0,
             &[&format!("! sweep.axes.{label}: `null` is no value"), r#""label": "without""#],
         );
     }
     let folder = with_base(r#""sweep": { "axes": { "w": [null, 1, 2] } }"#);
-    assert_exit(&folder, "run x.json --where w=2 --where r=1", 0, &["W=2"]);
-    assert!(!assert_exit(&folder, "validate base.json --set sweep.axes.r.values.0=null", 0, &[]).contains("null"));
+    folder.assert_exit("run x.json --where w=2 --where r=1", 0, &["W=2"]);
+    assert!(!folder.assert_exit("validate base.json --set sweep.axes.r.values.0=null", 0, &[]).contains("null"));
 }
 
 #[test]
@@ -71,7 +64,7 @@ fn conflict_with_base_names_file_and_fix() {
     let folder = with_base(r#""network": { "within_region": { "lognormal": { "p99": "5ms" } } }"#);
     folder.assert_refused_with("run x.json", 2, &["`sigma`", "base.json", r#"`"sigma": null`"#]);
     folder.write("x.json", folder.read("x.json").replace(r#""p99""#, r#""sigma": null, "p99""#));
-    assert_exit(&folder, "run x.json", 0, &[]);
+    folder.assert_exit("run x.json", 0, &[]);
 }
 
 #[test]
@@ -80,7 +73,7 @@ fn version_1_axis_replaces_whole_object() {
     let notice = "in version 1";
     let parts = ["sweep.axes.fault:", notice, "script.down.crash.nodes"];
     assert_line(&folder.run_expecting("run restart.json -o out", 0), &parts);
-    assert_exit(&folder, "replay out", 0, &["Reproduced"]);
+    folder.assert_exit("replay out", 0, &["Reproduced"]);
     assert_line(&folder.run_expecting("run restart.json --axis w=1 --where fault=restart", 0), &parts);
     // In each of these variants, the override changes only the crashed nodes and `"disk": "lost"` stays in effect. With
     // N = 1, writes are then lost, so the run exits with 1.
@@ -90,17 +83,17 @@ fn version_1_axis_replaces_whole_object() {
         format!("{one} --set script.down.crash=n1"),
         format!("{one} --axis script.down.crash=n1,n2"),
     ] {
-        assert!(!assert_exit(&folder, &command, 1, &[]).contains(notice), "{command}");
+        assert!(!folder.assert_exit(&command, 1, &[]).contains(notice), "{command}");
     }
     folder.write("restart.json", folder.read("restart.json").replace(r#", "disk": "lost""#, ""));
-    assert!(!assert_exit(&folder, "validate restart.json", 0, &[]).contains(notice));
+    assert!(!folder.assert_exit("validate restart.json", 0, &[]).contains(notice));
 }
 
 #[test]
 fn results_of_0_11_replay_with_old_semantics() {
     let folder = folder(&[]);
     copy(&crate::common::released_path("e9d9a48/short-forms"), folder.path());
-    assert_exit(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
+    folder.assert_exit("replay .", 0, &["Reproduced: the digests of 2 runs"]);
 }
 
 /// Returns paths with three non-default values each. Some paths are nested in others.

@@ -7,7 +7,6 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::exit_status::{assert_exit, run};
 use crate::common::{
     Folder, TestRng, combined_output, copy, entries, first_lines, folder, one_line, replace_result_file, search_size,
     status, text,
@@ -125,7 +124,7 @@ fn record_silent_passes(
 ) {
     for format in formats {
         let option = if formats.len() > 1 { format!("--format {format}") } else { String::new() };
-        let output = run(folder, &format!("{command} {option}"));
+        let output = folder.run(&format!("{command} {option}"));
         assert!(status(&output) < 4, "{planted}, {command}: {}", combined_output(&output));
         if status(&output) == 0 && !reports_unchecked(&output, format, word) {
             let verb: Vec<_> = command.split(' ').filter(|word| !word.starts_with('-') || word.len() > 10).collect();
@@ -145,12 +144,12 @@ fn inject_into_scenario(number: u64, found: &mut SilentPasses) {
     let (mut rng, folder) = (TestRng::new(number), folder(&[]));
     let mut scenario = passing_scenario(&mut rng);
     folder.write("green.json", scenario.to_string());
-    assert_exit(&folder, "run green.json", 0, &[]);
+    folder.assert_exit("run green.json", 0, &[]);
     let kind = number % VIOLATION_KINDS;
     let word = inject_violation(kind, &mut scenario);
     write_split(&folder, &mut rng, &scenario);
     let planted = (&*format!("plant {kind}"), word);
-    let valid = run(&folder, "validate x.json");
+    let valid = folder.run("validate x.json");
     assert_eq!(status(&valid), 0, "{}: {}", planted.0, combined_output(&valid));
     let with_csv = [&FORMATS[..], &["csv"]].concat();
     let mut commands = vec!["run x.json", "sweep x.json --seeds 2"];
@@ -171,10 +170,10 @@ fn inject_into_scenario(number: u64, found: &mut SilentPasses) {
 fn store_results(folder: &Folder, side: &str, layout: u64) -> String {
     let places = [("a", "b"), ("a/sweep", "b/sweep"), ("a", "b/sweep"), ("a/sweep", "more/of/b"), ("a", "a/b")];
     let (a, b) = places[layout as usize % places.len()];
-    assert_exit(folder, &format!("sweep a.json --seeds 5 -o {side}/{a}"), 0, &[]);
-    assert_exit(folder, &format!("sweep b.json --seeds 5 -o {side}/{b} --force"), 0, &[]);
+    folder.assert_exit(&format!("sweep a.json --seeds 5 -o {side}/{a}"), 0, &[]);
+    folder.assert_exit(&format!("sweep b.json --seeds 5 -o {side}/{b} --force"), 0, &[]);
     if layout >= 5 {
-        assert_exit(folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
+        folder.assert_exit(&format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
     }
     format!("{side}/{b}")
 }
@@ -188,7 +187,7 @@ fn inject_into_results(number: u64, found: &mut SilentPasses) {
     let (layout, kind) = (rng.between(0, 9), number % 7);
     let old = store_results(&folder, "old", layout);
     copy(&folder.join("old"), &folder.join("new"));
-    assert_exit(&folder, "compare old new", 0, &[]);
+    folder.assert_exit("compare old new", 0, &[]);
     let (new, side) = (old.replacen("old", "new", 1), rng.pick(&["old", "new"]));
     let target = if side == "old" { &old } else { &new };
     let remove = |name: &str| fs::remove_dir_all(folder.join(name)).unwrap();
@@ -197,7 +196,7 @@ fn inject_into_results(number: u64, found: &mut SilentPasses) {
         0 => {
             scenario["cluster"]["replication"]["w"] = 1.into();
             folder.write("b.json", scenario.to_string());
-            run(&folder, &format!("sweep b.json --seeds 5 -o {new} --force"));
+            folder.run(&format!("sweep b.json --seeds 5 -o {new} --force"));
             commands.pop();
         }
         1 | 2 => {
@@ -222,7 +221,7 @@ fn inject_into_results(number: u64, found: &mut SilentPasses) {
         4 => fs::remove_file(folder.join(target).join("manifest.json")).unwrap(),
         5 => {
             remove(target);
-            assert_exit(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {target}"), 0, &[]);
+            folder.assert_exit(&format!("sweep b.json --seeds 5 --shard 1/2 -o {target}"), 0, &[]);
         }
         _ => {
             entries(folder.join(target)).iter().for_each(|file| fs::remove_file(file).unwrap());

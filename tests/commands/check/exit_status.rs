@@ -1,6 +1,5 @@
 //! Tests the exit status of `check`: it passes only what was tested, and fails only on real violations.
 
-use crate::common::exit_status::assert_exit;
 use crate::common::{
     Folder, assert_one_with_terms, combined_output, copy_fixtures, count_with_terms, folder, read, status,
 };
@@ -97,10 +96,10 @@ fn delayed_message_does_not_stall_healed_connection() {
 #[ignore = "slow"]
 fn divergence_with_pending_hints_is_inconclusive() {
     let (folder, check) = (copy_fixtures(&["verdicts"]), "check no-settle.json --seeds 12..12");
-    assert_exit(&folder, check, 3, &["convergence", "raise `settle`"]);
-    assert_exit(&folder, &format!("{check} --set settle=10min"), 0, &[]);
+    folder.assert_exit(check, 3, &["convergence", "raise `settle`"]);
+    folder.assert_exit(&format!("{check} --set settle=10min"), 0, &[]);
     // Without hints and repair, the replicas never converge.
     let lasting =
         "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
-    assert_exit(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
+    folder.assert_exit(&format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
 }

@@ -3,7 +3,6 @@
 use std::fs;
 
 use crate::commands::compare::assert_none_worse;
-use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, copy, folder};
 
 const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
@@ -12,7 +11,7 @@ const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes"
 /// Creates a folder whose `old` and `new` directories hold a suite's results, in the layout used without `-o`.
 pub fn suites() -> Folder {
     let folder = folder(&[("a.json", SCENARIO), ("b.json", SCENARIO)]);
-    assert_exit(&folder, "run a.json b.json --seeds 5", 0, &[]);
+    folder.assert_exit("run a.json b.json --seeds 5", 0, &[]);
     ["old", "new"].iter().for_each(|side| copy(&folder.join("results"), &folder.join(side)));
     folder
 }
@@ -21,12 +20,12 @@ pub fn suites() -> Folder {
 #[ignore = "slow"]
 fn drill_results_do_not_hide_suite_results() {
     let folder = suites();
-    assert_exit(&folder, "sweep b.json --seeds 5 --set r=1 -o new/b/sweep --force", 0, &[]);
+    folder.assert_exit("sweep b.json --seeds 5 --set r=1 -o new/b/sweep --force", 0, &[]);
     for side in ["old", "new"] {
-        assert_exit(&folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
+        folder.assert_exit(&format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
     }
-    assert_exit(&folder, "compare old new", 1, &["3 scenarios: 1 worse"]);
-    assert_exit(&folder, "replay new", 0, &["✓ 3 results: 3 reproduced."]);
+    folder.assert_exit("compare old new", 1, &["3 scenarios: 1 worse"]);
+    folder.assert_exit("replay new", 0, &["✓ 3 results: 3 reproduced."]);
 }
 
 #[test]
@@ -36,27 +35,22 @@ fn unfinished_sweep_is_reported_and_inconclusive() {
     fs::remove_dir_all(folder.join("old/b/sweep")).unwrap();
     folder.write("old/b/sweep/journal.partial", &journal);
     let named = "an unfinished sweep";
-    assert_exit(&folder, "replay old", 3, &["? 2 results: 1 unfinished, 1 reproduced.", "old/b/sweep", named]);
-    assert_exit(&folder, "compare old new", 3, &["1 unfinished", "old/b/sweep", named]);
-    assert_exit(&folder, "compare old new --format junit", 3, &[r#"errors="1""#]);
+    folder.assert_exit("replay old", 3, &["? 2 results: 1 unfinished, 1 reproduced.", "old/b/sweep", named]);
+    folder.assert_exit("compare old new", 3, &["1 unfinished", "old/b/sweep", named]);
+    folder.assert_exit("compare old new --format junit", 3, &[r#"errors="1""#]);
     // A second sweep into a directory keeps the earlier results until it ends.
     folder.write("new/a/sweep/journal.partial", &journal);
-    assert_exit(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
-    assert_exit(&folder, "compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
+    folder.assert_exit("compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
+    folder.assert_exit("compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
 }
 
 #[test]
 fn reports_runs_missing_from_partial_results() {
     let folder = suites();
-    assert_exit(&folder, "sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
-    assert_exit(&folder, "merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
+    folder.assert_exit("sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
+    folder.assert_exit("merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
     for format in ["text", "markdown"] {
-        assert_exit(
-            &folder,
-            &format!("compare old new --format {format}"),
-            0,
-            &["5 of the 10 runs of new: not judged"],
-        );
+        folder.assert_exit(&format!("compare old new --format {format}"), 0, &["5 of the 10 runs of new: not judged"]);
     }
 }
 
@@ -72,5 +66,5 @@ fn new_directory_may_be_nested_in_old() {
 fn symlink_cycle_is_not_followed() {
     let folder = suites();
     std::os::unix::fs::symlink("..", folder.join("new/a/up")).unwrap();
-    assert_exit(&folder, "compare old new", 0, &["2 scenarios"]);
+    folder.assert_exit("compare old new", 0, &["2 scenarios"]);
 }

@@ -22,7 +22,6 @@ use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
 use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
 
-use crate::common::exit_status::assert_exit;
 use crate::common::{self, Folder, copy_fixtures, folder_with_scenario, one_line, run, status, text};
 
 fn build(spec: &Spec) -> Built {
@@ -577,7 +576,7 @@ fn shrunk_final_state_violation_keeps_settle_time() {
 #[test]
 fn shrink_suggests_chaos_for_passing_seed() {
     let folder = copy_fixtures(&["verdicts"]);
-    assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
-    let output = assert_exit(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+    folder.assert_exit("shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
+    let output = folder.assert_exit("shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
     assert!(!output.contains("add --chaos"), "{output}");
 }

@@ -3,7 +3,6 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::exit_status::assert_exit;
 use crate::common::{Folder, copy_fixtures, entries, folder};
 
 /// Asserts that `test` fails with its buggy base, passes with the fix, and fails again once the fix is reverted.
@@ -13,7 +12,7 @@ fn assert_fails_only_with_bug(folder: &Folder, test: &str, base: &str, (bug, fix
     assert!(buggy.contains(bug), "{buggy}");
     for (text, status) in [(&buggy, 1), (&buggy.replace(bug, fix), 0), (&buggy, 1)] {
         folder.write(base, text);
-        assert_exit(folder, &format!("run {test} --force"), status, &[]);
+        folder.assert_exit(&format!("run {test} --force"), status, &[]);
     }
 }
 
@@ -28,7 +27,7 @@ const LAST_WRITE_WINS: (&str, &str) = ("last_write_wins", "dotted");
 fn shrunk_test_extends_base_by_relative_path() {
     let folder = copy_fixtures(&["verdicts"]);
     folder.write("tests/of/today/.keep", "");
-    assert_exit(&folder, "shrink lww.json --test -o tests/of/today/lost.json", 0, &[]);
+    folder.assert_exit("shrink lww.json --test -o tests/of/today/lost.json", 0, &[]);
     let test = folder.json("tests/of/today/lost.json");
     assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../../../lww.json", null]));
     assert!(has_control_steps(&test), "{test}");
@@ -37,7 +36,7 @@ fn shrunk_test_extends_base_by_relative_path() {
     let mut fixed = test;
     fixed["cluster"] = json!({ "versioning": "dotted" });
     folder.write("tests/of/today/lost.json", fixed.to_string());
-    assert_exit(&folder, "run tests/of/today/lost.json --force", 0, &[]);
+    folder.assert_exit("run tests/of/today/lost.json --force", 0, &[]);
 }
 
 #[test]
@@ -45,7 +44,7 @@ fn shrunk_test_extends_base_by_relative_path() {
 fn generated_test_inherits_fix_through_two_base_files() {
     let folder = copy_fixtures(&["verdicts/ci"]);
     folder.write("cluster.json", folder.read("cluster-buggy.json"));
-    assert_exit(&folder, "shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);
+    folder.assert_exit("shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);
     assert_fails_only_with_bug(&folder, "test.json", "cluster.json", (r#""flush": "10s""#, r#""flush": "before_ack""#));
 }
 
@@ -57,8 +56,7 @@ fn exhaustive_check_uses_clients_and_faults_of_base() {
     folder.write("base.json", base);
     folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
     // The default clients issue updates, of which last write wins would lose one.
-    assert_exit(
-        &folder,
+    folder.assert_exit(
         "check test.json --exhaustive --faults 1",
         0,
         &["late messages, crashes, power failures Not tried", "`chaos` of its base"],
@@ -72,7 +70,7 @@ fn shrunk_test_keeps_and_reports_setting_and_overrides() {
     let sweep_fields = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
     folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, sweep_fields));
     let notice = "the test sets cluster.nodes, cluster.replication.r itself";
-    assert_exit(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
+    folder.assert_exit("shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
     let test = folder.json("test.json");
     assert_eq!(json!([test["version"], test["cluster"]]), json!([1, { "nodes": 4, "replication": { "r": 1 } }]));
     assert_fails_only_with_bug(&folder, "test.json", "lww.json", LAST_WRITE_WINS);
@@ -82,13 +80,13 @@ fn shrunk_test_keeps_and_reports_setting_and_overrides() {
 #[ignore = "slow"]
 fn output_is_standalone_without_test_option_or_base_file() {
     let folder = copy_fixtures(&["verdicts"]);
-    assert_exit(&folder, "run lww.json -o stored", 1, &[]);
+    folder.assert_exit("run lww.json -o stored", 1, &[]);
     for command in ["shrink lww.json", "shrink stored --test"] {
-        assert_exit(&folder, &format!("{command} -o small.json --force"), 0, &[]);
+        folder.assert_exit(&format!("{command} -o small.json --force"), 0, &[]);
         let small = folder.json("small.json");
         assert!(small["extends"].is_null() && small["cluster"].is_object(), "{command}: {small}");
     }
-    assert_exit(&folder, "check two.json --exhaustive --faults 0", 1, &[]);
+    folder.assert_exit("check two.json --exhaustive --faults 0", 1, &[]);
     assert!(folder.json("results/stories/two-stale-reads.json")["extends"].is_null());
 }
 
@@ -97,7 +95,7 @@ fn shrunk_test_never_overwrites_its_base() {
     let folder = copy_fixtures(&["verdicts"]);
     folder.write("own.json", r#"{ "extends": "lww.json" }"#);
     for file in ["own.json", "./lww.json"] {
-        assert_exit(&folder, &format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
+        folder.assert_exit(&format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
     }
 }
 
@@ -106,8 +104,7 @@ fn counterexample_becomes_test_that_follows_its_base() {
     let folder = copy_fixtures(&["verdicts"]);
     let delays = r#""network": { "within_region": { "exponential": { "mean": "2ms" } } }, "chaos""#;
     folder.write("two.json", folder.read("two.json").replace(r#""chaos""#, delays));
-    assert_exit(
-        &folder,
+    folder.assert_exit(
         "check two.json --exhaustive --faults 0 --test -o tests",
         1,
         &["run tests/two-stale-reads.json"],
@@ -124,9 +121,9 @@ fn only_counterexamples_that_fail_check_become_tests() {
     let weak = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
       "clients": [ { "rate": "9/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "all", "stale.reads = 0" ] }"#;
     let folder = folder(&[("weak.json", weak)]);
-    assert_exit(&folder, "check weak.json --exhaustive --faults 0 -o stories", 1, &[]);
-    assert_exit(&folder, "check weak.json --exhaustive --faults 0 -o tests --test", 1, &[]);
+    folder.assert_exit("check weak.json --exhaustive --faults 0 -o stories", 1, &[]);
+    folder.assert_exit("check weak.json --exhaustive --faults 0 -o tests --test", 1, &[]);
     assert!(entries(folder.join("stories")).len() > 1);
     assert_eq!(entries(folder.join("tests")), [folder.join("tests/weak-stale-reads.json")]);
-    assert_exit(&folder, "check weak.json --test", 2, &["--exhaustive"]);
+    folder.assert_exit("check weak.json --test", 2, &["--exhaustive"]);
 }

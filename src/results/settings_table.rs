@@ -198,7 +198,7 @@ impl StoredCell {
         stored
     }
 
-    pub(crate) fn to_cell(&self, statistic: Statistic) -> Cell {
+    pub(crate) fn to_cell(self, statistic: Statistic) -> Cell {
         let gaps = [
             (self.failed.is_some(), MissingReason::TooManyFailures),
             (self.never, MissingReason::NeverEnded),

@@ -141,7 +141,7 @@ struct NodeState {
 fn check_node_states(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
-    let mut node_states: Vec<NodeState> = name_table
+    let mut states: Vec<NodeState> = name_table
         .nodes
         .iter()
         .map(|node| NodeState { down: None, member: node.member, changed_by: None, uncertain: false })
@@ -150,14 +150,14 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
     for (index, step) in spec.script.iter().enumerate() {
         match step.at {
             Some(start) if step.repeat.is_none() && step.in_turn.is_none() => order.push((start, index)),
-            _ => affected_nodes(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true),
+            _ => affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true),
         }
     }
     sort::by_key(&mut order, |(start, _)| *start);
     let mut leaves: Vec<usize> = Vec::new();
     let joins_may_fail = joins_may_fail(spec);
     for (start, index) in order {
-        for state in &mut node_states {
+        for state in &mut states {
             if matches!(state.down, Some((_, Some(until))) if until <= start) {
                 state.down = None;
             }
@@ -168,76 +168,48 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
             Action::Crash(Crash { nodes, .. }) | Action::Restart(NodesOnly { nodes })
                 if name_table.nodes_of(nodes).is_none() =>
             {
-                for state in &mut node_states {
+                for state in &mut states {
                     state.uncertain = true;
                 }
             }
             Action::DiskError(_) => {
-                affected_nodes(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
+                affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true)
             }
             Action::Crash(Crash { nodes, .. }) => {
                 let until = step.for_.map(|length| Span(start.0.saturating_add(length.0)));
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
-                    if let (Some((earlier, _)), false) = (node_states[node].down, node_states[node].uncertain) {
+                    if let (Some((earlier, _)), false) = (states[node].down, states[node].uncertain) {
                         let name = &name_table.nodes[node].name;
                         let earlier = rules.step_name(earlier);
                         let message = format!("node {name:?} is already down, since step {earlier}");
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
-                    node_states[node].down = Some((index, until));
+                    states[node].down = Some((index, until));
                 }
             }
             Action::Restart(NodesOnly { nodes }) => {
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
-                    if node_states[node].down.is_none() && !node_states[node].uncertain && spec.chaos.is_none() {
+                    if states[node].down.is_none() && !states[node].uncertain && spec.chaos.is_none() {
                         let message = format!("node {:?} is running", name_table.nodes[node].name);
                         rules.fail(format!("{path}.restart.nodes"), message);
                     }
-                    node_states[node].down = None;
+                    states[node].down = None;
                 }
             }
             Action::Join(admin) => {
-                apply_membership_change(
-                    rules,
-                    &format!("{path}.join.node"),
-                    &admin.node,
-                    true,
-                    index,
-                    &mut node_states,
-                );
+                set_membership(rules, &format!("{path}.join.node"), &admin.node, true, index, &mut states);
                 if let Some(node) = name_table.node(&admin.node) {
-                    node_states[node].uncertain |= joins_may_fail;
+                    states[node].uncertain |= joins_may_fail;
                 }
             }
             Action::Leave(admin) => {
-                apply_membership_change(
-                    rules,
-                    &format!("{path}.leave.node"),
-                    &admin.node,
-                    false,
-                    index,
-                    &mut node_states,
-                );
+                set_membership(rules, &format!("{path}.leave.node"), &admin.node, false, index, &mut states);
                 leaves.push(index);
-                check_remaining_members(rules, &format!("{path}.leave"), &leaves, &node_states);
+                check_remaining_members(rules, &format!("{path}.leave"), &leaves, &states);
             }
             Action::Replace(replace) => {
-                apply_membership_change(
-                    rules,
-                    &format!("{path}.replace.node"),
-                    &replace.node,
-                    false,
-                    index,
-                    &mut node_states,
-                );
-                apply_membership_change(
-                    rules,
-                    &format!("{path}.replace.with"),
-                    &replace.with,
-                    true,
-                    index,
-                    &mut node_states,
-                );
+                set_membership(rules, &format!("{path}.replace.node"), &replace.node, false, index, &mut states);
+                set_membership(rules, &format!("{path}.replace.with"), &replace.with, true, index, &mut states);
             }
             Action::Get(_)
             | Action::Put(_)
@@ -301,16 +273,16 @@ fn affected_nodes(rules: &RuleChecker<'_>, step: &Step) -> Vec<usize> {
 }
 
 /// Records that step `index` adds or removes a member, and reports an error if the node is already in that state.
-fn apply_membership_change(
+fn set_membership(
     rules: &mut RuleChecker<'_>,
     path: &str,
     name: &str,
     member: bool,
     index: usize,
-    node_states: &mut [NodeState],
+    states: &mut [NodeState],
 ) {
     let Some(node) = rules.name_table.node(name) else { return };
-    let state = &mut node_states[node];
+    let state = &mut states[node];
     // Unless commands are forced, the cluster may have refused the earlier command for this node, so a script may
     // repeat it.
     let may_be_refused =
@@ -324,9 +296,9 @@ fn apply_membership_change(
     state.changed_by = Some(index);
 }
 
-fn check_remaining_members(rules: &mut RuleChecker<'_>, path: &str, leaves: &[usize], node_states: &[NodeState]) {
+fn check_remaining_members(rules: &mut RuleChecker<'_>, path: &str, leaves: &[usize], states: &[NodeState]) {
     let remaining =
-        || node_states.iter().zip(&rules.name_table.nodes).filter(|(state, node)| state.member && node.capacity > 0.0);
+        || states.iter().zip(&rules.name_table.nodes).filter(|(state, node)| state.member && node.capacity > 0.0);
     if let Some(per_region) = &rules.spec.cluster.replication.per_region {
         if remaining().all(|(_, node)| per_region.counts_for(std::slice::from_ref(&node.region)) == [0]) {
             rules.fail(path, "this would leave no member in a region that has copies");

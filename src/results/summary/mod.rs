@@ -265,8 +265,8 @@ record! {
         pub columns: Vec<Column> [Sparse],
         /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
         pub tail_latencies: Vec<Column> [Sparse],
-        /// If R or W varies and there are faults, each setting's outcomes before the first fault and from that fault
-        /// on. Since format 12.
+        /// If R or W varies and there are faults, each setting's outcomes without faults (before the first fault, or in
+        /// the whole run if the setting has none) and from the first fault on. Since format 12.
         pub(crate) phases: Vec<Phase> [Sparse],
         /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
         pub(crate) seeds_for_p999: Option<u64> [Sparse],
@@ -277,7 +277,7 @@ record! {
         /// If an axis has cases, the case table of each candidate.
         pub cases: Vec<CaseTable> [Sparse],
         /// Totals across all runs, by metric name: failures by reason, losses by cause and the rarer harms. Zeros are
-        /// omitted, except that `resurrected.lasting` is stored as 0 if `resurrected.items` is present.
+        /// omitted, except that `resurrected.lasting` is stored even if it is 0 when `resurrected.items` is present.
         pub totals: Named<Value> [Sparse],
         /// Whether any script step has its own expectations.
         pub has_step_expectations: bool [Sparse],

@@ -7,7 +7,7 @@ use std::fmt;
 
 use super::suggestions::spelling_hint;
 
-/// An input error, displayed as `file:line: field: reason (got …, allowed …); hint`. Unset parts are omitted.
+/// An input error, displayed as `file:line: field: reason (got …, expected …); hint`. Unset parts are omitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InputError(Box<Parts>);
 
@@ -117,14 +117,14 @@ impl fmt::Display for InputError {
             Reason::Ambiguous { what, readings: [left, right] } => {
                 write!(f, "{what} is ambiguous; write {left:?} or {right:?}")?
             }
-            Reason::OverLimit { limit, unit } => write!(f, "more than the limit of {limit} {unit}")?,
+            Reason::OverLimit { limit, unit } => write!(f, "exceeds the limit of {limit} {unit}")?,
             Reason::Unknown { kind, name } => write!(f, "unknown {kind} {name:?}")?,
             Reason::Other(text) => f.write_str(text)?,
         }
         match (got, allowed) {
-            (Some(got), Some(allowed)) => write!(f, " (got {got}, allowed {allowed})")?,
+            (Some(got), Some(allowed)) => write!(f, " (got {got}, expected {allowed})")?,
             (Some(got), None) => write!(f, " (got {got})")?,
-            (None, Some(allowed)) => write!(f, " (allowed {allowed})")?,
+            (None, Some(allowed)) => write!(f, " (expected {allowed})")?,
             (None, None) => {}
         }
         hint.iter().try_for_each(|hint| write!(f, "; {hint}"))
@@ -152,16 +152,16 @@ mod tests {
 
     #[test]
     fn displays_parts_in_fixed_order() {
-        let error = InputError::new("not a count").hint("is the row cut?").allowed("0 to 255").got("-1");
+        let error = InputError::new("invalid count").hint("check the row").allowed("0 to 255").got("-1");
         assert_eq!(
             error.field("east").on_line(7).field("replication").in_file("a.cql").to_string(),
-            "a.cql:7: replication: east: not a count (got -1, allowed 0 to 255); is the row cut?"
+            "a.cql:7: replication: east: invalid count (got -1, expected 0 to 255); check the row"
         );
     }
 
     #[test]
     fn omits_unset_parts() {
-        assert_eq!(InputError::over_limit(9, "lines").in_file("a").to_string(), "a: more than the limit of 9 lines");
+        assert_eq!(InputError::over_limit(9, "lines").in_file("a").to_string(), "a: exceeds the limit of 9 lines");
         assert_eq!(InputError::unknown("node", "n9", ["n1"]).to_string(), "unknown node \"n9\"; did you mean `n1`?");
     }
 }

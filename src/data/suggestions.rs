@@ -55,6 +55,6 @@ pub fn spelling_hint(name: &str, known: &mut dyn Iterator<Item = &str>) -> Strin
         (Some(near), _) => format!("did you mean `{near}`?"),
         (None, 0) => "none are known".to_string(),
         (None, 1..=24) => format!("known: {}", all.join(", ")),
-        (None, count) => format!("known: {} … {} ({count})", all[..3].join(", "), all[count - 1]),
+        (None, count) => format!("known: {} … {} ({count} in total)", all[..3].join(", "), all[count - 1]),
     }
 }

@@ -15,13 +15,13 @@ const MAX_LINE_BYTES: usize = 64 << 20;
 
 /// The magic bytes of binary formats that are often mistaken for text, each with advice for the user.
 const BINARY_FORMATS: [(&[u8], &str); 8] = [
-    (b"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"),
+    (b"PK\x03\x04", "a spreadsheet or a zip archive; save the sheet as CSV, or extract the archive"),
     (b"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"),
-    (b"PAR1\x15", "a Parquet file; write it with `to_csv`"),
-    (b"\x93NUMPY", "a NumPy array; write it with `savetxt`"),
-    (b"\x28\xb5\x2f\xfd", "compressed with zstd; unpack it, or use gzip"),
-    (b"\xfd7zXZ", "compressed with xz; unpack it, or use gzip"),
-    (b"BZh91AY", "compressed with bzip2; unpack it, or use gzip"),
+    (b"PAR1\x15", "in Parquet format; export it with `to_csv`"),
+    (b"\x93NUMPY", "a NumPy array; export it with `savetxt`"),
+    (b"\x28\xb5\x2f\xfd", "compressed with zstd; decompress it, or use gzip"),
+    (b"\xfd7zXZ", "compressed with xz; decompress it, or use gzip"),
+    (b"BZh91AY", "compressed with bzip2; decompress it, or use gzip"),
     (b"{\\rtf", "rich text (RTF); save it as plain text"),
 ];
 
@@ -51,11 +51,11 @@ pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
         return Err(InputError::new("is a directory"));
     }
     if !meta.is_file() && !path.starts_with("/dev") {
-        return Err(InputError::new("is not a regular file").hint("`-` reads standard input"));
+        return Err(InputError::new("is not a regular file").hint("use `-` to read from standard input"));
     }
     if meta.len() > limit as u64 {
         return Err(InputError::new(format!(
-            "the file is {} MB, the limit is {} MiB",
+            "the file is {} MB, which exceeds the limit of {} MiB",
             meta.len() / 1_000_000,
             limit >> 20
         )));
@@ -85,7 +85,7 @@ pub fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, Input
 }
 
 fn too_large(limit: usize) -> InputError {
-    InputError::new(format!("larger than the limit of {} MiB", limit >> 20))
+    InputError::new(format!("the input exceeds the limit of {} MiB", limit >> 20))
 }
 
 /// Decompresses and decodes a file of at most `limit` bytes.
@@ -95,7 +95,7 @@ pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputErro
     }
     if bytes.starts_with(&[0x1f, 0x8b]) {
         let unpacked = read_stream(MultiGzDecoder::new(&bytes[..]), limit);
-        bytes = unpacked.map_err(|reason| InputError::new(format!("cannot unpack the gzip file: {reason}")))?;
+        bytes = unpacked.map_err(|reason| InputError::new(format!("cannot decompress the gzip file: {reason}")))?;
     }
     if let Some((_, format)) = BINARY_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
         return Err(InputError::new(format!("this file is {format}")));
@@ -121,7 +121,7 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputE
     let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(text),
-        _ => Err(InputError::new("the UTF-16 text is damaged or cut off")),
+        _ => Err(InputError::new("the UTF-16 text is corrupt or truncated")),
     }
 }
 
@@ -130,7 +130,7 @@ fn decode_utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputE
     let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
     match text {
         Some(text) if rest.is_empty() => Ok(text),
-        _ => Err(InputError::new("the UTF-32 text is damaged or cut off")),
+        _ => Err(InputError::new("the UTF-32 text is corrupt or truncated")),
     }
 }
 
@@ -142,10 +142,10 @@ fn decode_windows_1252(bytes: &[u8], first_invalid: usize) -> Result<DecodedText
     }
     let line = 1 + bytes[..first_invalid].iter().filter(|byte| **byte == b'\n').count();
     if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) {
-        let reason = format!("line {line} is not UTF-8, though other parts are");
+        let reason = format!("line {line} is not valid UTF-8, but other parts of the file are");
         return Err(InputError::new(reason).hint("save the file as UTF-8"));
     }
-    let notice = format!("line {line} is not UTF-8, so the file is read as Windows-1252");
+    let notice = format!("line {line} is not valid UTF-8, so the file is decoded as Windows-1252");
     Ok(DecodedText { text: bytes.iter().map(windows_1252_character).collect(), notice: Some(notice) })
 }
 
@@ -242,18 +242,21 @@ mod tests {
         assert_eq!(decoded(gzip(TEXT.as_bytes())).as_deref(), Ok(TEXT));
         let guessed = decode(b"a,\xb5s\n\x80".to_vec(), 100).expect("it is Windows-1252");
         assert_eq!(guessed.text, TEXT);
-        assert_eq!(guessed.notice.as_deref(), Some("line 1 is not UTF-8, so the file is read as Windows-1252"));
+        assert_eq!(
+            guessed.notice.as_deref(),
+            Some("line 1 is not valid UTF-8, so the file is decoded as Windows-1252")
+        );
     }
 
     #[test]
     fn rejects_non_text_files_with_reason() {
         let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused").to_string();
         assert!(reason(b"PK\x03\x04\x14\0").contains("save the sheet as CSV"));
-        assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not UTF-8, though other parts are"));
-        assert!(reason(b"\xff\xfea\0b").contains("UTF-16 text is damaged"));
+        assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not valid UTF-8, but other parts of the file are"));
+        assert!(reason(b"\xff\xfea\0b").contains("UTF-16 text is corrupt"));
         assert_eq!(reason(b"\x89PNG\0\0"), "this is not a text file");
-        assert!(reason(&gzip(b"a,b\n")[..20]).starts_with("cannot unpack the gzip file"));
-        assert!(reason(&gzip(&vec![b'\n'; 2 << 20])).ends_with("larger than the limit of 1 MiB"));
+        assert!(reason(&gzip(b"a,b\n")[..20]).starts_with("cannot decompress the gzip file"));
+        assert!(reason(&gzip(&vec![b'\n'; 2 << 20])).ends_with("exceeds the limit of 1 MiB"));
     }
 
     #[test]

@@ -47,18 +47,18 @@ pub(super) fn write(
         options.rate.is_some(),
         "load",
         "clients.app.arrival.open.rate",
-        format!("{rate} in all"),
+        format!("{rate} in total"),
         "--rate",
     );
     let reads = options.reads.unwrap_or(DEFAULT_READ_FRACTION);
     if !(0.0..=1.0).contains(&reads) {
-        return Err(InputError::new("not a fraction").field("--reads").got(reads.to_string()).allowed("0 to 1"));
+        return Err(InputError::new("invalid fraction").field("--reads").got(reads.to_string()).allowed("0 to 1"));
     }
     writer.set(
         "clients.0.mix",
         json!({ "get": to_json(&reads), "put": to_json(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
     );
-    writer.report_given_or_assumed(options.reads.is_some(), "share of reads", "clients.app.mix", reads, "--reads");
+    writer.report_given_or_assumed(options.reads.is_some(), "read fraction", "clients.app.mix", reads, "--reads");
     let size = options.value_size.as_deref().unwrap_or(DEFAULT_VALUE_SIZE);
     writer.set_unless_default("clients.0.value_size", json!(size));
     writer.report_given_or_assumed(
@@ -72,7 +72,7 @@ pub(super) fn write(
     writer.report_assumed_field(
         "keys",
         "clients.app.keys",
-        format!("{DEFAULT_KEY_COUNT}, all equally likely"),
+        format!("{DEFAULT_KEY_COUNT}, uniformly distributed"),
         "--set clients.app.keys=…",
     );
     let timeout = if writer.store == Store::ScyllaDb6 { "12s, as in Java driver 3" } else { "2s, as in Java driver 4" };
@@ -85,7 +85,7 @@ pub(super) fn write(
         writer.report_assumed_field(
             "clients",
             "clients.app.location",
-            format!("in {region}, since not all regions have copies"),
+            format!("in {region}, because not all regions have replicas"),
             "--set clients.app.location=…",
         );
     }
@@ -128,7 +128,8 @@ pub(super) fn write_network(
     if topology.regions.len() > 1 {
         trips.push((REMOTE_ROUND_TRIP, options.remote_round_trip));
     } else if options.remote_round_trip.is_some() {
-        return Err(InputError::new("the files show only one data centre").field(REMOTE_ROUND_TRIP.option));
+        return Err(InputError::new("requires several data centres, but the input files describe only one")
+            .field(REMOTE_ROUND_TRIP.option));
     }
     for &(RoundTrip { subject, field, option, default_time, sigma }, given) in &trips {
         let trip = Span(u64::try_from(given.unwrap_or(default_time).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));

@@ -94,11 +94,19 @@ fn apply_statements<'a>(
     for Statement { verb, options, has_counter, location, .. } in statements {
         match (verb, created) {
             (Verb::CreateIfNotExists, Some(first)) => {
-                writer.report_not_simulated("IF NOT EXISTS", format!("it does nothing after {first}"), location);
+                writer.report_not_simulated(
+                    "IF NOT EXISTS",
+                    format!("ignored, because the statement at {first} already creates the object"),
+                    location,
+                );
                 continue;
             }
             (Verb::Create, Some(first)) => {
-                writer.report_not_simulated("earlier CREATE", format!("{location} replaces it"), first);
+                writer.report_not_simulated(
+                    "earlier CREATE",
+                    format!("replaced by the statement at {location}"),
+                    first,
+                );
                 merged = Options::new();
                 counter = None;
                 created = Some(location);
@@ -202,32 +210,42 @@ impl<'a> Schema<'a> {
                 }
                 _ => Replication::PerDataCentre(count),
             };
-            writer.report_taken("copies", resolved.describe(), "--copies");
+            writer.report_taken("replicas", resolved.describe(), "--copies");
             return Ok(resolved);
         }
         if let Some((resolved, location)) = declared {
-            writer.report_taken("copies", resolved.describe(), location);
+            writer.report_taken("replicas", resolved.describe(), location);
             return Ok(resolved);
         }
         if let Some((resolved, location)) = topology.infer_replication() {
             if topology.may_show_system_shares() {
-                let text = format!("{}, from the shares of nodes without data", resolved.describe());
-                writer.report_assumed_field("copies", "cluster.replication.n", text, "--copies, or the schema");
+                let text =
+                    format!("{}, inferred from the ownership percentages of nearly empty nodes", resolved.describe());
+                writer.report_assumed_field("replicas", "cluster.replication.n", text, "--copies, or the schema");
             } else {
-                writer.report_taken("copies", format!("{}, from the sum of the shares", resolved.describe()), location);
+                writer.report_taken(
+                    "replicas",
+                    format!("{}, inferred from the sum of the ownership percentages", resolved.describe()),
+                    location,
+                );
             }
             return Ok(resolved);
         }
         let fewest = topology.min_member_count().or(options.nodes).unwrap_or(3);
         let resolved = Replication::PerDataCentre(fewest.clamp(1, 3));
-        writer.report_assumed_field("copies", "cluster.replication.n", resolved.describe(), "--copies, or the schema");
+        writer.report_assumed_field(
+            "replicas",
+            "cluster.replication.n",
+            resolved.describe(),
+            "--copies, or the schema",
+        );
         Ok(resolved)
     }
 
     /// Writes the options of the table.
     pub fn write_table(&self, writer: &mut ScenarioWriter) -> Result<(), InputError> {
         for (name, (location, value)) in self.keyspace_options.iter().chain(&self.table_options) {
-            let invalid = |allowed: &str| location.error("wrong value").field(*name).allowed(allowed);
+            let invalid = |allowed: &str| location.error("invalid value").field(*name).allowed(allowed);
             let text = match value {
                 OptionValue::Plain(text) => text.to_lowercase(),
                 OptionValue::Map(entries) => entries.iter().map(|(key, value)| format!("{key}={value};")).collect(),
@@ -238,12 +256,7 @@ impl<'a> Schema<'a> {
                     let seconds: u32 =
                         parse_unambiguous_count(&text).ok_or_else(|| invalid("a whole number of seconds"))?;
                     let grace = duration_json(Span(u64::from(seconds) * 1_000_000_000));
-                    writer.set_and_report(
-                        "grace of tombstones",
-                        "cluster.deletes.tombstone.keep",
-                        grace.clone(),
-                        location,
-                    );
+                    writer.set_and_report("GC grace period", "cluster.deletes.tombstone.keep", grace.clone(), location);
                     // The grace period also limits the lifetime of hints.
                     if seconds == 0 {
                         writer.set("cluster.hints", json!("off"))
@@ -265,27 +278,31 @@ impl<'a> Schema<'a> {
                 "read_repair_chance" | "dclocal_read_repair_chance" if is_set => {
                     writer.report_not_simulated(
                         name,
-                        format!("{text} of the reads also repair replicas that the level does not need"),
+                        format!("read repair of replicas beyond the consistency level, with probability {text}"),
                         location,
                     );
                 }
                 "default_time_to_live" if is_set => {
-                    writer.report_not_simulated(name, "values do not expire here", location)
+                    writer.report_not_simulated(name, "simulated values never expire", location)
                 }
                 "durable_writes" if text == "false" => {
-                    writer.report_not_simulated(name, "writes without a commit log", location)
+                    writer.report_not_simulated(name, "writes that bypass the commit log", location)
                 }
                 "tablets" if !text.contains("enabled=false") => {
                     writer.report_not_simulated(name, TABLETS_NOTE, location)
                 }
                 "tombstone_gc" if !text.contains("mode=timeout") => {
-                    writer.report_not_simulated(name, "tombstones are removed after the grace period here", location);
+                    writer.report_not_simulated(
+                        name,
+                        "the simulation removes tombstones after the grace period",
+                        location,
+                    );
                 }
                 _ if ["replication", "gc_grace_seconds", "speculative_retry", "read_repair"].iter().any(|known| {
                     known.len().abs_diff(name.len()) <= 2 && (1..=2).contains(&strsim::osa_distance(known, name))
                 }) =>
                 {
-                    writer.report_not_simulated("not understood", format!("the option {name}"), location);
+                    writer.report_not_simulated("not recognised", format!("option {name}"), location);
                 }
                 _ => {}
             }
@@ -293,7 +310,7 @@ impl<'a> Schema<'a> {
         if let Some(location) = self.counter {
             writer.report_not_simulated(
                 "counter",
-                "last write wins does not describe counters; plain values are simulated",
+                "counters do not use last-write-wins; plain values are simulated instead",
                 location,
             );
         }
@@ -301,7 +318,7 @@ impl<'a> Schema<'a> {
     }
 }
 
-pub(super) const TABLETS_NOTE: &str = "tablets do not follow the ring; copies are placed by tokens here";
+pub(super) const TABLETS_NOTE: &str = "the simulation places replicas on the token ring, not by tablets";
 
 /// Returns the requested name, or else the first candidate, and reports the choice.
 fn select_name<'a>(
@@ -320,7 +337,7 @@ fn select_name<'a>(
                 .find(|name| **name == wanted)
                 .or(names.iter().find(|name| name.eq_ignore_ascii_case(wanted)));
             let unknown = || {
-                let reason = format!("the files have no {kind} {wanted:?}");
+                let reason = format!("{kind} {wanted:?} not found in the input files");
                 InputError::new(reason).field(&option).suggest(wanted, names.iter().copied())
             };
             writer.report_taken(kind, found.ok_or_else(unknown)?, &option);
@@ -329,7 +346,7 @@ fn select_name<'a>(
         (None, []) => {}
         (None, [only]) => writer.report_taken(kind, only, candidates[0].1),
         (None, [first, others @ ..]) => {
-            writer.report_assumed(kind, format!("{first}, and not {}", format_list(others)), &option)
+            writer.report_assumed(kind, format!("{first}, chosen over {}", format_list(others)), &option)
         }
     }
     Ok(names.first().copied())
@@ -341,9 +358,9 @@ fn parse_replication(
     location: &SourceLine,
     writer: &mut ScenarioWriter,
 ) -> Result<Replication, InputError> {
-    let OptionValue::Map(entries) = value else { return Err(InputError::new("needs a map with 'class'")) };
+    let OptionValue::Map(entries) = value else { return Err(InputError::new("expected a map with a 'class' key")) };
     if entries.len() > 256 {
-        return Err(InputError::new("more than 255 data centres"));
+        return Err(InputError::new("at most 255 data centres are supported"));
     }
     let class = entries.iter().find(|(key, _)| key == "class").and_then(|(_, class)| class.rsplit('.').next());
     let mut named = Vec::new();
@@ -352,20 +369,22 @@ fn parse_replication(
         if let Some(list) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             let racks: BTreeSet<&str> = list.split(',').filter(|rack| !rack.is_empty()).collect();
             if !racks.is_empty() && racks != topology.racks(key) {
-                let text =
-                    format!("the copies of {key} are only in {}; here all of its racks hold data", format_list(&racks));
-                writer.report_not_simulated("list of racks", text, location);
+                let text = format!(
+                    "{key} has replicas only in {}, but the simulation uses all of its racks",
+                    format_list(&racks)
+                );
+                writer.report_not_simulated("rack list", text, location);
             }
             named.push((key.clone(), racks.len() as u32));
             continue;
         }
         let (total, transient) = text.split_once('/').unwrap_or((text, "0"));
         let count = parse_unambiguous_count::<u8>(total)
-            .ok_or_else(|| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
+            .ok_or_else(|| InputError::new("invalid replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
             writer.report_not_simulated(
                 "transient replicas",
-                format!("all {count} replicas of {key} are full ones here"),
+                format!("all {count} replicas in {key} are simulated as full replicas"),
                 location,
             );
         }
@@ -390,7 +409,8 @@ fn parse_replication(
             if let Some(count) = default_factor
                 && known.is_empty()
             {
-                let text = format!("{count} in every other data centre; add `nodetool status`, which names them");
+                let text =
+                    format!("{count} in each unlisted data centre; add `nodetool status` output to identify them");
                 writer.report_not_simulated("replication_factor", text, location);
             }
             named.retain(|(_, count)| *count > 0);
@@ -400,27 +420,24 @@ fn parse_replication(
                 return Ok(Replication::PerDataCentre(*count));
             }
             match named.iter().find(|(name, _)| !known.is_empty() && !known.contains(&name.as_str())) {
-                Some((name, _)) => {
-                    Err(InputError::new(format!("nodetool shows no data centre {name:?}")).hint(format!(
-                        "{}. Are the files of one cluster, and is the output whole?",
+                Some((name, _)) => Err(InputError::new(format!("data centre {name:?} is not in the nodetool output"))
+                    .hint(format!(
+                        "check that the output is complete and that all files come from the same cluster; {}",
                         spelling_hint(name, &mut known.into_iter())
-                    )))
-                }
-                None if named.is_empty() => Err(InputError::new("no data centre has a copy")),
+                    ))),
+                None if named.is_empty() => Err(InputError::new("no data centre has any replicas")),
                 None => Ok(Replication::Named(named)),
             }
         }
-        _ => Err(InputError::new(
-            "needs SimpleStrategy with replication_factor, or NetworkTopologyStrategy with a factor",
-        )
-        .hint("--keyspace chooses another keyspace")),
+        _ => Err(InputError::new("expected SimpleStrategy or NetworkTopologyStrategy with a replication factor")
+            .hint("use --keyspace to select another keyspace")),
     }
 }
 
 impl Replication {
     fn describe(&self) -> String {
         match self {
-            Replication::Simple(count) => format!("{count} in all, whatever the racks and data centres"),
+            Replication::Simple(count) => format!("{count} in total, ignoring racks and data centres"),
             Replication::PerDataCentre(count) => format!("{count} in each data centre"),
             Replication::Named(named) => format_list(named.iter().map(|(name, count)| format!("{count} in {name}"))),
         }

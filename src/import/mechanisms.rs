@@ -23,8 +23,8 @@ const SETTING_FIELDS: [(&str, &str, &str); 10] = [
     ("dynamic_snitch_reset_interval", "snitch reset", "cluster.reads.order.latency.reset"),
     ("phi_convict_threshold", "phi threshold", "cluster.detector.phi.threshold"),
     ("concurrent_reads", "read workers", "cluster.storage.workers"),
-    ("native_transport_max_threads", "requests at a time", "cluster.coordination.admission.limit"),
-    ("native_transport_timeout", "timeout from arrival", "cluster.coordination.admission.timeout"),
+    ("native_transport_max_threads", "concurrent requests", "cluster.coordination.admission.limit"),
+    ("native_transport_timeout", "transport timeout", "cluster.coordination.admission.timeout"),
 ];
 
 /// Returns whether a setting is for a mechanism that the ScyllaDB model does not have.
@@ -52,17 +52,17 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         writer.set_and_report("joining nodes", "cluster.transfer.joins", json!("empty"), &found.location);
     }
     if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
-        let text = "a node drops a failed disk, and answers without its data; here it stops";
+        let text = "a real node stops using a failed disk and responds without its data; a simulated node stops";
         writer.report_not_simulated("best_effort", text, &policy.location);
     }
     if let Some(found) = is_word("disk_failure_policy", "ignore") {
-        writer.set_and_report("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
+        writer.set_and_report("stop on disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
     }
     if let Some(found) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
-        writer.set_and_report("order of replicas", "cluster.reads.order", json!(order), &found.location);
+        writer.set_and_report("replica order", "cluster.reads.order", json!(order), &found.location);
     } else if let Some(found) = simple_snitch {
-        let text = "it ranks replicas in ring order; here a coordinator prefers itself and its rack";
+        let text = "this snitch ranks replicas in ring order, but a simulated coordinator prefers itself and its rack";
         writer.report_not_simulated("SimpleSnitch", text, &found.location);
     }
     for (name, subject, path) in SETTING_FIELDS {
@@ -98,7 +98,7 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         if let Some(found) = group {
             writer.report_not_simulated(
                 "group commit",
-                "its wait counts only if the storage times include it",
+                "the wait for the group's sync is simulated only if the storage latencies include it",
                 &found.location,
             );
         }
@@ -109,14 +109,14 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         && !is_scylladb
     {
         writer.set_and_report(
-            "deadlines at replicas",
+            "replica deadlines",
             "cluster.coordination.propagates_deadline",
             json!(false),
             &found.location,
         );
     }
     if let Some(found) = get("hinted_handoff_enabled").filter(|found| matches!(found.value, SettingValue::Word(_))) {
-        writer.report_not_simulated(&found.key, "hints are on in all data centres here", &found.location);
+        writer.report_not_simulated(&found.key, "the simulation enables hints in all data centres", &found.location);
     }
     let tablets = ["enable_tablets", "tablets_mode_for_new_keyspaces"].into_iter().find_map(get);
     if let Some(found) = tablets.filter(|found| is_off(&found.key).or(is_word(&found.key, "disabled")).is_none()) {
@@ -152,8 +152,9 @@ fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     };
     if let Some((_, found)) = old {
         writer.set_unless_default(PATH, json!("never"));
-        let text = format!("none, as before Cassandra 4.1.6, since {} is an old name", found.key);
-        writer.report_assumed_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
+        let text =
+            format!("none, as before Cassandra 4.1.6, because the configuration uses the old name {}", found.key);
+        writer.report_assumed_field("transport timeout", PATH, text, &format!("--set {PATH}=12s"));
     }
 }
 
@@ -165,16 +166,16 @@ fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
         let cassandra_only: Vec<&Setting> = cassandra_only.map(|(_, found)| found).collect();
         if let Some(first) = cassandra_only.first() {
             let text = format!(
-                "the model of ScyllaDB has no use for {}",
+                "the ScyllaDB model ignores {}",
                 format_list(cassandra_only.iter().map(|setting| &setting.key))
             );
-            writer.report_not_simulated("Cassandra's settings", text, &first.location);
+            writer.report_not_simulated("Cassandra settings", text, &first.location);
         }
         for (name, found) in &settings.values {
             if let Some(first) = find_setting(contents, name).filter(|first| first.value != found.value) {
                 writer.report_not_simulated(
                     &found.key,
-                    format!("all nodes have the value of {} here", first.location),
+                    format!("differs between files; all simulated nodes use the value at {}", first.location),
                     &found.location,
                 );
             }

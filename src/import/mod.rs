@@ -150,7 +150,8 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<ImportResu
     writer.retract_overridden(&options.set);
     let mut measured_files = Vec::new();
     for table in contents.histograms.iter().filter(|table| table.kind == HistogramKind::Requests) {
-        let text = "whole requests are not service times; `dynamo-sim fit` compares the model with them";
+        let text = "contains whole-request latencies, not storage latencies; use `dynamo-sim fit` to compare the model \
+             with them";
         writer.report_not_simulated("proxyhistograms", text, &table.location);
         measured_files.push(table.location.file.clone());
     }
@@ -173,26 +174,30 @@ fn render_and_load(writer: &ScenarioWriter, options: &ImportOptions) -> Result<(
 fn invalid_scenario(errors: Errors) -> InputError {
     let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
     let lines: String = lines.take(10).collect();
-    InputError::new(format!("these files and options make no valid scenario:{lines}"))
+    InputError::new(format!("the scenario generated from these files and options is invalid:{lines}"))
 }
 
 /// Reports the content that the readers have skipped or not understood.
 fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
     if let Some((version, location)) = &contents.version {
-        writer.report_not_simulated("release", format!("{version}; the rules are those of the store above"), location);
+        writer.report_not_simulated(
+            "release",
+            format!("{version}; the simulation uses the store model listed above"),
+            location,
+        );
     }
     for (subject, text, location) in &contents.not_simulated {
         writer.report_not_simulated(subject, text, location);
     }
     for file in &contents.skipped_files {
-        writer.report_not_simulated("skipped file", "nothing in it is recognised", file);
+        writer.report_not_simulated("skipped file", "no supported content found", file);
     }
     for locations in contents.unrecognised_lines.chunk_by(|left, right| left.file == right.file) {
         let lines =
             format_list(locations.iter().map(|location| location.line).collect::<std::collections::BTreeSet<_>>());
         writer.report_not_simulated(
-            "not understood",
-            format!("these lines may bear on the model: {lines}"),
+            "not recognised",
+            format!("these lines may affect the model: {lines}"),
             &locations[0],
         );
     }
@@ -225,7 +230,7 @@ fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Fin
         (None, None, None, Some(settings)) => (Store::Cassandra41, settings.location.to_string(), &mut findings.taken),
         (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };
-    let text = format!("the rules and defaults of {}", writer::format_value(&writer::to_json(&store)));
+    let text = format!("behaviour and defaults of {}", writer::format_value(&writer::to_json(&store)));
     list.push(Finding { subject: "store".into(), text, source });
     Ok(store)
 }

@@ -180,14 +180,18 @@ impl<'a> Ownership<'a> {
             self.config.initial_members.iter().zip(&shares).map(|(node, share)| format!("{} {share:.2}%", name(node))),
         );
         if self.matches_printed(&shares, if are_fitted { 2.0 * ROUNDING_ERROR } else { ROUNDING_ERROR }) {
-            writer.report_taken("shares", format!("{text}, as printed"), location);
+            writer.report_taken("ownership", format!("{text}, matching the nodetool output"), location);
         } else {
             let hint = if are_fitted {
-                "add `nodetool ring`"
+                "add `nodetool ring` output"
             } else {
-                "are they of another keyspace or strategy, or are rows missing?"
+                "check whether that output is for another keyspace or replication strategy, or lacks rows"
             };
-            writer.report_not_simulated("shares", format!("{text} here; the printed ones differ: {hint}"), location);
+            writer.report_not_simulated(
+                "ownership",
+                format!("the simulated ring has {text}, which differs from the nodetool output; {hint}"),
+                location,
+            );
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Scena
         .copied();
     if let Some(other) = storage_tables.iter().find(|other| table.is_none_or(|table| table.location != other.location))
     {
-        let text = "only the first one of the chosen table is used, for all nodes";
+        let text = "only the first output for the selected table is used, and it applies to all nodes";
         writer.report_not_simulated("other tablehistograms", text, &other.location);
     }
     let columns = [
@@ -55,18 +55,13 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Scena
             }
             None => {
                 writer.set(&path, json!({ "lognormal": { "median": typical, "sigma": 0.5 } }));
-                writer.report_assumed_field(
-                    &subject,
-                    &path,
-                    format!("{typical} in the median"),
-                    "nodetool tablehistograms",
-                );
+                writer.report_assumed_field(&subject, &path, format!("median {typical}"), "nodetool tablehistograms");
             }
         }
     }
     if let Some(table) = table {
         if columns.iter().any(|(_, column, _)| column.is_some()) {
-            let text = "a power law from the last percentile to Max, so P99.9 is not measured";
+            let text = "P99.9 is not measured, so a power law is assumed between the highest percentile and Max";
             writer.report_assumed("storage tail", text, "--set cluster.storage.read=… --set cluster.storage.write=…");
         }
         if !table.other_columns.is_empty() {
@@ -74,7 +69,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Scena
         }
         if let Some(bytes) = table.partition_bytes {
             let text = format!(
-                "{} in the median; a request may touch only a part of it",
+                "median {}; a request may access only part of a partition",
                 format_value(&to_json(&Size(bytes)))
             );
             writer.report_not_simulated("partition size", text, &table.location);

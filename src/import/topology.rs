@@ -75,7 +75,7 @@ impl<'a> Topology<'a> {
         {
             writer.report_not_simulated(
                 "tokens",
-                "the ring lacks rows, so its tokens are not used; paste all of it",
+                "ignored, because the `nodetool ring` output is incomplete; paste the complete output",
                 &table.location,
             );
         }
@@ -85,18 +85,14 @@ impl<'a> Topology<'a> {
         match contents.manifest_nodes.first() {
             Some(_) if nodes.is_empty() => nodes = self::collect_nodes(&contents.manifest_nodes, false, writer)?,
             Some(table) => writer.report_not_simulated(
-                "nodes of the manifest",
-                "those that nodetool shows are used",
+                "manifest nodes",
+                "the nodes listed by nodetool are used instead",
                 &table.location,
             ),
             None => {}
         }
         if let Some(node) = nodes.iter().find(|node| node.table.has_gap) {
-            writer.report_not_simulated(
-                "missing rows",
-                "only the nodes that are shown are simulated",
-                &node.table.location,
-            );
+            writer.report_not_simulated("missing rows", "only the listed nodes are simulated", &node.table.location);
         }
         let has_tokens =
             !nodes.is_empty() && (is_complete || !uses_ring) && nodes.iter().all(|node| !node.tokens.is_empty());
@@ -177,9 +173,11 @@ impl<'a> Topology<'a> {
         }
         match (self.nodes.first(), options.nodes) {
             (Some(node), Some(_)) => {
-                return Err(
-                    InputError::new(format!("{} already gives the nodes", node.table.location)).field("--nodes")
-                );
+                return Err(InputError::new(format!(
+                    "cannot be used, because {} already lists the nodes",
+                    node.table.location
+                ))
+                .field("--nodes"));
             }
             (Some(_), None) => self.write_nodes(writer),
             (None, given) => {
@@ -259,21 +257,25 @@ impl<'a> Topology<'a> {
             let address = |(index, node): (usize, &Node<'_>)| (node_name(index), json!(node.row.address));
             writer.set("addresses", Map::from_iter(self.nodes.iter().enumerate().map(address)).into());
         }
-        let order = if has_addresses { "their addresses" } else { "the manifest" };
+        let order = if has_addresses { "address" } else { "manifest" };
         for (data_centre, region) in &self.regions {
             let members: Vec<usize> =
                 (0..self.nodes.len()).filter(|index| self.nodes[*index].row.data_centre == *data_centre).collect();
             let racks =
                 format_list(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
             let nodes = pluralize(members.len(), "node");
-            let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(members[0]));
+            let text = format!("{nodes} starting at {}, in {order} order; racks {racks}", node_name(members[0]));
             writer.report_taken(&format!("region {region}"), text, &self.nodes[members[0]].table.location);
         }
         type RowPredicate = fn(&NodeRow) -> bool;
         let states: [(&str, &str, RowPredicate); 3] = [
-            ("down", "up here; a `crash` step takes a node down", |row| row.is_down),
-            ("joining", "no member here; a `join` step adds a node", |row| row.state == State::Joining),
-            ("leaving or moving", "a normal member here", |row| matches!(row.state, State::Leaving | State::Moving)),
+            ("down", "simulated as up; use a `crash` step to take a node down", |row| row.is_down),
+            ("joining", "not a ring member in the simulation; use a `join` step to add a node", |row| {
+                row.state == State::Joining
+            }),
+            ("leaving or moving", "simulated in the normal state", |row| {
+                matches!(row.state, State::Leaving | State::Moving)
+            }),
         ];
         for (state, remark, has_state) in states {
             let members: Vec<usize> = (0..self.nodes.len()).filter(|index| has_state(self.nodes[*index].row)).collect();
@@ -307,8 +309,9 @@ impl<'a> Topology<'a> {
         let mut is_random = self.nodes.iter().flat_map(|node| &node.tokens).any(|token| *token > i128::from(i64::MAX));
         match find_setting(contents, "partitioner").map(|setting| (&setting.value, &setting.location)) {
             Some((SettingValue::Word(name), location)) if name == "Murmur3Partitioner" && is_random => {
-                let error = location.error("the tokens of the ring are too large for it").field("partitioner");
-                return Err(error.hint("are the files of one cluster?"));
+                let error =
+                    location.error("the ring's tokens are too large for Murmur3Partitioner").field("partitioner");
+                return Err(error.hint("check that all files come from the same cluster"));
             }
             Some((SettingValue::Word(name), location))
                 if name == "Murmur3Partitioner" || name == "RandomPartitioner" =>
@@ -316,9 +319,11 @@ impl<'a> Topology<'a> {
                 is_random = name == "RandomPartitioner";
                 writer.report_taken("partitioner", name, location);
             }
-            Some((_, location)) => {
-                writer.report_not_simulated("partitioner", "keys are hashed here, so they spread evenly", location)
-            }
+            Some((_, location)) => writer.report_not_simulated(
+                "partitioner",
+                "the simulation hashes keys, so they are spread evenly",
+                location,
+            ),
             None => {}
         }
         if is_random {
@@ -342,7 +347,7 @@ impl<'a> Topology<'a> {
         writer.set("cluster.ring", json!({ "tokens": Map::from_iter(self.nodes.iter().enumerate().map(entry)) }));
         let count: usize = self.nodes.iter().map(|node| node.tokens.len()).sum();
         let scaled = if is_random { ", scaled from the range of RandomPartitioner" } else { "" };
-        writer.report_taken("tokens", format!("all {count} of the ring{scaled}"), &self.nodes[0].table.location);
+        writer.report_taken("tokens", format!("all {count} from the ring{scaled}"), &self.nodes[0].table.location);
     }
 
     fn write_token_count(&self, contents: &Contents, writer: &mut ScenarioWriter) {
@@ -363,21 +368,19 @@ impl<'a> Topology<'a> {
             .map(|(max_count, node)| (u64::from(*max_count), &node.table.location));
         match from_status.or(from_settings).or(implicit) {
             Some((count, location)) => {
-                writer.report_taken("tokens", format!("{count} for each node"), location);
+                writer.report_taken("tokens", format!("{count} per node"), location);
                 writer.set_unless_default(PATH, json!(count));
                 if self.token_counts.iter().any(|tokens| u64::from(*tokens) != count) {
                     writer.report_not_simulated(
-                        "unequal tokens",
-                        "all nodes get the largest number; add `nodetool ring`",
+                        "unequal token counts",
+                        "all nodes get the highest count; add `nodetool ring` output",
                         location,
                     );
                 }
             }
-            None => writer.report_assumed(
-                "tokens",
-                format!("{} for each node", writer.store_default(PATH)),
-                "nodetool ring",
-            ),
+            None => {
+                writer.report_assumed("tokens", format!("{} per node", writer.store_default(PATH)), "nodetool ring")
+            }
         }
     }
 
@@ -388,13 +391,13 @@ impl<'a> Topology<'a> {
         }
         let is_allocated = matches!(token_allocation(contents), Allocation::StoreDefault | Allocation::Configured(_));
         let description = if are_fitted {
-            "made up to give the printed shares"
+            "generated to match the reported ownership"
         } else if is_allocated && writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" {
-            "allocated for 3 copies"
+            "allocated for replication factor 3"
         } else {
             "random"
         };
-        writer.report_assumed_field("positions of tokens", "cluster.ring", description, "nodetool ring");
+        writer.report_assumed_field("token positions", "cluster.ring", description, "nodetool ring");
         let unsupported = match token_allocation(contents) {
             Allocation::Configured(found) if !matches!(found.value, SettingValue::Count(3)) => Some(found),
             Allocation::Configured(_) if writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" => None,
@@ -406,7 +409,7 @@ impl<'a> Topology<'a> {
         {
             writer.report_not_simulated(
                 "token allocation",
-                "the real tokens may be more even or less; add `nodetool ring`",
+                "the real ring may be more or less balanced than the simulated one; add `nodetool ring` output",
                 &found.location,
             );
         }
@@ -422,7 +425,7 @@ impl<'a> Topology<'a> {
                 writer.set(TOKEN_PLACEMENT_PATH, json!("random"));
             }
             Allocation::Configured(found @ Setting { value: SettingValue::Count(3), .. }) => {
-                writer.report_taken("token allocation", "for 3 copies", &found.location)
+                writer.report_taken("token allocation", "for replication factor 3", &found.location)
             }
             Allocation::Configured(_) | Allocation::StoreDefault => {}
         }
@@ -454,7 +457,8 @@ impl<'a> Topology<'a> {
         }
         if copy_count > 0 && bytes >= copy_count as f64 {
             let size = to_json(&Size(round_significant(bytes / copy_count as f64, 3) as u64));
-            let text = format!("{} in each copy, from the Load of all keyspaces", format_value(&size));
+            let text =
+                format!("{} before replication, from the Load column, which covers all keyspaces", format_value(&size));
             writer.report_taken("data", text, &self.nodes[0].table.location);
             writer.set("cluster.data", size);
         }
@@ -497,28 +501,34 @@ fn collect_nodes<'a>(
         if !repeated.is_empty() {
             writer.report_not_simulated(
                 "repeated output",
-                "this data centre was shown before; the first table is used",
+                "this data centre is listed more than once; the first listing is used",
                 &table.location,
             );
         }
         if let Some(row) = fresh.iter().find(|row| row.has_remark) {
             writer.report_not_simulated(
                 "remarks",
-                "words after a rack are no part of its name",
+                "text after the rack name is ignored",
                 SourceLine { line: row.line, ..table.location.clone() },
             );
         }
         for row in fresh {
             if row.token_count == Some(0) {
                 let location = SourceLine { line: row.line, ..table.location.clone() };
-                writer.report_not_simulated("node without tokens", "it holds no data, and gets no name", location);
+                writer.report_not_simulated(
+                    "node without tokens",
+                    "omitted from the scenario, because it holds no data",
+                    location,
+                );
                 continue;
             }
             // In `status` each row is a node, even if all addresses were replaced by one word.
             let known = *by_address.entry((&row.data_centre, &row.address)).or_insert(nodes.len());
             let index = if is_ring { known } else { nodes.len() };
             if index == MAX_NODES || first_tables.len() > MAX_REGIONS {
-                return Err(table.location.error(format!("more than {MAX_NODES} nodes or {MAX_REGIONS} data centres")));
+                return Err(table.location.error(format!(
+                    "the cluster exceeds the limit of {MAX_NODES} nodes or {MAX_REGIONS} data centres"
+                )));
             }
             if index == nodes.len() {
                 nodes.push(Node { row, table, tokens: Vec::new() });
@@ -529,7 +539,7 @@ fn collect_nodes<'a>(
                 Some(owner) if owner == index => {}
                 Some(_) => {
                     let location = SourceLine { line: row.line, ..table.location.clone() };
-                    return Err(location.error("another node has this token too").field("Token"));
+                    return Err(location.error("another node has the same token").field("Token"));
                 }
             }
         }

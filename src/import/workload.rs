@@ -77,14 +77,14 @@ impl<'a> WorkloadImporter<'a> {
 
     fn get_count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
         let Some(property) = self.get(name) else { return Ok(None) };
-        let error = || property.error("not a count in range").allowed(format!("{} to {}", range.start(), range.end()));
+        let error = || property.error("invalid count").allowed(format!("{} to {}", range.start(), range.end()));
         parse_unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
     }
 
     fn get_number(&mut self, name: &str, default: f64, max: f64) -> Result<f64, InputError> {
         let Some(property) = self.get(name) else { return Ok(default) };
         let number = property.value.parse().ok().filter(|number| (0.0..=max).contains(number));
-        number.ok_or_else(|| property.error("not a number in range").allowed(format!("0 to {max}")))
+        number.ok_or_else(|| property.error("invalid number").allowed(format!("0 to {max}")))
     }
 
     fn report_not_simulated(&mut self, subject: &str, text: &str, names: &[&str]) {
@@ -108,9 +108,9 @@ impl<'a> WorkloadImporter<'a> {
             ["readproportion", "updateproportion", "insertproportion", "readmodifywriteproportion"];
         if self.get_number("scanproportion", 0.0, MAX_PROPORTION)? > 0.0 {
             let error = self.by_name["scanproportion"].error("scans are not simulated");
-            return Err(error.hint("set it to 0; a group's `fan_out` reads several keys, but not a range"));
+            return Err(error.hint("set it to 0; a client group's `fan_out` can read several keys, but not a range"));
         }
-        if !self.writer.retract_assumption("share of reads", "clients.app.mix") {
+        if !self.writer.retract_assumption("read fraction", "clients.app.mix") {
             return Ok(());
         }
         let mut weights = [0.95, 0.05, 0.0, 0.0];
@@ -120,7 +120,9 @@ impl<'a> WorkloadImporter<'a> {
         let [read, update, insert, read_modify_write] = weights;
         let total = weights.iter().sum::<f64>();
         if total == 0.0 {
-            return Err(self.by_name[NAMES[0]].error("all proportions are 0").hint("give one a share"));
+            return Err(self.by_name[NAMES[0]]
+                .error("all proportions are 0")
+                .hint("set at least one to a positive value"));
         }
         // YCSB's update writes without reading.
         let mix = [("get", read), ("put", update + insert), ("update", read_modify_write)];
@@ -135,25 +137,31 @@ impl<'a> WorkloadImporter<'a> {
         let is_latest = self.value_equals("requestdistribution", "latest") == Some(true);
         if insert > 0.0 {
             let text = if is_latest {
-                "an insert overwrites the oldest key, which reads may choose before it is acknowledged"
+                "a simulated insert overwrites the oldest key, and reads may select that key before the insert is \
+                 acknowledged"
             } else {
-                "an insert is a put of an existing key, so keys are written more often than in YCSB"
+                "an insert is simulated as a put to an existing key, so each key is written more often than in YCSB"
             };
             self.report_not_simulated("new records", text, &["insertproportion"]);
         }
         if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
-            let text = "YCSB updates the newest keys; here each write takes the oldest and makes it the newest";
-            self.report_not_simulated("keys of updates", text, &["requestdistribution"]);
+            let text = "YCSB updates the newest keys, but each simulated write overwrites the oldest key, which becomes \
+                 the newest";
+            self.report_not_simulated("updated keys", text, &["requestdistribution"]);
         }
         if self.value_equals("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
             self.report_not_simulated(
                 "partial writes",
-                "YCSB updates one field; a put writes all",
+                "YCSB updates one field, but a simulated put writes all fields",
                 &["writeallfields"],
             );
         }
         if self.value_equals("readallfields", "true") == Some(false) {
-            self.report_not_simulated("partial reads", "YCSB reads one field; a get reads all", &["readallfields"]);
+            self.report_not_simulated(
+                "partial reads",
+                "YCSB reads one field, but a simulated get reads all fields",
+                &["readallfields"],
+            );
         }
         Ok(())
     }
@@ -168,7 +176,7 @@ impl<'a> WorkloadImporter<'a> {
             self.writer.report_assumed_field("number of keys", "clients.app.keys", count, "recordcount");
         } else if records != Some(count) {
             self.report_not_simulated(
-                "further records",
+                "excess records",
                 &format!("only {} are simulated", pluralize(count, "key")),
                 &["recordcount", "insertcount"],
             );
@@ -181,7 +189,7 @@ impl<'a> WorkloadImporter<'a> {
             _ if DISTRIBUTIONS.contains(&name) => json!({ name: { "count": count } }),
             _ => {
                 return Err(self.by_name["requestdistribution"]
-                    .error("not simulated")
+                    .error("unsupported distribution")
                     .allowed(DISTRIBUTIONS.join(", ")));
             }
         };
@@ -189,7 +197,7 @@ impl<'a> WorkloadImporter<'a> {
         if name == "zipfian" {
             self.writer.set("clients.0.scrambled", json!(true));
         }
-        let remark = if is_fixed { ", which is zipf without inserts" } else { "" };
+        let remark = if is_fixed { " (equivalent to zipf, as there are no inserts)" } else { "" };
         self.report_taken(
             "keys",
             format!("{count}, {name}{remark}"),
@@ -228,7 +236,7 @@ impl<'a> WorkloadImporter<'a> {
         if self.value_equals("fieldlengthdistribution", "constant") == Some(false) {
             self.report_not_simulated(
                 "field lengths",
-                "every field has the full `fieldlength`",
+                "every simulated field has the full `fieldlength`",
                 &["fieldlengthdistribution"],
             );
         }
@@ -249,12 +257,17 @@ impl<'a> WorkloadImporter<'a> {
             self.used.remove("target");
         } else if let Some(target) = target {
             self.writer.set("clients.0.arrival.open.rate", json!(format!("{target}/s")));
-            self.report_taken("load", format!("{target}/s in all"), &["target"]);
-            let text = "YCSB's threads fall behind a slow store; these clients keep the rate, with random gaps";
+            self.report_taken("load", format!("{target}/s in total"), &["target"]);
+            let text = "YCSB's threads slow down when the store is slow, but simulated clients keep the rate, with random \
+                 arrival times";
             self.report_not_simulated("pacing", text, &["target"]);
         } else {
             self.writer.set("clients.0.arrival", json!("closed"));
-            self.report_taken("load", "each session sends when it has its last response".into(), &["threadcount"]);
+            self.report_taken(
+                "load",
+                "closed loop: each session waits for a response before its next request".into(),
+                &["threadcount"],
+            );
         }
         Ok(())
     }
@@ -263,11 +276,12 @@ impl<'a> WorkloadImporter<'a> {
         // The defaults of `CassandraCQLClient` and `ScyllaCQLClient`.
         let (default_level, reason) = match self.get("scylla.local_dc").filter(|name| !name.value.is_empty()) {
             Some(_) => {
-                let text = "it only chooses the default levels; `clients.app.location` places the clients";
+                let text =
+                    "only affects the default consistency levels; use `clients.app.location` to place the clients";
                 self.report_not_simulated("local data centre", text, &["scylla.local_dc"]);
                 ("local_quorum", "as in YCSB with scylla.local_dc")
             }
-            None => ("quorum", "as on YCSB's main branch; 0.17.0 uses one"),
+            None => ("quorum", "as on YCSB's main branch; 0.17.0 uses ONE"),
         };
         for (side, field, option) in [("read", "r", "--level"), ("write", "w", "--write-level")] {
             let subject = format!("{side} level");
@@ -290,14 +304,14 @@ impl<'a> WorkloadImporter<'a> {
     fn report_unused_properties(&mut self, properties: &[Property]) {
         for name in ["operationcount", "maxexecutiontime"] {
             if self.get(name).is_some() {
-                self.report_not_simulated(name, "a run lasts the scenario's `duration`", &[name]);
+                self.report_not_simulated(name, "the scenario's `duration` sets the length of a run", &[name]);
             }
         }
         let is_replaced = |property: &&Property| self.by_name[property.name.as_str()].value != property.value;
         for file_properties in properties.chunk_by(|left, right| left.location.file == right.location.file) {
             let (replaced, mut unused): (Vec<_>, Vec<_>) = file_properties.iter().partition(is_replaced);
             unused.retain(|property| !self.used.contains(property.name.as_str()));
-            for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
+            for (subject, list) in [("overridden properties", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
                     let names =
                         humanize::truncated_list(list.iter().map(|property| property.name.as_str()), MAX_LISTED);

@@ -48,8 +48,9 @@ fn split_date<'a>(text: &'a str, format: &str) -> Option<(NaiveDate, &'a str)> {
 pub(super) fn parse_timestamp(text: &str, order: DateOrder) -> Option<Result<u64, InputError>> {
     let (date, rest) = match order.split(text) {
         Some(_) if order == DateOrder::Unknown => {
-            let reason = format!("{} is ambiguous: the day or the month may come first", excerpt(text));
-            return Some(Err(InputError::new(reason).hint("write dates as 2026-05-31")));
+            let reason =
+                format!("date {} is ambiguous, because either the day or the month may come first", excerpt(text));
+            return Some(Err(InputError::new(reason).hint("write dates in the form 2026-05-31")));
         }
         Some(split) => split,
         None => DATE_FORMATS.iter().find_map(|format| split_date(text, format))?,
@@ -57,8 +58,11 @@ pub(super) fn parse_timestamp(text: &str, order: DateOrder) -> Option<Result<u64
     let time = rest.trim_start_matches(['T', 't', ' ', ':', ',', '_']).replace(',', ".");
     let ns = parse_time_and_offset(&time)
         .and_then(|(time, offset)| date.and_time(time).and_local_timezone(offset).single()?.timestamp_nanos_opt());
-    let error =
-        || InputError::new("not a time since 1970").got(excerpt(text)).allowed("like 2026-05-31T10:00:00.250+02:00");
+    let error = || {
+        InputError::new("invalid timestamp")
+            .got(excerpt(text))
+            .allowed("a time in 1970 or later, such as 2026-05-31T10:00:00.250+02:00")
+    };
     Some(ns.and_then(|ns| u64::try_from(ns).ok()).ok_or_else(error))
 }
 

@@ -90,7 +90,8 @@ impl Heading {
             ParsedUnit::Known(factor) => {
                 let strict_unit = self.unit.as_deref().map(|word| parse_size_unit(word, LowercaseB::Ambiguous));
                 if let (Dimension::Size, Some(ParsedUnit::Ambiguous([bytes, bits]))) = (dimension, strict_unit) {
-                    notices.push(format!("the column {column} is read in {bytes}; for bits, write {bits}"));
+                    notices
+                        .push(format!("interpreting the unit of column {column} as {bytes}; for bits, write {bits}"));
                 }
                 Ok(Some(factor))
             }

@@ -50,7 +50,7 @@ pub fn read(text: &str) -> Result<SampleFile, FileErrors> {
     }
     log.histograms.retain(|_, histogram| histogram.count > 0);
     if log.histograms.is_empty() {
-        return Err(FileErrors::for_file("the log has no values"));
+        return Err(FileErrors::for_file("the histogram log contains no values"));
     }
     let tagged = log.histograms.into_iter().map(|(tag, histogram)| (tag.to_string(), histogram.representatives()));
     Ok(SampleFile { sets: tagged.collect(), is_histogram_log: true, is_ycsb: text.starts_with("#[Logging for: ") })
@@ -67,7 +67,7 @@ pub fn buckets_by_tag(text: &str) -> Option<Vec<(&str, BucketCounts)>> {
 }
 
 fn corrupt_error() -> InputError {
-    InputError::new("the histogram is damaged or cut off")
+    InputError::new("the histogram is corrupt or truncated")
 }
 
 fn is_comment(line: &str) -> bool {
@@ -96,13 +96,13 @@ impl<'a> Log<'a> {
         let tag = tag.map_or("", |rest| rest.split([',', '"']).next().unwrap_or(rest));
         let encoded = fields(line).next_back().unwrap_or("");
         if encoded.starts_with("DHIST") {
-            return Err(InputError::new("histograms of floating-point values (DoubleHistogram) are not read"));
+            return Err(InputError::new("histograms of floating-point values (DoubleHistogram) are not supported"));
         }
         let bytes = if encoded.starts_with("HIST") { decode_base64(encoded) } else { None };
-        let bytes = decompress(bytes.ok_or_else(|| InputError::new("not an entry of an HdrHistogram log"))?)?;
+        let bytes = decompress(bytes.ok_or_else(|| InputError::new("invalid HdrHistogram log entry"))?)?;
         self.byte_count += bytes.len();
         if self.byte_count > MAX_LOG_BYTES {
-            let reason = format!("the histograms unpack to more than the limit of {} MiB", MAX_LOG_BYTES >> 20);
+            let reason = format!("the decompressed histograms exceed the limit of {} MiB", MAX_LOG_BYTES >> 20);
             return Err(InputError::new(reason));
         }
         if self.histograms.len() == MAX_TAGS && !self.histograms.contains_key(tag) {
@@ -120,7 +120,7 @@ impl<'a> Log<'a> {
             self.bucket_count += usize::from(*bucket_total == 0);
             *bucket_total += count;
             if self.bucket_count > MAX_BUCKETS {
-                return Err(InputError::over_limit(MAX_BUCKETS, "different values"));
+                return Err(InputError::over_limit(MAX_BUCKETS, "distinct values"));
             }
         }
         Ok(())
@@ -268,7 +268,7 @@ fn decompress(bytes: Vec<u8>) -> Result<Vec<u8>, InputError> {
     let decoder = ZlibDecoder::new(rest.get(4..).ok_or_else(corrupt_error)?);
     decoder.take(MAX_HISTOGRAM_BYTES as u64 + 1).read_to_end(&mut plain).map_err(|_| corrupt_error())?;
     if plain.len() > MAX_HISTOGRAM_BYTES {
-        let reason = format!("the histogram unpacks to more than the limit of {} MiB", MAX_HISTOGRAM_BYTES >> 20);
+        let reason = format!("the decompressed histogram exceeds the limit of {} MiB", MAX_HISTOGRAM_BYTES >> 20);
         return Err(InputError::new(reason));
     }
     Ok(plain)
@@ -346,7 +346,7 @@ mod tests {
         let entry = encode_log([(Some("put"), &histogram)]);
         let log = |tags: usize| (0..tags).map(|tag| entry.replace("put", &tag.to_string())).collect::<String>();
         assert_eq!(read(&log(200)).expect("a log").by_tag(Some("199")).map(SampleSet::expanded), Ok(vec![7]));
-        assert_eq!(read(&log(1_025)).expect_err("too many").render("a"), "a:1025: more than the limit of 1024 tags");
+        assert_eq!(read(&log(1_025)).expect_err("too many").render("a"), "a:1025: exceeds the limit of 1024 tags");
     }
 
     #[test]

@@ -80,19 +80,19 @@ impl Regions {
 /// Returns a notice of how the entries are interpreted, unless their heading makes that clear.
 fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<String> {
     let kind = heading.or(title)?;
-    let reading = if kind.is_one_way { "one-way delays" } else { "round trips, and halved" };
+    let reading = if kind.is_one_way { "one-way delays" } else { "round-trip times and halved" };
     if kind.is_ambiguous {
         return Some(format!(
-            "the table is ambiguous about one-way delays and round trips; its entries are read as {reading}. \
-             Put either `one_way` or `rtt` in the column's heading or the table's corner"
+            "cannot tell whether the table contains one-way delays or round-trip times, so its entries are treated \
+             as {reading}. Write either `one_way` or `rtt` in the column header or the top-left cell"
         ));
     }
 
     let title = title?;
     if !title.is_ambiguous && title.is_one_way != kind.is_one_way {
-        Some(format!("the heading overrides the title, so the entries are read as {reading}"))
+        Some(format!("the column header overrides the table's title, so the entries are treated as {reading}"))
     } else if heading.is_none() && title.is_one_way {
-        Some("the title says that the delays are one-way, so they are not halved".into())
+        Some("the table's title says that the delays are one-way, so they are not halved".into())
     } else {
         None
     }
@@ -113,7 +113,7 @@ impl RoundTripTable {
     pub fn read(text: &str) -> Result<Parsed<RoundTripTable>, FileErrors> {
         let mut sheet = Sheet::parse_numeric(text, 2)?;
         if sheet.headings.is_empty() {
-            return Err(FileErrors::for_line(sheet.line, "the first row must name the regions"));
+            return Err(FileErrors::for_line(sheet.line, "the first row must contain the region names"));
         }
         let mut table = RoundTripTable { first_line: sheet.line, ..RoundTripTable::default() };
         let titles = String::from_iter(text.split_inclusive('\n').take(sheet.line as usize - 1));
@@ -139,14 +139,15 @@ impl RoundTripTable {
                     .split('_')
                     .any(|word| ["mean", "avg", "average", "median", "p50"].contains(&word))
             });
-            sheet.notices.extend(
-                likely
-                    .iter()
-                    .map(|&index| format!("the round trips are those of {}", excerpt(&sheet.headings[index].text))),
-            );
+            sheet.notices.extend(likely.iter().map(|&index| {
+                format!("reading round-trip times from column {}", excerpt(&sheet.headings[index].text))
+            }));
         }
         let [index] = likely[..] else {
-            return Err(FileErrors::for_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
+            return Err(FileErrors::for_line(
+                sheet.line,
+                "cannot identify the column of round-trip times; name it `rtt_ms`",
+            ));
         };
         let mark = sheet.detect_decimal_mark(&[index]);
         let column = self.column(sheet, index, mark)?;
@@ -159,7 +160,7 @@ impl RoundTripTable {
                 errors.add(row.line, reason);
             } else if self.insert_entry(from, to, Entry::new(&row, &column, self.is_one_way)).is_some() {
                 let [from, to] = ends.map(|end| excerpt(row.cell(end)));
-                errors.add(row.line, InputError::new(format!("a second row from {from} to {to}")));
+                errors.add(row.line, InputError::new(format!("duplicate row from {from} to {to}")));
             }
         }
         errors.into_result(())
@@ -185,7 +186,7 @@ impl RoundTripTable {
             let mut column = QuantityColumn { index, ..common };
             column.context.default_unit = unit.or(common.context.default_unit);
             if columns.insert(self.regions.add(name)?, column).is_some() {
-                errors.add(sheet.line, InputError::new(format!("a second column of {}", excerpt(name))));
+                errors.add(sheet.line, InputError::new(format!("duplicate column {}", excerpt(name))));
             }
         }
         let width = sheet.headings.len().max(labels + 1);
@@ -194,7 +195,7 @@ impl RoundTripTable {
             if let Err(reason) = sheet.check_width(row, if sheet.is_space_separated() { width } else { 0 }, width) {
                 errors.add(row.line, reason);
             } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
-                errors.add(row.line, InputError::new(format!("a second row of {}", excerpt(row.cell(labels)))));
+                errors.add(row.line, InputError::new(format!("duplicate row {}", excerpt(row.cell(labels)))));
             } else {
                 columns.iter().for_each(|(to, column)| {
                     _ = self.insert_entry(from, *to, Entry::new(row, column, self.is_one_way))
@@ -253,13 +254,17 @@ impl RoundTripTable {
         let (rows, columns): (Vec<_>, Vec<_>) =
             labels.partition(|(_, index)| self.entries.get(**index).is_some_and(|row| !row.is_empty()));
         if let ([(first, _), (other, _), ..], _) | (_, [(first, _), (other, _), ..]) = (&rows[..], &columns[..]) {
-            let error = InputError::new(format!("the region {name:?} may be {} or {}", excerpt(first), excerpt(other)));
-            let hint = "call it by a word that only one label has, such as its code";
+            let error = InputError::new(format!(
+                "region {name:?} is ambiguous: it matches both {} and {}",
+                excerpt(first),
+                excerpt(other)
+            ));
+            let hint = "name the region after a word that occurs in only one label, such as its region code";
             return if indices.is_empty() { Err(error.hint(hint)) } else { Ok(indices) };
         }
         for (label, index) in rows.into_iter().chain(columns) {
             if !is_code {
-                notices.push(format!("the region {name:?} is taken to be {}", excerpt(label)));
+                notices.push(format!("assuming that region {name:?} refers to {}", excerpt(label)));
             }
             indices.push(*index);
         }
@@ -308,7 +313,8 @@ impl RoundTripTable {
                 }
                 (Ok(Some(forward)), _) => delays.push((from as u32, to as u32, *forward)),
                 (Ok(None), Ok(None)) if from < to => {
-                    let reason = format!("the round trip between {:?} and {:?} is missing", regions[from], regions[to]);
+                    let reason =
+                        format!("the round-trip time between {:?} and {:?} is missing", regions[from], regions[to]);
                     errors.add(line, InputError::new(reason));
                 }
                 (Ok(None), _) => {}
@@ -316,12 +322,19 @@ impl RoundTripTable {
         }
         let mirrored = mirrored.first().map(|[from, to]| {
             let count = mirrored.len();
-            format!("entries that are missing or 0 take the round trip of the opposite direction ({count}), first from {from} to {to}")
+            format!(
+                "using the round-trip time of the opposite direction for entries that are missing or 0 ({count} in \
+                 total; the first is {from} to {to})"
+            )
         });
         let is_tiny = self.lacks_unit
             && delays.iter().map(|(.., span)| span.0).max().is_some_and(|max| (1..500_000).contains(&max));
         let tiny = if is_tiny {
-            Some("all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into())
+            Some(
+                "all round-trip times are below 1 ms; if the values are in seconds, write `s` in the table's \
+                 top-left cell"
+                    .into(),
+            )
         } else {
             None
         };
@@ -336,7 +349,7 @@ impl Entry {
         let one_way = match Dimension::Time.parse(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
             // A day exceeds any real round trip, and is still far from overflowing simulated time.
             Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * ns_per_ms).round() as u64))),
-            Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
+            Ok(_) => Err(format!("round-trip time must be at most 1 day, got {}", excerpt(cell)).into()),
             Err(_) if is_missing(cell) => Ok(None),
             Err(error) => Err(column.cell_error(&error, cell).to_string().into()),
         };
@@ -416,7 +429,11 @@ mod tests {
             "ms,west\neast_us,79\n",
         ] {
             let (delays, notice) = read(text).expect(text);
-            assert!(delays == [39_500, 39_500] && notice.contains("the opposite direction (1)"), "{text}");
+            assert!(
+                delays == [39_500, 39_500]
+                    && notice.contains("the opposite direction for entries that are missing or 0 (1 in total"),
+                "{text}"
+            );
         }
         assert!(read(",east_us,west\neast_us,,0.08\nwest,0.08,\n").expect("a table").1.contains("if they are seconds"));
     }
@@ -425,15 +442,18 @@ mod tests {
     fn errors_name_line_and_column() {
         let error_for = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).render("");
         assert_eq!(error_for("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
-        assert_eq!(error_for("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
-        assert_eq!(error_for("west,79", "east_us,79"), ":3: a second row of \"east_us\"");
-        assert_eq!(error_for("west\n", "west,west\n"), ":1: a second column of \"west\"");
+        assert_eq!(
+            error_for("0.3", "0.3,7"),
+            ":3: this row has 4 cells, but line 1 has 3; put quotes around cells that contain a comma"
+        );
+        assert_eq!(error_for("west,79", "east_us,79"), ":3: duplicate row \"east_us\"");
+        assert_eq!(error_for("west\n", "west,west\n"), ":1: duplicate column \"west\"");
         assert_eq!(error_for("west", "wets"), ":1: no row or column for the region \"west\"; did you mean `wets`?");
         assert_eq!(
             error_for("80.5\nwest,79", "\nwest,"),
-            ":2: the round trip between \"east_us\" and \"west\" is missing"
+            ":2: the round-trip time between \"east_us\" and \"west\" is missing"
         );
         let both = error_for("80.5\nwest,79", "slow\nwest,inf");
-        assert_eq!(both, ":2: west: not a number (got \"slow\")\n:3: east_us: not a number (got \"inf\")");
+        assert_eq!(both, ":2: west: expected a number (got \"slow\")\n:3: east_us: expected a number (got \"inf\")");
     }
 }

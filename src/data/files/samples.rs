@@ -11,6 +11,7 @@ use super::table::TableLine;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
 use crate::kernel::shared_samples::SharedSamples;
+use crate::measure::humanize::pluralize;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit, QuantityError};
 use crate::text::excerpt;
 
@@ -82,7 +83,9 @@ impl SampleFile {
             sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows_error)?;
         let indices = value_columns(&mut sheet, &first, dimension)?;
         let mixed = mixed_metrics_warning(&sheet, indices[0], &indices, &|_| true);
-        sheet.notices.extend(mixed.map(|reason| format!("all rows are samples, but {reason}")));
+        sheet
+            .notices
+            .extend(mixed.map(|reason| format!("treating all rows as samples of one distribution, but {reason}")));
         let mark = sheet.detect_decimal_mark(&indices);
         let mut columns = Vec::new();
         for index in indices {
@@ -112,7 +115,7 @@ impl SampleFile {
         let tags: Vec<String> = self.sets.keys().take(MAX_LISTED).map(|tag| excerpt(tag)).collect();
         let more = if self.sets.len() > MAX_LISTED { ", …" } else { "" };
         let kind = if self.is_histogram_log { "tags" } else { "columns" };
-        Err(InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))))
+        Err(InputError::new(format!("`tag` must be one of the file's {kind}: {}{more}", tags.join(", "))))
     }
 
     /// Returns a notice if the values of a log are too small to be durations in nanoseconds.
@@ -120,14 +123,14 @@ impl SampleFile {
         let median =
             self.is_histogram_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
         let (unit, factor) = match median {
-            _ if self.is_ycsb => ("microseconds, as YCSB records them", 1_000),
+            _ if self.is_ycsb => ("microseconds (YCSB's unit)", 1_000),
             ..50 => ("milliseconds", 1_000_000),
             50..100_000 => ("microseconds", 1_000),
             _ => return None,
         };
         Some(format!(
-            "the log is read in nanoseconds, so its median is {median}ns; if it is in {unit}, write \
-             {{\"scaled\": {{\"by\": {factor}, \"of\": {{\"samples\": …}}}}}}"
+            "interpreting the log as nanoseconds, which gives a median of {median}ns; if the values are in {unit}, \
+             write {{\"scaled\": {{\"by\": {factor}, \"of\": {{\"samples\": …}}}}}}"
         ))
     }
 }
@@ -157,7 +160,7 @@ fn read_columns(
         }
     }
     if missing > 0 {
-        sheet.notices.push(format!("cells without a value are skipped ({missing})"));
+        sheet.notices.push(format!("skipped {} without a value", pluralize(missing, "cell")));
     }
     by_column.retain(|(_, values)| !values.amounts.is_empty());
     errors.into_result(by_column).and_then(|by_column| {
@@ -177,31 +180,33 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
     let reject = |reason: String| Err(FileErrors::for_line(sheet.line, reason));
     if sheet.headings.is_empty() {
         return reject(format!(
-            "{} columns, or decimal commas, without a header; add a first line that names each column, such as `value`",
+            "found {} columns (or numbers with decimal commas) but no header; add a first line with column names, \
+             such as `value`",
             used.len()
         ));
     }
     if let Some(weight) = sheet.headings.iter().find(|heading| WEIGHT_COLUMNS.contains(&&*heading.name)) {
         let column = excerpt(&weight.text);
-        return reject(format!("with the column {column}, rows are not single samples; remove it, or use `quantiles`"));
+        return reject(format!(
+            "column {column} weights the rows, so they are not individual samples; remove the column, or use \
+             `quantiles`"
+        ));
     }
     let chosen = likely_value_columns(&sheet.headings, first, dimension);
     match chosen[..] {
         [] => {
             return reject(
-                "no column is known to have the samples; call it `value`, with its unit as in `value_ms`".into(),
+                "cannot identify the column of samples; name it `value`, with a unit suffix as in `value_ms`".into(),
             );
         }
-        [only] => {
-            sheet.notices.push(format!("the samples are those of the column {}", excerpt(&sheet.headings[only].text)))
-        }
+        [only] => sheet.notices.push(format!("reading samples from column {}", excerpt(&sheet.headings[only].text))),
         _ => {}
     }
     let mut names = Vec::new();
     for &column in &chosen {
         let name = &sheet.headings[column].text;
         if names.contains(&name) {
-            return reject(format!("a second column {}", excerpt(name)));
+            return reject(format!("duplicate column {}", excerpt(name)));
         }
         names.push(name);
     }
@@ -243,7 +248,7 @@ pub(super) fn mixed_metrics_warning(
             if names.len() <= 1 {
                 return None;
             }
-            Some(format!("by the column {column}, the rows measure different things: {shown}{more}"))
+            Some(format!("column {column} indicates that the rows mix different metrics: {shown}{more}"))
         },
     )
 }
@@ -310,10 +315,13 @@ mod tests {
     fn reports_a_notice_for_each_guess() {
         let notices = |text: &str| read(text).expect(text).1.join("\n");
         assert_eq!(notices("latency_ms\n0.5\n"), "");
-        assert_eq!(notices("Ping\nlatency_ms\n0.5\n"), "line 1 is skipped as a title (\"Ping\")");
-        assert_eq!(notices("op,latency_ms\nget,0.5\n"), "the samples are those of the column \"latency_ms\"");
-        assert_eq!(notices("ms\n0.5\n#N/A\n"), "cells without a value are skipped (1)");
-        assert_eq!(notices("us\n1.500\n2,5\n"), "numbers such as \"1.500\" are read with a comma as the decimal mark");
+        assert_eq!(notices("Ping\nlatency_ms\n0.5\n"), "skipped line 1 as a title (\"Ping\")");
+        assert_eq!(notices("op,latency_ms\nget,0.5\n"), "reading samples from column \"latency_ms\"");
+        assert_eq!(notices("ms\n0.5\n#N/A\n"), "skipped 1 cell without a value");
+        assert_eq!(
+            notices("us\n1.500\n2,5\n"),
+            "assuming that the decimal separator is a comma in numbers such as \"1.500\""
+        );
     }
 
     #[test]
@@ -322,15 +330,18 @@ mod tests {
             ("1ms\n2\n", ":2: value: \"2\" has no unit"),
             ("1mss\n2ms\n", ":1: value: unknown unit"),
             ("us\n1,500\n", ":2: value: \"1,500\" is ambiguous; write \"1500\" or \"1.5\""),
-            ("0,5ms\n1,7ms\n", ":1: 2 columns, or decimal commas, without a header"),
+            ("0,5ms\n1,7ms\n", ":1: found 2 columns (or numbers with decimal commas) but no header"),
             ("time_s,latency\n1,2\n", ":2: latency: \"2\" has no unit"),
             ("latency_m\n1\n", ":1: the unit of \"latency_m\" is ambiguous"),
-            ("latency_ms,count\n1,70\n", ":1: with the column \"count\", rows are not single samples"),
-            ("get_ms,put_ms\n1,2\n", ": `tag` must be one of its columns: \"get_ms\", \"put_ms\""),
-            ("op,latency_ms\nget,0,5\n", ":2: 3 cells, but line 1 has 2; a cell with a comma needs quotes"),
-            ("ms\n1\n#DIV/0!\n", ":3: value: not a number"),
-            ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),
-            ("value\n", ": the file has no rows of data"),
+            ("latency_ms,count\n1,70\n", ":1: column \"count\" weights the rows, so they are not individual samples"),
+            ("get_ms,put_ms\n1,2\n", ": `tag` must be one of the file's columns: \"get_ms\", \"put_ms\""),
+            (
+                "op,latency_ms\nget,0,5\n",
+                ":2: this row has 3 cells, but line 1 has 2; put quotes around cells that contain a comma",
+            ),
+            ("ms\n1\n#DIV/0!\n", ":3: value: expected a number"),
+            ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: expected a number"),
+            ("value\n", ": the file has no data rows"),
         ] {
             let message = read(text).expect_err(text).render("");
             assert!(message.starts_with(cause), "{text}: {message}");

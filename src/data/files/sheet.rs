@@ -121,8 +121,8 @@ impl<'a> Sheet<'a> {
         let preamble: Vec<TableLine<'a>> = table.rows().take_while(|row| row.line < first.line).collect();
         let mut titles = preamble.iter().filter(|row| !row.is_comment());
         let notice = titles.next().map(|title| match titles.next_back() {
-            None => format!("line {} is skipped as a title ({})", title.line, excerpt(title.cell(0))),
-            Some(last) => format!("lines {} to {} are skipped as titles", title.line, last.line),
+            None => format!("skipped line {} as a title ({})", title.line, excerpt(title.cell(0))),
+            Some(last) => format!("skipped lines {} to {} as titles", title.line, last.line),
         });
         let notices = notice.into_iter().collect();
         Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.remaining }
@@ -153,7 +153,7 @@ impl<'a> Sheet<'a> {
     pub fn skip_summaries(&mut self) {
         let labels = self.body.strip_footer(|row| is_summary(row.cell(0)));
         if let Some(label) = labels.first() {
-            self.notices.push(format!("the rows from {} on are skipped as summaries", excerpt(label)));
+            self.notices.push(format!("skipped the summary rows at the end, starting at {}", excerpt(label)));
         }
     }
 
@@ -178,8 +178,8 @@ impl<'a> Sheet<'a> {
         let has_commas = row.width() > max_cells && self.body.separator == Separator::Character(',');
         let count = if row.width() > max_cells { row.width() } else { row.cells.len() };
         let cells = pluralize(count, "cell");
-        let error = InputError::new(format!("{cells}, but line {} has {max_cells}", self.line));
-        Err(if has_commas { error.hint("a cell with a comma needs quotes") } else { error })
+        let error = InputError::new(format!("this row has {cells}, but line {} has {max_cells}", self.line));
+        Err(if has_commas { error.hint("put quotes around cells that contain a comma") } else { error })
     }
 
     /// Detects the decimal mark used in these columns.
@@ -220,7 +220,9 @@ impl<'a> Sheet<'a> {
             DecimalMark::Unknown | DecimalMark::Mixed => None,
         };
         self.notices.extend(
-            guess.map(|(cell, name)| format!("numbers such as {cell} are read with a {name} as the decimal mark")),
+            guess.map(|(cell, name)| {
+                format!("assuming that the decimal separator is a {name} in numbers such as {cell}")
+            }),
         );
         mark
     }
@@ -250,7 +252,7 @@ impl<'a> Sheet<'a> {
         for (line, heading) in cells.map(|(line, cell)| (line, Heading::from_prose(cell))) {
             if let (ParsedUnit::Known(factor), Some(word)) = (heading.parse_unit(column.dimension), heading.unit) {
                 column.context.default_unit = Some(factor);
-                return self.notices.push(format!("the unit {word:?} is taken from line {line}"));
+                return self.notices.push(format!("using the unit {word:?} from line {line}"));
             }
         }
     }
@@ -268,7 +270,7 @@ impl QuantityColumn {
         }
         match self.dimension.parse(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
-            Ok(_) => Err(InputError::new("too large").got(excerpt(cell))),
+            Ok(_) => Err(InputError::new("value is too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
             Err(error) => Err(self.cell_error(&error, cell)),
         }
@@ -293,7 +295,7 @@ impl QuantityColumn {
 
     /// Parses the row's cell into whole nanoseconds or bytes. A missing value is an error.
     pub fn parse_required_amount(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
-        self.parse_amount(row)?.ok_or_else(|| InputError::new("is missing"))
+        self.parse_amount(row)?.ok_or_else(|| InputError::new("missing value"))
     }
 
     /// Converts a cell's parse error into a user-facing error.
@@ -301,8 +303,8 @@ impl QuantityColumn {
         let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
         match error {
             QuantityError::MissingUnit => InputError::new(format!("{} has no unit", excerpt(cell)))
-                .hint(format!("give it one, or end the name of its column in one, such as `_{unit}`")),
-            QuantityError::NotANumber => InputError::new("not a number").got(excerpt(cell)),
+                .hint(format!("add a unit to the value, or a suffix such as `_{unit}` to the column name")),
+            QuantityError::NotANumber => InputError::new("expected a number").got(excerpt(cell)),
             QuantityError::Negative => InputError::new("must not be negative").got(excerpt(cell)),
             _ => self.dimension.to_input_error(error, cell),
         }
@@ -399,7 +401,7 @@ impl<'a> Layout<'a> {
 }
 
 pub fn no_rows_error() -> FileErrors {
-    FileErrors::for_file("the file has no rows of data")
+    FileErrors::for_file("the file has no data rows")
 }
 
 fn headings(row: &TableLine<'_>) -> Vec<Heading> {

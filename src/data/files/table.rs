@@ -143,7 +143,7 @@ impl<'a> TableLine<'a> {
         let (quoted, text) = match text.strip_prefix('"') {
             Some(inner) => {
                 let end = closing_quote(inner).unwrap_or_else(|| {
-                    self.error = Some(InputError::new("a quote is not closed, or there is a line break in quotes"));
+                    self.error = Some(InputError::new("unclosed quote, or line break inside a quoted cell"));
                     inner.len()
                 });
                 (Some(&inner[..end]), inner.get(end + 1..).unwrap_or(""))

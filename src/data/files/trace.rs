@@ -135,8 +135,8 @@ impl Trace {
                         && rows.last().is_some_and(|last| last.at > parsed.at)
                     {
                         let error =
-                            InputError::new("the rows are not in the order of time").field(&parser.names[at.index]);
-                        errors.add(row.line, error.got(excerpt(row.cell(at.index))).hint("sort them"));
+                            InputError::new("rows are not in chronological order").field(&parser.names[at.index]);
+                        errors.add(row.line, error.got(excerpt(row.cell(at.index))).hint("sort them by time"));
                     }
                     comment_like_line = comment_like_line.or(row.is_comment().then_some(row.line));
                     rows.extend(std::iter::repeat_n(parsed, repeats));
@@ -150,7 +150,7 @@ impl Trace {
             return Err(no_rows_error());
         }
         sheet.notices.extend(
-            comment_like_line.map(|line| format!("line {line} begins like a comment, but is read as an operation")),
+            comment_like_line.map(|line| format!("line {line} looks like a comment, but is treated as an operation")),
         );
         rows.shrink_to_fit();
         let keys = parser.keys.names;
@@ -173,9 +173,10 @@ fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
         [0, 2, 3, 6].iter().all(|index| row.cell(*index).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
     };
     let Some(mut sheet) = Sheet::parse_headerless(text, &TWITTER_COLUMNS, is_twitter_row) else { return Ok(named) };
-    sheet
-        .notices
-        .push(format!("without a header, it is read as a cache trace of Twitter: {}", TWITTER_COLUMNS.join(",")));
+    sheet.notices.push(format!(
+        "the file has no header, so it is treated as a Twitter cache trace with the columns {}",
+        TWITTER_COLUMNS.join(",")
+    ));
     Ok(sheet)
 }
 
@@ -205,20 +206,20 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
     let found: [Vec<usize>; COLUMNS.len()] = std::array::from_fn(|kind| matching_columns(&sheet.headings, kind));
     if found.iter().all(Vec::is_empty) {
         let names = COLUMNS.map(|names| names[0])[..5].join(",");
-        return Err(InputError::new(format!("the first row must name the columns ({names})")));
+        return Err(InputError::new(format!("the first row must contain the column names ({names})")));
     }
     for (kind, columns) in found.iter().enumerate() {
         let name = COLUMNS[kind][0];
         match columns[..] {
             [] if matches!(name, "op" | "key") => {
                 let hint = spelling_hint(name, &mut sheet.headings.iter().map(|heading| heading.text.as_str()));
-                let error = InputError::new(format!("no column {name:?}"));
-                return Err(error.hint(escape_control_chars(&hint.replace("known:", "there are"))));
+                let error = InputError::new(format!("missing column {name:?}"));
+                return Err(error.hint(escape_control_chars(&hint.replace("known:", "found:"))));
             }
             [index] if sheet.headings[index].name != name => {
-                sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[index].text)));
+                sheet.notices.push(format!("using column {} as {name:?}", excerpt(&sheet.headings[index].text)));
             }
-            [_, _, ..] => return Err(InputError::new(format!("a second column {name:?}"))),
+            [_, _, ..] => return Err(InputError::new(format!("duplicate column {name:?}"))),
             _ => {}
         }
     }
@@ -231,8 +232,8 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
     let unused: Vec<String> = unused.map(|(heading, _)| excerpt(&heading.text)).collect();
     match &unused[..] {
         [] => {}
-        [only] => sheet.notices.push(format!("the column {only} is not used")),
-        many => sheet.notices.push(format!("the columns {} are not used", many.join(", "))),
+        [only] => sheet.notices.push(format!("ignoring column {only}")),
+        many => sheet.notices.push(format!("ignoring columns {}", many.join(", "))),
     }
     Ok(column_indices)
 }
@@ -253,10 +254,10 @@ fn time_column(sheet: &mut Sheet<'_>, index: usize, mark: DecimalMark) -> Result
         |(_, power): &(&str, i32)| first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()));
     if let Some((name, power)) = units.into_iter().find(is_unix_time) {
         column.context.default_unit = Some(Decimal::whole(1).shifted(power));
-        sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
+        sheet.notices.push(format!("timestamps have no unit; assuming Unix time in {name}"));
     } else if first.is_some() && sheet.headings[index].name == OP_TIME {
         column.context.default_unit = Some(Decimal::whole(1).shifted(9));
-        sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
+        sheet.notices.push("timestamps have no unit; assuming seconds, as in CacheLib logs".into());
     } else if let Some((time, row)) = without_unit {
         let Heading { name, unit, .. } = &sheet.headings[index];
         if !TIMESTAMP_NAMES.contains(&name.as_str()) || unit.is_some() || time.floor() >= UNIX_TIMES.start {
@@ -267,9 +268,9 @@ fn time_column(sheet: &mut Sheet<'_>, index: usize, mark: DecimalMark) -> Result
                 .into());
         }
         column.context.default_unit = Some(Decimal::whole(1).shifted(9));
-        sheet
-            .notices
-            .push(format!("the times have no unit and are read in seconds; a name such as `{name}_ms` gives another"));
+        sheet.notices.push(format!(
+            "timestamps have no unit; assuming seconds (for another unit, use a column name such as `{name}_ms`)"
+        ));
     }
     Ok(column)
 }
@@ -291,7 +292,7 @@ impl RowParser {
                 quantity::parse_number(row.cell(size.index), size.context).is_ok_and(|number| number.digits > 0)
             };
             if sheet.rows().any(is_bare) {
-                sheet.notices.push("sizes without a unit are read in bytes".into());
+                sheet.notices.push("sizes have no unit; assuming bytes".into());
             }
             size.context.default_unit = Some(Decimal::whole(1));
         }
@@ -333,7 +334,7 @@ impl RowParser {
         let size = size.transpose()?.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
         for column in [Some(self.key), self.client].into_iter().flatten() {
             if row.cell(column).is_empty() {
-                return Err(InputError::new("is empty").field(&self.names[column]));
+                return Err(InputError::new("must not be empty").field(&self.names[column]));
             }
         }
         let repeats = self.op_count.map_or(Ok(1), |column| operation_count(row.cell(column)))?;
@@ -344,7 +345,7 @@ impl RowParser {
 }
 
 fn operation_count(cell: &str) -> Result<usize, InputError> {
-    let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
+    let error = || InputError::new("invalid count").field("op_count").got(excerpt(cell)).allowed("a positive integer");
     quantity::parse_unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
 }
 
@@ -411,7 +412,7 @@ mod tests {
         assert_eq!((&trace.rows[..], trace.clients, &trace.keys[1][..]), (&rows[..], Some(2), "b,c"));
         assert_eq!(
             notices,
-            ["the column \"host\" is not used", "line 3 begins like a comment, but is read as an operation"]
+            ["ignoring column \"host\"", "line 3 looks like a comment, but is treated as an operation"]
         );
     }
 
@@ -420,29 +421,29 @@ mod tests {
         for at in ["1777629600.25", "1777629600250", "1777629600250000", "1777629600250000000"] {
             let read = Trace::read(&format!("timestamp,op,key\n{at},get,a\n")).expect(at);
             assert_eq!(read.value.rows[0].at, Span(1_777_629_600_250_000_000));
-            assert!(read.notices[1].contains("read as Unix times"), "{:?}", read.notices);
+            assert!(read.notices[1].contains("assuming Unix time"), "{:?}", read.notices);
         }
     }
 
     #[test]
     fn errors_name_line_and_column() {
         let error_for = |text: &str| Trace::read(text).expect_err(text).render("");
-        assert_eq!(error_for("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
-        assert_eq!(error_for("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
-        assert_eq!(error_for("at,op,key,at_ms\n"), ":1: a second column \"at\"");
-        assert_eq!(error_for("at,op,key,size\n1s,get,a\n"), ":2: 3 cells, but line 1 has 4");
+        assert_eq!(error_for("at,opp,key,size\n"), ":1: missing column \"op\"; did you mean `opp`?");
+        assert_eq!(error_for("0s,get,a,\n"), ":1: the first row must contain the column names (at,op,key,size,client)");
+        assert_eq!(error_for("at,op,key,at_ms\n"), ":1: duplicate column \"at\"");
+        assert_eq!(error_for("at,op,key,size\n1s,get,a\n"), ":2: this row has 3 cells, but line 1 has 4");
         assert!(error_for("at,op,key,size\n5,get,a,\n").starts_with(":2: at: \"5\" has no unit"));
         assert_eq!(error_for("at_s,op,key\n-5,get,a\n"), ":2: at: must not be negative (got \"-5\")");
-        let unordered = ":3: at: the rows are not in the order of time (got \"1s\"); sort them";
+        let unordered = ":3: at: rows are not in chronological order (got \"1s\"); sort them by time";
         assert_eq!(error_for("at,op,key,size\n2s,get,a,\n1s,get,a,\n"), unordered);
         assert_eq!(
             error_for("at,op,key,size\n1s,gett,a,\n"),
             ":2: op: unknown operation \"gett\"; did you mean `get`?"
         );
         assert!(error_for("at,op,key,size_K\n1s,put,a,2\n").ends_with("is ambiguous; write \"kB\" or \"KiB\""));
-        assert!(error_for("at,op,key,size\n\n1s,get,\"a,\n2s,get,a,\n").starts_with(":3: a quote is not closed"));
-        assert_eq!(error_for("at,op,key,client\n1s,get,a,\n"), ":2: client: is empty");
-        assert_eq!(error_for("at,op,key,size\n"), ": the file has no rows of data");
+        assert!(error_for("at,op,key,size\n\n1s,get,\"a,\n2s,get,a,\n").starts_with(":3: unclosed quote"));
+        assert_eq!(error_for("at,op,key,client\n1s,get,a,\n"), ":2: client: must not be empty");
+        assert_eq!(error_for("at,op,key,size\n"), ": the file has no data rows");
         // A single row with too late a time must not cause errors in all rows after it.
         let all = error_for("at_s,op,key\n1,gett,a\n9,get,a\n2,get,a\n3,get,\n4,get,a\n");
         assert_eq!(all.lines().map(|line| &line[..6]).collect::<Vec<_>>(), [":2: op", ":4: at", ":5: ke"]);

@@ -54,11 +54,12 @@ impl HistoryBuilder {
         };
         if let Some(pending) = self.in_flight.get(&process) {
             let why = if pending.is_abandoned {
-                ", whose outcome nobody knows: it must go on under a new number"
+                "; after an unknown outcome (:info), a client must continue with a new process number"
             } else {
                 ""
             };
-            let since = format!("process {process} has an operation in flight, invoked in line {}", pending.line);
+            let since =
+                format!("process {process} already has an operation in flight, invoked on line {}", pending.line);
             return self.reject(process, problems, (line, "process", format!("{since}{why}")));
         }
         self.instant += 1;
@@ -95,10 +96,12 @@ impl HistoryBuilder {
                     return;
                 }
                 let since = match before {
-                    Some(pending) => format!("the operation of line {} was given up before", pending.line),
-                    None => "no line invokes it".into(),
+                    Some(pending) => {
+                        format!("its operation from line {} already ended with an unknown outcome", pending.line)
+                    }
+                    None => "no matching invocation was found".into(),
                 };
-                return problems.add(line, "process", format!("process {process} returns from nothing: {since}"));
+                return problems.add(line, "process", format!("unexpected completion for process {process}: {since}"));
             }
         };
         let record = self.operations[pending.index].as_mut().expect("an in-flight operation has a record");
@@ -131,7 +134,8 @@ impl HistoryBuilder {
         if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(|record| ends_before_start(record))
         {
             notices.push(format!(
-                "times are ignored, because the operation of line {} ends before it begins; the order of lines counts",
+                "ignoring timestamps and using line order instead, because the operation on line {} ends before it \
+                 starts",
                 first.lines.0
             ));
             for record in self.operations.iter_mut().flatten().chain(&mut self.void) {

@@ -95,13 +95,13 @@ pub enum EdnError {
 impl fmt::Display for EdnError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            EdnError::TooDeep => write!(f, "nested deeper than {MAX_DEPTH}"),
-            EdnError::TooManyValues => write!(f, "more than the limit of {MAX_VALUES} values"),
-            EdnError::EofInValue => f.write_str("the file ends inside a value: its last line is cut off"),
-            EdnError::EofInString => f.write_str("the file ends inside a text: its last line is cut off"),
+            EdnError::TooDeep => write!(f, "nesting exceeds the limit of {MAX_DEPTH} levels"),
+            EdnError::TooManyValues => write!(f, "exceeds the limit of {MAX_VALUES} values"),
+            EdnError::EofInValue => f.write_str("unexpected end of file inside a value; the last line is truncated"),
+            EdnError::EofInString => f.write_str("unexpected end of file inside a string; the last line is truncated"),
             EdnError::KeyWithoutValue => f.write_str("a map has a key without a value"),
-            EdnError::StrayBracket(bracket) => write!(f, "`{bracket}` closes nothing"),
-            EdnError::UnknownEscape(escape) => write!(f, "`\\{escape}` is no escape"),
+            EdnError::StrayBracket(bracket) => write!(f, "unmatched `{bracket}`"),
+            EdnError::UnknownEscape(escape) => write!(f, "invalid escape sequence `\\{escape}`"),
         }
     }
 }
@@ -310,12 +310,12 @@ mod tests {
     #[test]
     fn truncated_or_malformed_input_is_reported_with_its_line() {
         for (text, expected) in [
-            ("{:a 1}\n{:b", "2: the file ends"),
+            ("{:a 1}\n{:b", "2: unexpected end of file"),
             ("{:a}", "1: a map has a key without"),
-            ("\n)", "2: `)` closes nothing"),
-            ("\"ab", "1: the file ends inside a text"),
-            (&"[".repeat(99), "1: nested deeper"),
-            ("\"\\q\"", "1: `\\q` is no escape"),
+            ("\n)", "2: unmatched `)`"),
+            ("\"ab", "1: unexpected end of file inside a string"),
+            (&"[".repeat(99), "1: nesting exceeds the limit"),
+            ("\"\\q\"", "1: invalid escape sequence `\\q`"),
         ] {
             let mut problems = Problems::default();
             read(text, &mut problems);

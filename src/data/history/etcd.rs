@@ -33,7 +33,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             if is_logged && !words().any(|word| [":invoke", ":ok", ":fail", ":info"].contains(&word)) {
                 skipped += 1;
             } else {
-                problems.add(number, "", "a line begins with `INFO  jepsen.util - `");
+                problems.add(number, "", "expected a line that starts with `INFO  jepsen.util - `");
             }
             continue;
         };
@@ -45,16 +45,17 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             problems.add(
                 number,
                 "",
-                "four fields are needed: process, :invoke or an outcome, :read or :write or :cas, value",
+                "expected four fields: process, type (:invoke or an outcome), operation (:read, :write or :cas) and \
+                 value",
             );
             continue;
         };
         let Ok(process) = process.parse::<i64>() else {
-            problems.add(number, "process", format!("`{process}` is no number"));
+            problems.add(number, "process", format!("expected an integer, got `{process}`"));
             continue;
         };
         if !matches!(call, ":read" | ":write" | ":cas") {
-            problems.add(number, "operation", format!("`{call}` is none of :read, :write, :cas"));
+            problems.add(number, "operation", format!("expected :read, :write or :cas, got `{call}`"));
             continue;
         }
         let event = EventInfo { line: number, process, at_ns: None };
@@ -63,7 +64,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             ":ok" | ":fail" | ":info" => {
                 builder.complete(event, problems, |invoked| outcome([kind, call, value, error], invoked))
             }
-            _ => problems.add(number, "type", format!("`{kind}` is none of :invoke, :ok, :fail, :info")),
+            _ => problems.add(number, "type", format!("expected :invoke, :ok, :fail or :info, got `{kind}`")),
         }
     }
     builder.finish(Object::Register, jepsen_log::skipped_lines_notice(skipped).into_iter().collect())
@@ -84,7 +85,7 @@ fn parse_value(text: &str) -> Result<Option<i64>, FieldError> {
     if text == "nil" {
         return Ok(None);
     }
-    text.parse().map(Some).map_err(|_| ("value", format!("`{text}` is neither a number nor nil")))
+    text.parse().map(Some).map_err(|_| ("value", format!("expected an integer or nil, got `{text}`")))
 }
 
 /// Parses the call of an invocation. A read's value is taken from its completion instead.
@@ -95,7 +96,7 @@ fn invocation(call: &str, value: &str) -> Result<Call, FieldError> {
         _ => {
             let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
             let pair = inner.and_then(|inner| inner.trim().split_once([' ', ',']));
-            let (from, to) = pair.ok_or(("value", "a cas has the form [from to]".to_string()))?;
+            let (from, to) = pair.ok_or(("value", "expected [from to] as the value of a :cas".to_string()))?;
             RegisterCall::Cas { from: parse_value(from)?, to: parse_value(to.trim_start())?, done: true }
         }
     }))
@@ -104,14 +105,14 @@ fn invocation(call: &str, value: &str) -> Result<Call, FieldError> {
 fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<Completion, FieldError> {
     let is_read = call == ":read";
     if is_read != invoked.is_read() {
-        return Err(("value", format!("{call} ends what was invoked as something else")));
+        return Err(("value", format!("this completion is a {call}, but a different operation was invoked")));
     }
     match (kind, invoked) {
         (":ok", _) if is_read => Ok(Completion::Ok(Call::Register(RegisterCall::Read(parse_value(value)?)))),
         _ if is_read => Ok(Completion::NoEffect),
         (":ok", _) => match invocation(call, value)? {
             returned if returned == *invoked => Ok(Completion::Ok(returned)),
-            _ => Err(("value", format!("`{value}` is not what was invoked"))),
+            _ => Err(("value", format!("`{value}` does not match the invocation"))),
         },
         (":fail", &Call::Register(RegisterCall::Cas { from, to, .. }))
             if value.starts_with('[') && matches!(error, "" | ":mismatch") =>

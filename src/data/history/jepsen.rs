@@ -12,6 +12,7 @@ use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::edn::{Edn, Node, Reader, quote_string, read, read_json};
 use super::{Call, FieldError, History, Object, Problems, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use crate::measure::humanize::pluralize;
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
     if text.lines().any(is_row) {
@@ -74,7 +75,7 @@ fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
     for Node { line, value } in &nodes {
         let line = *line;
         if !matches!(value, Edn::Map(_)) {
-            problems.add(line, "", "an event is a map: `{:process 0, :type :invoke, :f :read, :value nil}`");
+            problems.add(line, "", "expected an event map such as `{:process 0, :type :invoke, :f :read, :value nil}`");
             continue;
         }
         let process = match value.get("process") {
@@ -85,7 +86,7 @@ fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
                 continue;
             }
             _ => {
-                problems.add(line, ":process", "is missing or no number");
+                problems.add(line, ":process", "missing or not an integer");
                 continue;
             }
         };
@@ -96,14 +97,14 @@ fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
                 at.parse::<f64>().ok().map(|at| at as u64)
             }
             Some(_) => {
-                problems.add(line, ":time", "is no number of nanoseconds");
+                problems.add(line, ":time", "expected a non-negative number of nanoseconds");
                 None
             }
         };
         let event = EventInfo { line, process, at_ns };
         let call = match keyword(value, "f") {
             Some(f) => call(object, f, value.get("value").unwrap_or(&Edn::Nil), &mut values),
-            None => Err((":f", "is missing or no keyword".into())),
+            None => Err((":f", "missing or not a keyword".into())),
         };
         match keyword(value, "type") {
             Some("invoke") => match key(value) {
@@ -113,12 +114,12 @@ fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
             Some(kind @ ("ok" | "fail" | "info")) => {
                 builder.complete(event, problems, |invoked| parse_completion(kind, value, call, invoked));
             }
-            Some(kind) => problems.add(line, ":type", format!("`:{kind}` is none of :invoke, :ok, :fail, :info")),
-            None => problems.add(line, ":type", "is missing or no keyword"),
+            Some(kind) => problems.add(line, ":type", format!("expected :invoke, :ok, :fail or :info, got `:{kind}`")),
+            None => problems.add(line, ":type", "missing or not a keyword"),
         }
     }
     let notices =
-        if skipped > 0 { vec![format!("events that belong to no client are skipped ({skipped})")] } else { Vec::new() };
+        if skipped > 0 { vec![format!("skipped {}", pluralize(skipped, "non-client event"))] } else { Vec::new() };
     History { texts: values.texts, ..builder.finish(object, notices) }
 }
 
@@ -150,7 +151,7 @@ fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Probl
                 problems.add(
                     line,
                     "",
-                    format!("a line has a process, :invoke or an outcome, an operation and a value{reason}"),
+                    format!("expected a process, a type (:invoke or an outcome), an operation and a value{reason}"),
                 );
                 continue;
             }
@@ -208,7 +209,7 @@ fn key(event: &Edn) -> Result<String, FieldError> {
         Some(Edn::String(key)) => Ok(key.clone()),
         Some(Edn::Token(key) | Edn::Keyword(key)) => Ok(key.to_string()),
         Some(Edn::Int(key)) => Ok(key.to_string()),
-        Some(_) => Err((":key", "is neither a text nor a number".into())),
+        Some(_) => Err((":key", "expected a string or a number".into())),
     }
 }
 
@@ -225,13 +226,13 @@ impl ValueInterner {
             Edn::Nil => return Ok(None),
             Edn::Int(number) if !self.has_texts => return Ok(Some(*number)),
             // Only a failed operation reaches this arm, with a reason such as `:timed-out` in place of its value.
-            _ if !self.has_texts => return value_error("a number, a text, a keyword or nil"),
+            _ if !self.has_texts => return value_error("a number, a string, a keyword or nil"),
             Edn::Int(number) => number.to_string(),
             Edn::String(text) => quote_string(text),
             Edn::Keyword(word) => format!(":{word}"),
             Edn::Token(word) => word.to_string(),
             Edn::Bool(value) => value.to_string(),
-            Edn::List(_) | Edn::Map(_) => return value_error("a number, a text, a keyword or nil"),
+            Edn::List(_) | Edn::Map(_) => return value_error("a number, a string, a keyword or nil"),
         };
         let index = *self.indices.entry(text).or_insert_with_key(|text| {
             self.texts.push(text.clone());
@@ -276,11 +277,11 @@ fn infer_object(nodes: &[Node]) -> Object {
 }
 
 fn value_error<T>(expected: &str) -> Result<T, FieldError> {
-    Err((":value", format!("is not {expected}")))
+    Err((":value", format!("expected {expected}")))
 }
 
 fn numbers(value: Option<&Edn>) -> Result<Vec<u64>, FieldError> {
-    let Some(Edn::List(nodes)) = value else { return value_error("a vector of write numbers") };
+    let Some(Edn::List(nodes)) = value else { return value_error("a vector of write IDs (non-negative integers)") };
     let mut numbers: Vec<u64> = nodes.iter().map(write_number).collect::<Result<_, _>>()?;
     numbers.sort_unstable();
     numbers.dedup();
@@ -290,7 +291,7 @@ fn numbers(value: Option<&Edn>) -> Result<Vec<u64>, FieldError> {
 fn write_number(node: &Node) -> Result<u64, FieldError> {
     match node.value {
         Edn::Int(number) if number >= 0 => Ok(number as u64),
-        _ => value_error("a vector of write numbers"),
+        _ => value_error("a vector of write IDs (non-negative integers)"),
     }
 }
 
@@ -311,12 +312,12 @@ fn call(object: Object, f: &str, value: &Edn, values: &mut ValueInterner) -> Res
         (Object::Register, "read") => Call::Register(RegisterCall::Read(values.number(value)?)),
         (Object::Register, "write") => Call::Register(RegisterCall::Write(values.number(value)?)),
         (Object::Register, "cas") => {
-            let Edn::List(pair) = value else { return value_error("a vector of two, [from to]") };
-            let [from, to] = &pair[..] else { return value_error("a vector of two, [from to]") };
+            let Edn::List(pair) = value else { return value_error("a two-element vector [from to]") };
+            let [from, to] = &pair[..] else { return value_error("a two-element vector [from to]") };
             let (from, to) = (values.number(&from.value)?, values.number(&to.value)?);
             Call::Register(RegisterCall::Cas { from, to, done: true })
         }
-        _ => return Err((":f", format!("`:{f}` is nothing that a {} can do", object.name()))),
+        _ => return Err((":f", format!("operation `:{f}` is not supported for the data type `{}`", object.name()))),
     })
 }
 
@@ -324,7 +325,7 @@ fn text_value(value: &Edn) -> Result<String, FieldError> {
     match value {
         Edn::String(text) => Ok(text.clone()),
         Edn::Nil => Ok(String::new()),
-        _ => value_error("a text"),
+        _ => value_error("a string"),
     }
 }
 
@@ -350,7 +351,7 @@ fn parse_completion(
             _ if !invoked.is_read() && matches!(event.get("value"), None | Some(Edn::Nil)) => {
                 Ok(Completion::Ok(invoked.clone()))
             }
-            _ => Err((":value", "is not what was invoked".into())),
+            _ => Err((":value", "does not match the invocation".into())),
         },
     }
 }
@@ -377,7 +378,7 @@ mod tests {
         let keys: Vec<_> =
             reports.iter().map(|report| (&*report.key, report.operations, report.verdict.is_legal())).collect();
         assert_eq!(keys, [("a", 2, true), ("b", 2, true)]);
-        assert_eq!(history.notices, ["events that belong to no client are skipped (1)"]);
+        assert_eq!(history.notices, ["skipped 1 non-client event"]);
         assert!(
             !parse_and_check(&ROWS.replace("[a 1]\n1\t:invoke\t:cas", "[a 2]\n1\t:invoke\t:cas")).1[0]
                 .verdict
@@ -394,7 +395,10 @@ mod tests {
             {:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value 7}\n";
         let (history, reports) = parse_and_check(text);
         let output = show::text("h", &history, &reports);
-        assert!(output.contains("linearizable if it begins with 7") || output.contains("process 0 read 7"), "{output}");
+        assert!(
+            output.contains("linearizable if the initial value is 7") || output.contains("process 0 read 7"),
+            "{output}"
+        );
         assert!(
             !reports[0].verdict.is_legal()
                 && parse_and_check(&text.replace("read, :value 7", "read, :value :b")).1[0].verdict.is_legal()
@@ -407,7 +411,7 @@ mod tests {
         let text = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1\n";
         let (history, reports) = parse_and_check(text);
         let output = show::text("h", &history, &reports);
-        assert!(output.ends_with("  linearizable if it begins with 0: use `--initial 0`\n"), "{output}");
+        assert!(output.ends_with("  linearizable if the initial value is 0; use `--initial 0`\n"), "{output}");
         assert!(judge(&history, history.number("0"), 1_000)[0].verdict.is_legal());
         assert_eq!(parse_and_check(&text.replace(":read 1", ":read 0")).1[0].begins_with, None, "it was written over");
     }
@@ -420,8 +424,8 @@ mod tests {
         assert_eq!(message.lines().count(), 2, "{message}");
         assert!(
             message.starts_with("h:1: :f: ")
-                && message.contains("\nh:4: process: process 0 has an operation in flight")
+                && message.contains("\nh:4: process: process 0 already has an operation in flight")
         );
-        assert!(error("0 :ok :write 1\n").contains("returns from nothing"));
+        assert!(error("0 :ok :write 1\n").contains("unexpected completion for process 0"));
     }
 }

@@ -2,6 +2,7 @@
 //! and a logger, and interleaved with other log output.
 
 use super::{History, Problems, is_remark, jepsen};
+use crate::measure::humanize::pluralize;
 
 /// The loggers that record operations, in older and newer Jepsen versions.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
@@ -38,7 +39,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
         }
     }
     if rows.is_empty() {
-        problems.add(1, "", "this log of Jepsen has no operations; use the history.edn that lies beside it");
+        problems.add(1, "", "this Jepsen log contains no operations; use the history.edn in the same directory");
     }
     let mut history = jepsen::parse_rows(rows.into_iter(), problems);
     history.notices.extend(skipped_lines_notice(skipped));
@@ -46,5 +47,5 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
 }
 
 pub fn skipped_lines_notice(count: u32) -> Option<String> {
-    if count > 0 { Some(format!("lines of the log that are not events are skipped ({count})")) } else { None }
+    if count > 0 { Some(format!("skipped {} without an event", pluralize(count, "log line"))) } else { None }
 }

@@ -21,8 +21,8 @@ pub const VERSION: u64 = 2;
 /// The pseudo-client that writes the initial value of a key.
 pub const INITIAL_VALUE_CLIENT: &str = "first value";
 
-const RENUMBERING_NOTICE: &str =
-    "this file of version 1 numbers sessions from 0; they are shown from 1, as in traces (`NAME/0` is `NAME/1`)";
+const RENUMBERING_NOTICE: &str = "this version 1 file numbers sessions from 0, but the output numbers them from 1, as traces do (`NAME/0` is \
+     shown as `NAME/1`)";
 
 const TIMEOUT: &str = "timeout";
 const FAILURES: [&str; 4] = [TIMEOUT, "too_few_replicas", "no_coordinator", "refused"];
@@ -98,7 +98,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             },
             _ => {
                 if !is_remark(&rest[..line_length()]) {
-                    problems.add(number, "", "an event is a JSON object");
+                    problems.add(number, "", "expected a JSON object");
                 }
                 line_length()
             }
@@ -121,12 +121,12 @@ fn first_event(text: &str) -> Result<(Map<String, Json>, usize), InputError> {
             Ok((event, objects.byte_offset()))
         }
         Some(Err(error)) if error.line() == 1 && !error.is_eof() => {
-            Err(InputError::new(format!("is not JSON: {error}")))
+            Err(InputError::new(format!("invalid JSON: {error}")))
         }
         Some(Err(error)) if error.is_eof() && bytes.len() < text.len() => {
-            Err(InputError::new(format!("an event is larger than the limit of {} MiB", MAX_EVENT_BYTES >> 20)))
+            Err(InputError::new(format!("event exceeds the size limit of {} MiB", MAX_EVENT_BYTES >> 20)))
         }
-        _ => Err(InputError::new("the line is cut off, or the event that begins in it is not JSON")),
+        _ => Err(InputError::new("the event that starts on this line is truncated or is not valid JSON")),
     }
 }
 
@@ -165,20 +165,26 @@ impl Reader {
             // The missing header is reported once. The rest of the file is read as the most common kind of object.
             self.object = Some(Object::Siblings);
             let header = header(Object::Siblings);
-            return Err(("format", format!("the first line must be like {}", header.trim_end())));
+            return Err(("format", format!("the first line must be a header such as {}", header.trim_end())));
         };
         self.instant += 1;
-        let ns = |at: &Json| at.as_u64().ok_or_else(|| ("at_ns", format!("`{at}` is no number of nanoseconds")));
+        let ns = |at: &Json| {
+            at.as_u64()
+                .ok_or_else(|| ("at_ns", format!("expected a non-negative integer number of nanoseconds, got `{at}`")))
+        };
         let ns = event.get("at_ns").map(ns).transpose()?;
         if let Some(at) = ns.filter(|at| *at < self.clock) {
-            return Err(("at_ns", format!("{at} is before {} of an earlier line", self.clock)));
+            return Err(("at_ns", format!("timestamps must not decrease, got {at} after {}", self.clock)));
         }
         self.clock = ns.unwrap_or(self.clock);
         let at = EventPosition { line, instant: self.instant, ns };
         match text(event, "event")? {
             "first" => {
                 if object == Object::Text {
-                    return Err(("event", "a text has no first value: it begins empty".into()));
+                    return Err((
+                        "event",
+                        "a `text` object always starts empty, so it cannot have a `first` event".into(),
+                    ));
                 }
                 let write = integer(event, "write")?.ok_or(("write", "must be a number".to_string()))?;
                 self.register_sibling(line, write, object)?;
@@ -194,31 +200,39 @@ impl Reader {
                 };
                 let pending = self.operation(event)?;
                 if !matches!(pending.kind, OperationKind::Put | OperationKind::Delete) {
-                    return Err(("op", format!("the operation of line {} is no put or delete", pending.at.line)));
+                    return Err((
+                        "op",
+                        format!(
+                            "a `write` event requires a put or delete, but line {} invokes another operation",
+                            pending.at.line
+                        ),
+                    ));
                 }
                 match id {
                     Some(id) => self.register_sibling(line, id, object)?,
-                    None if object == Object::Siblings => return Err(("write", "a sibling has a number".into())),
+                    None if object == Object::Siblings => {
+                        return Err(("write", "must not be null in a `siblings` history".into()));
+                    }
                     None => {}
                 }
                 self.operation(event)?.writes.push(WrittenVersion { id, context });
                 Ok(())
             }
             "return" => self.complete(at, event, object),
-            other => Err(("event", format!("`{other}` is none of first, invoke, write, return"))),
+            other => Err(("event", format!("expected `first`, `invoke`, `write` or `return`, got `{other}`"))),
         }
     }
 
     fn header(&mut self, event: &Map<String, Json>) -> Result<(), FieldError> {
         if event["format"] != FORMAT {
-            return Err(("format", format!("is not `{FORMAT}`")));
+            return Err(("format", format!("expected `{FORMAT}`")));
         }
         let Some(version @ 1..=VERSION) = event.get("version").and_then(Json::as_u64) else {
-            return Err(("version", format!("this program reads versions 1 to {VERSION}")));
+            return Err(("version", format!("unsupported version; expected 1 to {VERSION}")));
         };
         self.counts_sessions_from_zero = version == 1;
         let object = Object::from_name(text(event, "object")?);
-        self.object = Some(object.ok_or(("object", "is none of register, text, siblings".to_string()))?);
+        self.object = Some(object.ok_or(("object", "expected `register`, `text` or `siblings`".to_string()))?);
         Ok(())
     }
 
@@ -230,13 +244,13 @@ impl Reader {
         let id = numbers(vec![id], "write")?[0];
         match self.sibling_lines.insert(id, line) {
             None => Ok(()),
-            Some(previous) => Err(("write", format!("{id} was made in line {previous} already"))),
+            Some(previous) => Err(("write", format!("duplicate write ID {id}, first used on line {previous}"))),
         }
     }
 
     fn operation(&mut self, event: &Map<String, Json>) -> Result<&mut PendingOperation, FieldError> {
         let number = unsigned(event, "op")?;
-        self.pending.get_mut(&number).ok_or(("op", format!("no line invokes operation {number}")))
+        self.pending.get_mut(&number).ok_or(("op", format!("operation {number} has not been invoked")))
     }
 
     fn invoke(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
@@ -253,12 +267,17 @@ impl Reader {
                 let (from, to) = (integer(event, "from")?, integer(event, "to")?);
                 OperationKind::FullCall(Call::Register(RegisterCall::Cas { from, to, done: true }))
             }
-            (other, _) => return Err(("kind", format!("`{other}` is nothing that a {} can do", object.name()))),
+            (other, _) => {
+                return Err((
+                    "kind",
+                    format!("operation `{other}` is not supported for the data type `{}`", object.name()),
+                ));
+            }
         };
         let key = text(event, "key")?.to_string();
         let client = self.client(event.get("client").and_then(Json::as_str).unwrap_or(""));
         if let Some(previous) = self.pending.get(&number) {
-            return Err(("op", format!("operation {number} was invoked in line {} already", previous.at.line)));
+            return Err(("op", format!("operation {number} was already invoked on line {}", previous.at.line)));
         }
         self.pending.insert(number, PendingOperation { at, client, key, kind, writes: Vec::new(), returned: None });
         Ok(())
@@ -280,12 +299,12 @@ impl Reader {
         let outcome = text(event, "outcome")?;
         let pending = self.operation(event)?;
         if let Some((previous, _)) = &pending.returned {
-            return Err(("op", format!("it returned in line {} already", previous.line)));
+            return Err(("op", format!("the operation already returned on line {}", previous.line)));
         }
         let response = match (outcome, &pending.kind) {
             ("ok", OperationKind::Get) if object == Object::Text => Response::Text(text(event, "text")?.to_string()),
             ("ok", OperationKind::Get) => {
-                let values = event.get("values").ok_or(("values", "a get that went well returns some".to_string()))?;
+                let values = event.get("values").ok_or(("values", "required for a successful get".to_string()))?;
                 let values = integers(values, "values")?;
                 if object == Object::Siblings {
                     numbers(values.clone(), "values")?;
@@ -295,7 +314,7 @@ impl Reader {
             ("ok", OperationKind::Put | OperationKind::Delete) if event.contains_key("write") => {
                 let write = integer(event, "write")?;
                 if !pending.writes.iter().any(|version| version.id == write) {
-                    return Err(("write", "no `write` event of the operation names it".into()));
+                    return Err(("write", "does not match any `write` event of this operation".into()));
                 }
                 Response::Wrote(Some(write))
             }
@@ -303,7 +322,7 @@ impl Reader {
             ("mismatch", OperationKind::FullCall(Call::Register(_))) => Response::Mismatch,
             _ => match FAILURES.into_iter().find(|known| *known == outcome) {
                 Some(known) => Response::Failed(known),
-                None => return Err(("outcome", format!("`{outcome}` is no outcome of this operation"))),
+                None => return Err(("outcome", format!("invalid outcome `{outcome}` for this operation"))),
             },
         };
         pending.returned = Some((at, response));
@@ -444,7 +463,7 @@ impl PendingOperation {
                     }
                     (_, [_, _, ..]) => {
                         let line = returned.unwrap_or(at).line;
-                        problems.add(line, "values", "a register holds one value at most");
+                        problems.add(line, "values", "a read of a register can return at most one value");
                     }
                     (_, seen) => push(Call::Register(RegisterCall::Read(seen.first().copied())), returned),
                 }
@@ -477,33 +496,33 @@ impl PendingOperation {
 fn text<'a>(event: &'a Map<String, Json>, field: &'static str) -> Result<&'a str, FieldError> {
     match event.get(field) {
         Some(Json::String(text)) => Ok(text),
-        Some(other) => Err((field, format!("`{other}` is no text"))),
-        None => Err((field, "is missing".into())),
+        Some(other) => Err((field, format!("expected a string, got `{other}`"))),
+        None => Err((field, "missing field".into())),
     }
 }
 
 fn unsigned(event: &Map<String, Json>, field: &'static str) -> Result<u64, FieldError> {
-    let value = event.get(field).ok_or((field, "is missing".to_string()))?;
-    value.as_u64().ok_or((field, format!("`{value}` is no whole number from 0 on")))
+    let value = event.get(field).ok_or((field, "missing field".to_string()))?;
+    value.as_u64().ok_or((field, format!("expected a non-negative integer, got `{value}`")))
 }
 
 /// Reads an integer field. Returns `None` for null.
 fn integer(event: &Map<String, Json>, field: &'static str) -> Result<Option<i64>, FieldError> {
     match event.get(field) {
-        None => Err((field, "is missing".into())),
+        None => Err((field, "missing field".into())),
         Some(Json::Null) => Ok(None),
-        Some(value) => value.as_i64().map(Some).ok_or((field, format!("`{value}` is no whole number"))),
+        Some(value) => value.as_i64().map(Some).ok_or((field, format!("expected an integer, got `{value}`"))),
     }
 }
 
 fn integers(list: &Json, field: &'static str) -> Result<Vec<i64>, FieldError> {
-    let error = || (field, format!("`{list}` is no list of whole numbers"));
+    let error = || (field, format!("expected a list of integers, got `{list}`"));
     let list = list.as_array().ok_or_else(error)?;
     list.iter().map(Json::as_i64).collect::<Option<_>>().ok_or_else(error)
 }
 
 /// Converts write numbers to unsigned integers, and rejects negative ones.
 fn numbers(list: Vec<i64>, field: &'static str) -> Result<Vec<u64>, FieldError> {
-    let number = |id: i64| u64::try_from(id).map_err(|_| (field, format!("{id} numbers no write")));
+    let number = |id: i64| u64::try_from(id).map_err(|_| (field, format!("write ID must be non-negative, got {id}")));
     list.into_iter().map(number).collect()
 }

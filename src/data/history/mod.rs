@@ -259,8 +259,9 @@ pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
         Some(Format::Edn) => jepsen::parse(text, &mut problems),
         Some(Format::Jsonl) => jsonl::parse(text, &mut problems),
         None => {
-            let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or jepsen.log, or JSON lines; --as names the format";
-            problems.add(1, "", format!("unknown format of history; known: {known}"));
+            let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or jepsen.log, or JSON \
+                 lines; use --as to specify the format";
+            problems.add(1, "", format!("unknown history format; expected {known}"));
             return Err(problems);
         }
     };

@@ -20,9 +20,11 @@ fn describe(history: &History, call: &Call) -> String {
     match call {
         Call::Register(RegisterCall::Read(read)) => format!("read {}", value(*read)),
         Call::Register(RegisterCall::Write(written)) => format!("wrote {}", value(*written)),
-        Call::Register(RegisterCall::Cas { from, to, done: true }) => format!("set {} to {}", value(*from), value(*to)),
+        Call::Register(RegisterCall::Cas { from, to, done: true }) => {
+            format!("changed {} to {}", value(*from), value(*to))
+        }
         Call::Register(RegisterCall::Cas { from, .. }) => {
-            format!("compared with {} and found another value", value(*from))
+            format!("failed a compare-and-set that expected {}", value(*from))
         }
         Call::Text(TextCall::Get(text)) => format!("read {}", truncate_start(text)),
         Call::Text(TextCall::Put(text)) => format!("wrote {}", truncate_start(text)),
@@ -55,7 +57,7 @@ fn truncate_start(text: &str) -> String {
 
 fn describe_operation(history: &History, index: usize) -> String {
     let record = &history.operations[index];
-    let end = record.lines.1.map_or("never returned".into(), |end| format!("returned in line {end}"));
+    let end = record.lines.1.map_or("never returned".into(), |end| format!("returned on line {end}"));
     let client = &record.client;
     let actor = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
     let description = describe(history, &record.operation.input);
@@ -68,7 +70,9 @@ fn hint(history: &History, witness: usize) -> Option<String> {
     let Call::Register(call) = record.operation.input else { return None };
     // Jepsen's processes are numbered, whereas simulated sessions are named.
     if call == RegisterCall::Read(None) && record.client.parse::<i64>().is_ok() {
-        return Some("Knossos, Jepsen's checker, lets a read of nil match any value, so it accepts this read".into());
+        return Some(
+            "Jepsen's checker, Knossos, would accept this read, because it lets a read of nil match any value".into(),
+        );
     }
     let value = observed_value(call)?;
     let returned = record.operation.returned?;
@@ -81,9 +85,11 @@ fn hint(history: &History, witness: usize) -> Option<String> {
     };
     let hint = match last_failed_write(history, &record.key, value, returned) {
         Some(_) if history.operations.iter().any(may_be_source) => return None,
-        Some(failed) => format!("the write of {written} in line {} failed, so it must not be read", failed.lines.0),
+        Some(failed) => {
+            format!("the write of {written} on line {} failed, so its value must not be visible", failed.lines.0)
+        }
         None if history.operations.iter().any(is_earlier) => return None,
-        None => format!("if the register began with {written}, use `--initial any`"),
+        None => format!("if the register's initial value was {written}, use `--initial any`"),
     };
     Some(escape_control_chars(&hint).into_owned())
 }
@@ -127,18 +133,20 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
                     let value = escape_control_chars(&history.written(value)).into_owned();
                     let _ = writeln!(
                         out,
-                        "  {key}linearizable if it begins with {value}: use `--initial {}`",
+                        "  {key}linearizable if the initial value is {value}; use `--initial {}`",
                         if is_one_value_enough { &value } else { "any" }
                     );
                     continue;
                 }
                 None => "not linearizable".to_string(),
             },
-            HistoryVerdict::Undecided { states } => format!("inconclusive after {}", pluralize(*states, "state")),
+            HistoryVerdict::Undecided { states } => {
+                format!("inconclusive after searching {}", pluralize(*states, "state"))
+            }
         };
         let _ = write!(out, "  {key}{verdict}{regular}");
         if let Some(ns) = report.widening_ns.filter(|&ns| ns > 0) {
-            let _ = write!(out, ", atomic if reads begin {} ms earlier", ns as f64 / 1e6);
+            let _ = write!(out, ", reads are at most {} ms stale", ns as f64 / 1e6);
         }
         out.push('\n');
         if let HistoryVerdict::Illegal { witness, involved } = &report.verdict {

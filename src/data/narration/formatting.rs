@@ -221,9 +221,9 @@ impl TraceFormatter<'_> {
                 format!("{prefix}{what}{}", self.context(&put.context, "context"))
             }
             Message::Poll { .. } => "poll for a coordinator".into(),
-            Message::PollAck { .. } => "can coordinate".into(),
-            Message::Announcement { .. } => "announces that it serves".into(),
-            Message::ForwardAck { .. } => "coordinates the forwarded write".into(),
+            Message::PollAck { .. } => "available as coordinator".into(),
+            Message::Announcement { .. } => "announces that it is up".into(),
+            Message::ForwardAck { .. } => "forwarded write ack".into(),
             Message::GetReply { outcome: Outcome::Ok, siblings, .. } => {
                 format!("response: {}", self.versions(siblings))
             }
@@ -240,10 +240,10 @@ impl TraceFormatter<'_> {
                 format!("read request {}, second round", name(*key))
             }
             Message::ReadReply { siblings: Some(siblings), part: ReadPart::Digest, .. } => {
-                format!("digest response{key_suffix}: the hash of {}", self.versions(siblings))
+                format!("digest response{key_suffix}: hash of {}", self.versions(siblings))
             }
             Message::Relay(relay) => self.relay(relay),
-            Message::Reap { key, .. } => format!("all owners have the tombstone of {}", name(*key)),
+            Message::Reap { key, .. } => format!("all owners have the tombstone for {}", name(*key)),
             Message::Refused(_) => "connection refused".into(),
             Message::Closed => "connection closed".into(),
             Message::ShuttingDown { .. } => "is shutting down".into(),
@@ -260,7 +260,7 @@ impl TraceFormatter<'_> {
             Message::WriteAck { stored: false, .. } => {
                 format!("write ack{key_suffix}: not stored, {}", self.storage_error())
             }
-            Message::NotOwner { .. } => format!("redirect{key_suffix}: has given up this range"),
+            Message::NotOwner { .. } => format!("redirect{key_suffix}: no longer owns this range"),
             Message::Repair { key, owner, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
                 format!("read repair {} = {}{owner}", name(*key), self.versions(message.repaired()))
@@ -273,8 +273,8 @@ impl TraceFormatter<'_> {
             }
             Message::HintsWanted { wanted, .. } => format!("requests {}", pluralize(wanted.len(), "hint")),
             Message::HintsAck { .. } => "hints ack".into(),
-            Message::HintsCall { .. } => "has restarted, asks for its hints".into(),
-            Message::NoHints { .. } => "has no hints for it".into(),
+            Message::HintsCall { .. } => "has restarted, requests its hints".into(),
+            Message::NoHints { .. } => "no more hints to deliver".into(),
             Message::Exchange(exchange) => format!("anti-entropy: {}", self.exchange(exchange)),
             Message::Transfer(transfer) => format!("transfer: {}", self.transfer(transfer)),
             Message::Gossip(gossip) => format!("gossip: {}", self.gossip(gossip)),
@@ -297,7 +297,7 @@ impl TraceFormatter<'_> {
         let nodes = join_truncated(relay.recipients.iter().map(|copy| self.node(copy.node)), ", ");
         let others = if relay.recipients.len() > 1 { format!(", for {nodes}") } else { String::new() };
         format!(
-            "write request {} of {}{others}",
+            "write request {} from {}{others}",
             self.key_and_version(relay.key, &relay.version),
             self.node(relay.coordinator)
         )
@@ -305,7 +305,7 @@ impl TraceFormatter<'_> {
 
     pub fn exchange(&self, exchange: &ExchangeMessage) -> String {
         match exchange {
-            ExchangeMessage::Roots(roots) => format!("roots of {}", pluralize(roots.len(), "range")),
+            ExchangeMessage::Roots(roots) => format!("root hashes of {}", pluralize(roots.len(), "range")),
             ExchangeMessage::Children { level, branches, .. } => {
                 let nodes: usize = branches.iter().map(|branch| branch.nodes.len()).sum();
                 format!("differences in {} at level {level}", pluralize(nodes, "tree node"))
@@ -433,7 +433,7 @@ impl TraceFormatter<'_> {
                     FailingAccess::Both => "reads and writes",
                 };
                 format!(
-                    "disk of {} fails {}% of {on}",
+                    "disk errors on {}: {}% of {on} fail",
                     node_list(nodes),
                     crate::measure::humanize::round_significant(chance * 100.0, 10)
                 )
@@ -445,7 +445,7 @@ impl TraceFormatter<'_> {
                 let targets: Vec<String> = nodes.iter().map(|node| self.node(*node)).chain(clients).collect();
                 let ahead = if *by < 0 { "behind" } else { "ahead" };
                 format!(
-                    "clock of {} {} {ahead}",
+                    "clock of {} is {} {ahead}",
                     join_truncated(targets.into_iter(), ", "),
                     format_duration(Span(by.unsigned_abs()))
                 )
@@ -469,7 +469,7 @@ impl TraceFormatter<'_> {
                 format!("link {}: {effects}", self.cut_endpoints(ends))
             }
             Fault::Load(load) => {
-                format!("load times {}, {}% of it on one key", load.factor, load.hot_key_fraction * 100.0)
+                format!("load multiplied by {}, with {}% on one key", load.factor, load.hot_key_fraction * 100.0)
             }
         }
     }

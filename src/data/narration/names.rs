@@ -153,8 +153,9 @@ impl TraceFormatter<'_> {
     /// Parses the name of an operation: a step's name, or `client/session#number`.
     pub fn parse_op(&self, name: &str) -> Result<OpSelector, InputError> {
         let config = self.config;
-        let no_operation =
-            || InputError::new("not an operation").got(format!("{name:?}")).allowed("like \"users/2#17\"");
+        let no_operation = || {
+            InputError::new("invalid operation name").got(format!("{name:?}")).allowed("a name such as \"users/2#17\"")
+        };
         if let Some((client, number)) = name.split_once('#') {
             let number = number.parse::<u32>().ok().filter(|number| *number < 1 << 31).ok_or_else(no_operation)?;
             let (client, session) = match client.split_once('/') {
@@ -164,7 +165,7 @@ impl TraceFormatter<'_> {
             if let Some(group) = config.groups.iter().find(|group| group.name == client) {
                 let Some(session) = session.filter(|session| (1..=group.sessions).contains(session)) else {
                     return Err(InputError::new(format!(
-                        "no such session in {name:?}: {client} has 1 to {}",
+                        "unknown session in {name:?}; {client} has sessions 1 to {}",
                         group.sessions
                     )));
                 };

@@ -15,10 +15,10 @@ use super::decimal::Decimal;
 use super::input_error::InputError;
 use super::text::excerpt;
 
-pub const DURATION_SYNTAX: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
-pub const RATE_SYNTAX: &str = "a decimal, / and a unit us ms s min h d, like \"2000/s\"";
-pub const SIZE_SYNTAX: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB TiB, like \"4kB\"";
-pub const THROUGHPUT_SYNTAX: &str = "a size per second, like \"10MB/s\" or \"1Gbit/s\"";
+pub const DURATION_SYNTAX: &str = "a number with the unit ns, us, ms, s, min, h or d, such as \"5ms\"";
+pub const RATE_SYNTAX: &str = "a number per us, ms, s, min, h or d, such as \"2000/s\"";
+pub const SIZE_SYNTAX: &str = "a number with the unit B, kB, MB, GB, TB, KiB, MiB, GiB or TiB, such as \"4kB\"";
+pub const THROUGHPUT_SYNTAX: &str = "a size per second, such as \"10MB/s\" or \"1Gbit/s\"";
 
 /// Words that a rate may use for the events that it counts.
 const EVENT_WORDS: [&str; 11] =
@@ -43,8 +43,8 @@ impl QuantityError {
             QuantityError::Ambiguous(readings) => return InputError::ambiguous(excerpt(text), readings.clone()),
             QuantityError::MissingUnit => format!("a {kind} needs a unit"),
             QuantityError::UnknownUnit => "unknown unit".into(),
-            QuantityError::Negative => format!("a {kind} has no sign"),
-            QuantityError::NotANumber => format!("not a {kind}"),
+            QuantityError::Negative => format!("a {kind} must not be negative"),
+            QuantityError::NotANumber => format!("invalid {kind}"),
         };
         InputError::new(reason).got(excerpt(text)).allowed(allowed)
     }

@@ -13,8 +13,7 @@ const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaClus
 /// Kinds that describe a cluster but are not supported.
 const UNSUPPORTED_KINDS: [&str; 4] = ["ScyllaDBCluster", "ScyllaDBDatacenter", "CassandraCluster", "HelmRelease"];
 
-const ALTERNATIVE_HINT: &str =
-    "pass the output of `nodetool status`, and cassandra.yaml or scylla.yaml of a pod, instead";
+const ALTERNATIVE_HINT: &str = "pass the output of `nodetool status` and a pod's cassandra.yaml or scylla.yaml instead";
 
 const MAX_NODES: usize = 4_096;
 
@@ -70,7 +69,7 @@ impl ManifestReader<'_> {
                 .iter()
                 .any(|path| document.get(path).is_some());
             if KINDS.contains(&kind) && *name.get_or_insert((kind, cluster_name)) != (kind, cluster_name) {
-                self.report_not_simulated("other cluster", "only the first cluster of the file is simulated", document);
+                self.report_not_simulated("other cluster", "only the first cluster in the file is simulated", document);
             } else if kind == "K8ssandraCluster" {
                 let cluster = self.required(document, "spec/cassandra")?;
                 for datacenter in self.required_list(cluster, "datacenters")? {
@@ -88,7 +87,7 @@ impl ManifestReader<'_> {
                 self.read_scylla_arguments(document.get("scyllaArgs"))?;
             } else if has_shape || UNSUPPORTED_KINDS.contains(&kind) {
                 let reason =
-                    format!("of manifests, only {} and the Helm values of the last are read", KINDS.join(", "));
+                    format!("unsupported manifest (expected {} or Helm values for ScyllaCluster)", KINDS.join(", "));
                 return Err((self.locate)(document.line).error(reason).hint(ALTERNATIVE_HINT));
             }
         }
@@ -142,20 +141,22 @@ impl ManifestReader<'_> {
         }
         match inherited("serverType").filter(|kind| kind.as_text() != Some("cassandra")) {
             // Other server types have their own version numbers.
-            Some(kind) => {
-                self.report_not_simulated("server type", "it is not Apache Cassandra, whose rules are simulated", kind)
-            }
+            Some(kind) => self.report_not_simulated(
+                "server type",
+                "this server is not Apache Cassandra, but is simulated as Cassandra",
+                kind,
+            ),
             None => self.record_version(inherited("serverVersion")),
         }
         if let Some(map) = datacenter.get("perNodeConfigMapRef/name").or(datacenter.get("configSecret")) {
             self.report_not_simulated(
-                "further settings",
-                "they are in another object; pass cassandra.yaml of a pod",
+                "external settings",
+                "stored in another Kubernetes object; pass a pod's cassandra.yaml",
                 map,
             );
         }
         if let Some(stopped) = datacenter.get("stopped").filter(|stopped| stopped.as_text() == Some("true")) {
-            self.report_not_simulated("stopped", "the data centre runs here", stopped);
+            self.report_not_simulated("stopped", "the data centre is simulated as running", stopped);
         }
         Ok(())
     }
@@ -205,7 +206,7 @@ impl ManifestReader<'_> {
         if has_others {
             self.report_not_simulated(
                 "scyllaArgs",
-                "only arguments that are simulated settings of scylla.yaml are taken",
+                "only arguments that correspond to simulated scylla.yaml settings are imported",
                 arguments,
             );
         }
@@ -230,7 +231,7 @@ impl ManifestReader<'_> {
                 .filter_map(|line| line.split_once(':'))
                 .any(|(key, _)| settings::affects_model(key.trim()))
             {
-                let text = "its settings are not those of all nodes of the cluster";
+                let text = "ignored, because its settings are not known to apply to all nodes";
                 self.contents.not_simulated.push(("other ConfigMap", text, (self.locate)(*line)));
             } else if settings::affects_model(key) || settings::is_misspelled(key) {
                 self.contents.unrecognised_lines.push((self.locate)(*line));
@@ -253,7 +254,7 @@ impl ManifestReader<'_> {
         let location = (self.locate)(node.line);
         let existing_nodes: usize = self.contents.manifest_nodes.iter().map(|table| table.rows.len()).sum();
         if racks.is_empty() || existing_nodes + racks.len() > MAX_NODES {
-            return Err(location.error("wrong number of nodes").allowed(format!("1 to {MAX_NODES} in all")));
+            return Err(location.error("invalid number of nodes").allowed(format!("1 to {MAX_NODES} in total")));
         }
         let row = |rack: &str| NodeRow {
             line: location.line,
@@ -283,7 +284,7 @@ impl ManifestReader<'_> {
     fn required<'a>(&self, node: &'a Node, path: &str) -> Result<&'a Node, InputError> {
         node.get(path).ok_or_else(|| {
             (self.locate)(node.line)
-                .error("is missing")
+                .error("missing field")
                 .field(path.replace('/', "."))
                 .hint(format!("if this is a patch, {ALTERNATIVE_HINT}"))
         })
@@ -293,12 +294,13 @@ impl ManifestReader<'_> {
         let list = self.required(node, key)?;
         Some(list.items())
             .filter(|items| !items.is_empty())
-            .ok_or_else(|| (self.locate)(list.line).error("needs a list").field(key))
+            .ok_or_else(|| (self.locate)(list.line).error("expected a non-empty list").field(key))
     }
 
     fn parse_name<'a>(&self, node: &'a Node) -> Result<&'a str, InputError> {
         let is_name = |text: &&str| text.chars().all(|c| c.is_alphanumeric() || "-_. ".contains(c));
-        let invalid = || (self.locate)(node.line).error("not a name").allowed("letters, digits, - _ and .");
+        let invalid =
+            || (self.locate)(node.line).error("invalid name").allowed("only letters, digits, `-`, `_` and `.`");
         node.as_text().filter(is_name).ok_or_else(invalid)
     }
 
@@ -306,7 +308,10 @@ impl ManifestReader<'_> {
         let count = self.required(node, key)?;
         let number = count.as_text().and_then(parse_unambiguous_count).filter(|number| *number <= MAX_NODES);
         number.ok_or_else(|| {
-            (self.locate)(count.line).error("not a number of nodes").field(key).allowed(format!("at most {MAX_NODES}"))
+            (self.locate)(count.line)
+                .error("invalid number of nodes")
+                .field(key)
+                .allowed(format!("an integer up to {MAX_NODES}"))
         })
     }
 

@@ -20,9 +20,8 @@ use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that the importer recognises.
-pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool \
-                           status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator; \
-                           workload files of YCSB";
+pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool status, ring, \
+     tablehistograms and proxyhistograms; K8ssandra and Scylla Operator manifests; YCSB workload files";
 
 const MAX_CONFIGURATIONS: usize = 256;
 
@@ -88,7 +87,7 @@ impl Contents {
         self.unrecognised_lines.extend(unread.take(MAX_UNRECOGNISED_LINES).map(|(_, index)| paste.location(index)));
         if self.settings.len() > MAX_CONFIGURATIONS {
             let reason = format!("more than {MAX_CONFIGURATIONS} configuration files");
-            return Err(InputError::new(reason).in_file(file).hint("that of one node is enough"));
+            return Err(InputError::new(reason).in_file(file).hint("one node's file is enough"));
         }
         Ok(())
     }
@@ -99,9 +98,10 @@ impl Contents {
         if self.item_count() != 0 {
             return Ok(());
         }
-        let reason =
-            if self.skipped_files.len() == 1 { "nothing in it" } else { "nothing in it or in the other files" };
-        Err(InputError::new(format!("{reason} is recognised")).in_file(file).hint(format!("import reads {FORMATS}")))
+        let reason = if self.skipped_files.len() == 1 { "this file" } else { "this file or the other files" };
+        Err(InputError::new(format!("no supported content found in {reason}"))
+            .in_file(file)
+            .hint(format!("import accepts {FORMATS}")))
     }
 
     fn item_count(&self) -> usize {

@@ -105,7 +105,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
         let words = split_words(&line.text);
         let open = if is_open { tables.last_mut() } else { None };
         let not_a_row = |index: usize| {
-            paste.location(index).error("not a row of this table of nodes").hint("correct or remove the line")
+            paste.location(index).error("invalid row in the nodetool output").hint("correct or remove the line")
         };
         if line.kind != LineKind::Unused {
             if is_open && stray.is_none() && resembles_row(&words) {
@@ -141,8 +141,8 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
                 }
             }
         } else if let Some(command) = command_for_row(&words) {
-            let reason = format!("a row of nodetool {command} without its header");
-            return Err(paste.location(index).error(reason).hint("paste all of it"));
+            let reason = format!("found a row of `nodetool {command}` output without a header");
+            return Err(paste.location(index).error(reason).hint("paste the complete output"));
         } else {
             continue;
         }
@@ -176,16 +176,17 @@ fn command_for_row(words: &[&str]) -> Option<&'static str> {
 /// Rejects a table without rows, and a rack name that may be truncated or contain a remark.
 fn validate_table(table: &NodeTable) -> Result<(), InputError> {
     if table.rows.is_empty() {
-        return Err(table.location.error("no rows of nodes follow this header"));
+        return Err(table.location.error("expected node rows after this header"));
     }
     let racks: BTreeSet<&str> = table.rows.iter().map(|row| row.rack.as_str()).collect();
     for NodeRow { line, rack, .. } in &table.rows {
         let rack_error =
             |reason: &str| SourceLine { line: *line, ..table.location.clone() }.error(reason).field("Rack");
         if rack.is_empty() && racks.len() > 1 {
-            return Err(rack_error("is missing").hint("is the row cut or wrapped?"));
+            return Err(rack_error("missing value").hint("check whether the row is truncated or wrapped"));
         } else if rack.contains(' ') && racks.iter().any(|other| !other.contains(' ')) {
-            return Err(rack_error("has more words than in other rows").hint("put a remark in brackets, or remove it"));
+            return Err(rack_error("the rack name has more words than in other rows")
+                .hint("if the extra words are a comment, put them in brackets or remove them"));
         }
     }
     Ok(())
@@ -282,20 +283,20 @@ fn parse_row(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -
     for (column, is_left) in from_left.chain(from_right) {
         parse_cell(&mut row, column, &mut words, is_left).ok_or_else(|| {
             let allowed = match column {
-                Column::Token => "an integer; only Murmur3Partitioner and RandomPartitioner are read",
+                Column::Token => "an integer, as only Murmur3Partitioner and RandomPartitioner are supported",
                 Column::Tokens => "a count",
-                Column::Owns => "a percentage or ?",
-                Column::Load => "a size or ?",
+                Column::Owns => "a percentage or `?`",
+                Column::Load => "a size or `?`",
                 _ => "one word",
             };
-            let reason = format!("the column {column:?} is missing or wrong");
-            InputError::new(reason).allowed(allowed).hint("is the row cut or wrapped?")
+            let reason = format!("missing or invalid value in column {column:?}");
+            InputError::new(reason).allowed(allowed).hint("check whether the row is truncated or wrapped")
         })?;
     }
     if words.is_empty() && columns[rack..].contains(&Column::Unknown) {
         // The unknown column may have taken the name of the rack.
         return Err(InputError::new("the header has more columns than this row")
-            .hint("remove what follows `Rack` in the header"));
+            .hint("remove the text after `Rack` in the header"));
     }
     if rack < columns.len() {
         let words = Vec::from(words);

@@ -129,9 +129,9 @@ fn tokenize(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputErr
         index += 1;
     }
     match lexer.closer {
-        Some(closer) => {
-            Err(paste.location(lexer.opened_at).error(format!("a text or comment is not closed with {closer}")))
-        }
+        Some(closer) => Err(paste
+            .location(lexer.opened_at)
+            .error(format!("unterminated string or comment; expected a closing {closer}"))),
         None => Ok((lexer.tokens, index)),
     }
 }
@@ -208,7 +208,7 @@ impl Parser<'_> {
             verb = if self.eat_keyword("not") { Verb::CreateIfNotExists } else { verb };
             self.eat_keyword("exists");
         }
-        let mut name = || self.parse_value().ok_or_else(|| location.error("a name is missing"));
+        let mut name = || self.parse_value().ok_or_else(|| location.error("expected a keyspace or table name"));
         let first_name = name()?;
         let object = if is_keyspace {
             Object::Keyspace(first_name)
@@ -217,7 +217,8 @@ impl Parser<'_> {
         } else {
             Object::Table { keyspace: current_keyspace.clone(), name: first_name }
         };
-        let has_counter = self.skip_columns().ok_or_else(|| location.error("the list of columns is not closed"))?;
+        let has_counter =
+            self.skip_columns().ok_or_else(|| location.error("the column list has no closing parenthesis"))?;
         let mut options = BTreeMap::new();
         let mut has_more = self.eat_keyword("with");
         while has_more {
@@ -232,8 +233,8 @@ impl Parser<'_> {
             return Err(self
                 .paste
                 .location(*index)
-                .error("an option is not understood")
-                .hint("is WITH or AND missing?"));
+                .error("cannot parse this option")
+                .hint("check for a missing WITH or AND"));
         }
         Ok(Some(Statement { location, verb, object, has_counter, options }))
     }
@@ -260,11 +261,13 @@ impl Parser<'_> {
     fn parse_option(&mut self, statement: &SourceLine) -> Result<Option<NamedOption>, InputError> {
         let [(Token::Word(name), index), (Token::Symbol('='), _), rest @ ..] = self.tokens else {
             if self.tokens.is_empty() {
-                return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));
+                return Err(statement
+                    .error("the statement ends after WITH or AND")
+                    .hint("check whether it is truncated"));
             }
             let location = self.paste.location(self.tokens[0].1);
             if !self.eat_keyword("clustering") && !self.eat_keyword("compact") {
-                return Err(location.error("an option is not understood").allowed("name = value"));
+                return Err(location.error("cannot parse this option").allowed("`name = value`"));
             }
             // The clause also ends at `=`, so that a missing AND is reported.
             let is_end =
@@ -282,9 +285,10 @@ impl Parser<'_> {
         };
         match value {
             Some(value) => Ok(Some((name.clone(), (location, value)))),
-            None => {
-                Err(location.error("the value is cut or wrong").field(name).allowed("a value, or {'key': value, …}"))
-            }
+            None => Err(location
+                .error("truncated or invalid value")
+                .field(name)
+                .allowed("a single value or {'key': value, …}")),
         }
     }
 

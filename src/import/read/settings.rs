@@ -229,13 +229,14 @@ pub(super) fn parse_settings(
         let text = node.as_text().unwrap_or("[…]");
         let location = locate(*line);
         let value = parse_value(kind, text.trim())
-            .map_err(|allowed| location.error("wrong value").field(key).allowed(allowed))?;
+            .map_err(|allowed| location.error("invalid value").field(key).allowed(allowed))?;
         // If a key is repeated, its last value wins, as in Cassandra.
         if let Some(other) = values.insert(name, Setting { key: key.clone(), location: location.clone(), value })
             && other.key != *key
         {
-            let reason = format!("{key} and {} in line {} are one setting", other.key, other.location.line);
-            return Err(location.error(reason).hint("keep one"));
+            let reason =
+                format!("{key} and {} on line {} are two names for the same setting", other.key, other.location.line);
+            return Err(location.error(reason).hint("remove one of them"));
         }
     }
     let line_of = |wanted: &str| entries.iter().find(|entry| entry.key == wanted).map(|entry| entry.line);
@@ -269,14 +270,14 @@ fn parse_value(kind: ValueFormat, text: &str) -> Result<SettingValue, &'static s
     let time = |ns: Option<u64>| ns.filter(|ns| *ns <= Span::MAX.0).map(|ns| SettingValue::Duration(Span(ns)));
     match kind {
         ValueFormat::Duration => {
-            time(parse_amount(text, &TIMES)).ok_or("a whole number and d, h, m, s, ms, us or ns, like 5000ms")
+            time(parse_amount(text, &TIMES)).ok_or("an integer with the unit d, h, m, s, ms, us or ns, such as 5000ms")
         }
         ValueFormat::Milliseconds => {
             time(parse_amount(text, &[("", 1_000_000)])).ok_or("a whole number of milliseconds, without a unit")
         }
         ValueFormat::Rate => parse_amount(text.trim_end_matches("/s"), &SIZES)
             .map(SettingValue::Count)
-            .ok_or("a whole number and B, KiB, MiB or GiB"),
+            .ok_or("an integer with the unit B, KiB, MiB or GiB"),
         ValueFormat::RateIn(bytes) => {
             parse_amount(text, &[("", bytes)]).map(SettingValue::Count).ok_or("a whole number, without a unit")
         }
@@ -286,7 +287,7 @@ fn parse_value(kind: ValueFormat, text: &str) -> Result<SettingValue, &'static s
         ValueFormat::Tokens => Ok(SettingValue::Count(text.split(',').count() as u64)),
         ValueFormat::Number => {
             let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
-            number.map(SettingValue::Number).ok_or("a number of at least 0")
+            number.map(SettingValue::Number).ok_or("a non-negative number")
         }
         ValueFormat::Bool => parse_bool(text).map(SettingValue::Bool).ok_or("true or false"),
         ValueFormat::SyncMode if !["periodic", "batch", "group"].contains(&text) => Err("periodic, batch or group"),

@@ -134,8 +134,12 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| {
             let error =
-                locate(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()));
-            if text.contains("{{") { error.hint("render a template first, as `helm template` does") } else { error }
+                locate(error.marker().line().saturating_sub(1)).error(format!("invalid YAML: {}", error.info()));
+            if text.contains("{{") {
+                error.hint("if this is a template, render it first, for example with `helm template`")
+            } else {
+                error
+            }
         })?;
         let line = span.start.line().saturating_sub(1);
         let (anchor, node) = match event {
@@ -158,8 +162,10 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
                     Value::List(nodes)
                 };
                 if depth > MAX_DEPTH || merged > MAX_MERGED_ENTRIES {
-                    return Err(locate(line)
-                        .error(format!("more than {MAX_DEPTH} levels, or {MAX_MERGED_ENTRIES} merged keys")));
+                    return Err(locate(line).error(format!(
+                        "the YAML exceeds the limit of {MAX_DEPTH} nesting levels or {MAX_MERGED_ENTRIES} \
+                             merged keys"
+                    )));
                 }
                 (anchor, Rc::new(Node { line, value, depth }))
             }

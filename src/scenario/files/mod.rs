@@ -107,8 +107,10 @@ impl Files {
             reader.load_once(&path, (file, Dimension::Time), &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get_mut(file) else { continue };
             if !trace.has_times && group.trace_rate.is_none() {
-                let error = InputError::new("no column \"at\"")
-                    .hint("give that name to the column of times, or give the group a `trace_rate` such as \"1000/s\"");
+                let error = InputError::new("missing column \"at\"").hint(
+                    "name the timestamp column \"at\", or set the client group's `trace_rate`, for example to \
+                         \"1000/s\"",
+                );
                 reader.report_errors(&path, file, error.into());
                 continue;
             }

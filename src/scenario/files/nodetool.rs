@@ -57,7 +57,10 @@ pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
         let Some(columns) = parse_header(&paste.lines[index].text) else { continue };
         let location = paste.location(index);
         let subject = detect_kind(paste, index, &columns).ok_or_else(|| {
-            location.error("is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
+            location.error(
+                "cannot tell whether this is proxyhistograms or tablehistograms output; paste all columns, or \
+                 include the title line",
+            )
         })?;
         let rows = parse_rows(paste, index, columns.len())?;
         let latency_column = |name: &str| match columns.iter().position(|column| column == name) {
@@ -142,7 +145,7 @@ fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<
             None | Some("..." | "…") => None,
             Some(unit) if unit.starts_with('(') && rows.is_empty() => {
                 if words.iter().any(|unit| !["(micros)", "(bytes)"].contains(unit)) {
-                    return Err(error("an unknown unit").allowed("(micros) and (bytes)"));
+                    return Err(error("unknown unit").allowed("(micros) or (bytes)"));
                 }
                 None
             }
@@ -156,7 +159,7 @@ fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<
                 {
                     Some(percent) => Some(percent_to_fraction(percent)),
                     None if table_continues(paste, index, width) => {
-                        return Err(error("not a row of percentiles").hint("correct or remove the line"));
+                        return Err(error("invalid percentile row").hint("correct or remove the line"));
                     }
                     None => break,
                 }
@@ -165,21 +168,21 @@ fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<
         if let Some(fraction) = fraction {
             let cells: Option<Vec<f64>> = words[1..].iter().map(|cell| parse_localized_number(cell)).collect();
             let Some(cells) = cells.filter(|cells| cells.len() == width) else {
-                let reason = format!("the row {} needs {width} numbers, as the header has columns", words[0]);
-                return Err(error(&reason).hint("is it cut?"));
+                let reason = format!("row {} must have {width} numbers, one for each column in the header", words[0]);
+                return Err(error(&reason).hint("check whether the row is truncated"));
             };
             if rows.iter().any(|row| row.fraction == fraction) {
-                return Err(error(&format!("a second row {}", words[0])).hint("paste each table with its header"));
+                return Err(error(&format!("duplicate row {}", words[0])).hint("paste each table with its header"));
             }
             if rows.len() == MAX_ROWS {
-                return Err(error(&format!("more than {MAX_ROWS} rows of percentiles")));
+                return Err(error(&format!("the table exceeds the limit of {MAX_ROWS} percentile rows")));
             }
             rows.push(PercentileRow { fraction, index, cells });
         }
         paste.lines[index].kind = LineKind::Used;
     }
     if rows.is_empty() {
-        return Err(paste.location(header).error("no rows of percentiles follow this header"));
+        return Err(paste.location(header).error("expected percentile rows after this header"));
     }
     sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
     Ok(rows)
@@ -216,14 +219,14 @@ fn extract_percentiles(
     for row in rows.iter().filter(|row| row.cells[column] != 0.0 && !row.cells[column].is_nan()) {
         let error = |reason: &str| paste.location(row.index).error(reason).field(name);
         if !(0.001..=HOUR_US).contains(&row.cells[column]) {
-            return Err(error("not a latency").allowed("microseconds, at most an hour"));
+            return Err(error("invalid latency").allowed("a number of microseconds, up to 1 hour"));
         }
         let value = Span((row.cells[column] * 1e3).round() as u64);
         match row.fraction {
             0.0 => result.min = Some(value),
             1.0 => result.max = Some(value),
             _ if result.points.last().is_some_and(|(_, previous)| *previous > value) => {
-                return Err(error("less than the percentile before it"));
+                return Err(error("latency is lower than at the previous percentile"));
             }
             fraction => result.points.push((fraction, value)),
         }

@@ -88,13 +88,14 @@ fn select_columns(
         (quantile_column, &[values]) if quantile_column.unwrap_or(0) != values => {
             let [fractions, values] = [quantile_column.unwrap_or(0), values];
             let [left, right] = [fractions, values].map(|index| excerpt(&headings[index].text));
-            sheet.notices.push(format!("the quantiles are those of the columns {left} and {right}"));
+            sheet.notices.push(format!("reading quantiles from columns {left} and {right}"));
             Ok([fractions, values])
         }
         _ => Err(FileErrors::for_line(
             sheet.line,
             format!(
-                "{} columns; call the two that count `quantile` and `value`, with the unit as in `value_ms`",
+                "cannot tell which of the {} columns to use; name two of them `quantile` and `value`, with a unit \
+                 suffix as in `value_ms`",
                 headings.len()
             ),
         )),
@@ -135,7 +136,7 @@ mod tests {
             parse_points("0,1ms\n1.5,2ms\n")
                 .expect_err("it is too much")
                 .render("")
-                .starts_with(":2: fraction: not a fraction")
+                .starts_with(":2: fraction: invalid fraction")
         );
         assert_eq!(parse_points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: is missing");
     }

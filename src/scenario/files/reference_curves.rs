@@ -81,9 +81,9 @@ pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), I
     {
         parse_curves(&mut sheet, &columns).map(Reference::Curves)
     } else {
-        Err(InputError::new("the header has no columns x and y")
+        Err(InputError::new("the header must have columns named x and y")
             .on_line(sheet.line)
-            .hint("write `series,x,y`, or give the output of `predict --format csv`"))
+            .hint("write `series,x,y`, or pass the output of `predict --format csv`"))
     };
     Ok((reference.map_err(|error| error.in_file(file))?, sheet.notices))
 }
@@ -128,7 +128,7 @@ fn read_titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Optio
         return None;
     }
     // This replaces the notice that the row is skipped.
-    sheet.notices = vec![format!("the names of the curves are taken from line {}", above.line)];
+    sheet.notices = vec![format!("using line {} for the curve names", above.line)];
     Some(titles.into_iter().map(String::from).collect())
 }
 
@@ -141,7 +141,7 @@ fn guess_name_column(sheet: &mut Sheet<'_>) -> Option<usize> {
             && labels.iter().all(|label| !label.is_empty() && !is_numeric(label))
     };
     let column = (0..sheet.headings.len()).find(splits_rows)?;
-    sheet.notices.push(format!("the column {} is read as the names of curves", excerpt(&sheet.headings[column].text)));
+    sheet.notices.push(format!("using column {} for the curve names", excerpt(&sheet.headings[column].text)));
     Some(column)
 }
 
@@ -155,7 +155,7 @@ fn layout_from_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Colu
         _ => return None,
     };
     *sheet = headerless;
-    sheet.notices.push(format!("there is no header, so the columns are read as {order}"));
+    sheet.notices.push(format!("the file has no header; assuming the columns are {order}"));
     Some(ColumnLayout {
         pairs: vec![[width - 2, width - 1]],
         titles: vec![DEFAULT_CURVE_NAME.into()],
@@ -175,7 +175,7 @@ fn rows_without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Ve
     let end = rows.iter().rposition(is_data).map_or(rows.len(), |last| last + 1);
     sheet
         .notices
-        .extend(rows.get(end).map(|row| format!("the rows from line {} on are skipped as summaries", row.line)));
+        .extend(rows.get(end).map(|row| format!("skipped the summary rows at the end, starting at line {}", row.line)));
     rows.truncate(end);
     rows
 }
@@ -225,7 +225,7 @@ fn parse_curves(
             });
         }
     }
-    points.first().ok_or_else(|| InputError::new("has no rows with x and y below its header"))?;
+    points.first().ok_or_else(|| InputError::new("no data row has both an x and a y value"))?;
     if incomplete > 0 {
         sheet.notices.push(format!("skipped {} without x or y", pluralize(incomplete, "point")));
     }
@@ -255,7 +255,7 @@ impl NumberColumn {
         };
         let unit_amount = unit_amount.or_else(|| Amount::parse(&format!("1 {}", heading.unit.as_ref()?), context).ok());
         if let (None, Some(unit)) = (unit_amount, &heading.unit) {
-            sheet.notices.push(format!("{} is no known unit, so the unit of the axis is assumed", excerpt(unit)));
+            sheet.notices.push(format!("unknown unit {}; assuming the unit of the axis", excerpt(unit)));
         }
         Ok(NumberColumn { index, name: heading.text.clone(), unit_amount, context })
     }
@@ -263,7 +263,8 @@ impl NumberColumn {
     fn parse_amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
         let cell = row.cell(self.index);
         let amount = Amount::parse(cell, self.context).map_err(|error| {
-            let error = error.to_input_error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
+            let error =
+                error.to_input_error(cell, "number", "a non-negative number with an optional unit, or a percentage");
             error.on_line(row.line).field(&self.name)
         })?;
         match self.unit_amount {

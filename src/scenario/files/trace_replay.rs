@@ -123,16 +123,25 @@ impl TimedTrace {
             );
         }
         if self.is_spread && group.spread_trace.is_none() {
-            let text = "all times are whole seconds, so the rows of each second are spread evenly over it \
-                        (the group's `\"spread_trace\": false` keeps them together)";
+            let text = "all timestamps are whole seconds, so the operations are spread evenly within each second (set \
+                 `\"spread_trace\": false` on the client group to disable this)";
             notices.push(text.to_string());
         }
         match self.clients {
             Some(clients) if has_explicit_count && clients != group.count => {
-                add_error("count", format!("the trace names {clients} clients (got {}); leave it out", group.count));
+                add_error(
+                    "count",
+                    format!(
+                        "must match the number of clients in the trace ({clients}), got {}; omit this field",
+                        group.count
+                    ),
+                );
             }
             Some(clients) if clients > MAX_SESSIONS => {
-                add_error("arrival.trace.file", format!("{clients} clients (allowed at most {MAX_SESSIONS})"));
+                add_error(
+                    "arrival.trace.file",
+                    format!("the trace must have at most {MAX_SESSIONS} clients, got {clients}"),
+                );
             }
             clients => group.count = clients.unwrap_or(group.count),
         }
@@ -145,24 +154,27 @@ impl TimedTrace {
             };
             arrival.offset.0 = arrival.offset.0.saturating_add(start.saturating_sub(first.0 as i64)).max(-i64::MAX);
             notices.push(
-                "all operations would come after the clients have stopped, so times count from the first row"
+                "all operations would occur after the clients stop, so timestamps are treated as relative to the \
+                 first row"
                     .to_string(),
             );
         }
         if self.to_workload(arrival, Arc::default()).expected(stop) >= MAX_OPERATIONS {
-            add_error("arrival.trace", "2^32 operations or more".into());
+            add_error("arrival.trace", "the trace must produce fewer than 2^32 operations".into());
         }
         let SkippedCounts { early, late } = self.count_skipped(arrival, group.start, stop);
         if early + late >= total && (arrival.period.is_none() || early == 0) {
             let reason = format!(
-                "none of its {total} operations comes while the clients run; change `offset`, `speed` or `start`"
+                "no operation in the trace ({total} in total) occurs while the clients run; change `offset`, `speed` \
+                 or `start`"
             );
             add_error("arrival.trace", reason);
         }
-        for (count, when) in [(early, "before the clients start"), (late, "after the clients have stopped")] {
+        for (count, when) in [(early, "before the clients start"), (late, "after the clients stop")] {
             if count > 0 {
                 notices.push(format!(
-                    "{count} of {total} operations come {when} and are skipped (`offset` and `speed` move them)"
+                    "skipped {count} of {total} operations, which would occur {when} (use `offset` or `speed` to \
+                     shift them)"
                 ));
             }
         }

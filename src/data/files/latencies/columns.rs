@@ -157,7 +157,7 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     columns.add_means(&sheet, &mut series_map);
     columns.warn_of_ignored_errors(&sheet, &mut series_map);
     let skipped = skipped.iter().map(|(label, (line, count))| {
-        format!("skipped: {} with {label}, from line {line} on", pluralize(count, "row"))
+        format!("skipped {} with {label}, starting at line {line}", pluralize(count, "row"))
     });
     let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).collect();
     notices.extend(columns.replication_notice(&sheet));
@@ -165,7 +165,9 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
         series_map.values_mut().for_each(reduce_to_medians);
         notices.push(
-            "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
+            "using the median of each percentile across the rows; if latency has spikes, the percentile of the \
+             whole run is higher"
+                .into(),
         );
     }
     if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::failure_rate_from_title) {
@@ -233,16 +235,18 @@ impl Columns {
         };
         let mut columns = Columns::with_label_columns(sheet, &first);
         if find_column(&sheet.headings, "total_median_response_time").is_some() && name.is_none() {
-            let error = InputError::new("the rows of Locust's history overlap").hint("give its file NAME_stats.csv");
+            let error = InputError::new("cannot use Locust's history file, because its rows cover overlapping periods")
+                .hint("pass NAME_stats.csv instead");
             return Err(error.on_line(sheet.line).into());
         }
         let tool_unit = columns.tool.and_then(LoadGenerator::default_unit);
         let has_fixed_unit =
             columns.tool == Some(LoadGenerator::Hey) || columns.tool == Some(LoadGenerator::K6) && tag.is_none();
         if let Some((given, fixed)) = unit.zip(tool_unit).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
-            let error =
-                InputError::new(format!("this load generator writes units of {fixed}, and the label says {given}"));
-            return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
+            let error = InputError::new(format!(
+                "this load generator reports latencies in units of {fixed}, but the label specifies {given}"
+            ));
+            return Err(error.hint("omit `unit`").on_line(sheet.line).into());
         }
         let unit = unit.or(tool_unit);
         let selected = name.and_then(|name| detection::find_column_by_name(&sheet.headings, name).ok());
@@ -265,7 +269,8 @@ impl Columns {
         if columns.has_samples && columns.count.is_some() {
             return Err(FileErrors::for_line(
                 sheet.line,
-                "with a count, rows are not single samples; give samples or quantiles",
+                "the table has a count column, so its rows are not individual samples; provide raw samples or \
+                 quantiles",
             ));
         }
         if has_percentile_columns {
@@ -288,9 +293,9 @@ impl Columns {
             if let Some(heading) = sheet.headings.get(index)
                 && sheet.rows().filter(|row| columns.is_included(row, &sheet.headings)).take(1).any(lacks_unit)
             {
-                let error = InputError::new(format!("the column {} has no unit", excerpt(&heading.text)));
+                let error = InputError::new(format!("column {} has no unit", excerpt(&heading.text)));
                 return Err(error
-                    .hint("if it has the latencies, give one, as in `unit:ms=FILE`")
+                    .hint("if this column contains the latencies, specify the unit, as in `unit:ms=FILE`")
                     .on_line(sheet.line)
                     .into());
             }
@@ -410,18 +415,18 @@ impl Columns {
 
         // The other columns of k6 are tags.
         let is_complete = ignored.is_empty() || self.tool == Some(LoadGenerator::K6);
-        let ignored_suffix = if is_complete { String::new() } else { format!("; left out: {ignored}") };
+        let ignored_suffix = if is_complete { String::new() } else { format!("; ignored columns: {ignored}") };
         let cells = self.required.iter().map(|(_, cell)| excerpt(cell)).collect::<Vec<_>>().join(" and ");
-        let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
+        let rows = if cells.is_empty() { cells } else { format!(" in rows with {cells}") };
         if selected.is_empty() {
             return None;
         }
-        Some(format!("the latencies are those of {selected}{rows}{ignored_suffix}"))
+        Some(format!("reading latencies from {selected}{rows}{ignored_suffix}"))
     }
 
     fn add(&self, row: &TableLine<'_>, series_map: &mut SeriesMap) -> Result<(), InputError> {
         if let Some(invalid) = cell(row, self.level).filter(|cell| normalize_level(cell).is_none()) {
-            return Err(InputError::new("not a level").got(excerpt(invalid)));
+            return Err(InputError::new("invalid consistency level").got(excerpt(invalid)));
         }
         for (column, role) in &self.values {
             let Some(value) = column.parse_amount(row).map_err(|error| error.field("latency"))? else { continue };
@@ -437,9 +442,9 @@ impl Columns {
             });
             let earlier = series.quantiles.first().filter(|first| first.line != row.line);
             if let (Some(LoadGenerator::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
-                let reason = format!("line {line} has the same kind of request, and percentiles cannot be added up");
+                let reason = format!("line {line} has the same request type, and percentiles cannot be merged");
                 return Err(InputError::new(reason)
-                    .hint("keep one row of reads and one of writes, or choose one, as in `get,tag:NAME=FILE`"));
+                    .hint("keep one row for reads and one for writes, or select a row, as in `get,tag:NAME=FILE`"));
             }
             let fraction = match (role.content, self.quantile) {
                 (ColumnContent::Percentile(fraction), _) => fraction,

@@ -140,8 +140,8 @@ impl Totals {
         let has_timeout_length = |row: &QuantileRow| row.fraction < 1.0 && row.value >= WRITE_TIMEOUT;
         if let Some(row) = series.quantiles.iter().find(|row| series.failure_rate == 0.0 && has_timeout_length(row)) {
             series.failure_warnings.push(format!(
-                "line {} is as slow as a timeout, which cassandra-stress retries and times as a success; measure with \
-                 `-errors retries=0 ignore`",
+                "the latency on line {} is as high as a timeout, and cassandra-stress retries timeouts and counts \
+                 them as slow successes; measure with `-errors retries=0 ignore`",
                 row.line
             ));
         }
@@ -170,13 +170,12 @@ fn add_quantiles(report: &mut Report, name: &str, text: &str, line: u32) -> Resu
     let fraction = parse_named_quantile(name)
         .map(|rank| rank.to_f64())
         .filter(|rank| *rank <= 1.0)
-        .ok_or_else(|| InputError::new("not a percentile"))?;
+        .ok_or_else(|| InputError::new("invalid percentile"))?;
     for (operation, value) in parse_latencies(text)? {
         let is_new = report.operations.iter().all(|(existing, _)| *existing != operation);
         if is_new && fraction > 0.5 && !report.operations.is_empty() {
-            return Err(
-                InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")
-            );
+            return Err(InputError::new("this line lists an operation that is missing from the median line above")
+                .hint("check for a truncated or missing line"));
         }
         report.add_quantile(&operation, QuantileRow { fraction, value, line })?.resolution =
             Resolution::Step(RESOLUTION);
@@ -186,8 +185,10 @@ fn add_quantiles(report: &mut Report, name: &str, text: &str, line: u32) -> Resu
 
 /// Parses `2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]` by operation. Without brackets, the one latency has the empty name.
 fn parse_latencies(text: &str) -> Result<Vec<(String, Span)>, InputError> {
-    let malformed =
-        || InputError::new("the list of operations is cut or wrong").allowed("[READ: 1.2 ms, WRITE: 0.9 ms]");
+    let malformed = || {
+        InputError::new("the list of operations is truncated or malformed")
+            .allowed("a list such as [READ: 1.2 ms, WRITE: 0.9 ms]")
+    };
     let parts: Vec<(&str, &str)> = match text.split_once('[') {
         Some((_, rest)) => rest
             .split_once(']')

@@ -22,7 +22,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, SUMMARY_MARKER) {
         return Ok(None);
     }
-    let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);
+    let second_run = |line| {
+        InputError::new("the file contains more than one run").hint("put each run in a separate file").on_line(line)
+    };
     let mut report = Report::default();
     let mut is_finished = false;
     let mut failures = BTreeMap::new();
@@ -54,7 +56,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     }
     add_read_modify_write_failures(&mut report);
     if report.operations.iter().any(|(_, series)| series.resolution == Resolution::Step(BUCKET_WIDTH)) {
-        report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());
+        report.notes.push(
+            "the reported percentiles are the upper bounds of 1 ms buckets, so the bucket midpoints are used".into(),
+        );
     }
     Ok(Some(report))
 }
@@ -64,7 +68,7 @@ fn parse_summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
     let mut series = RawSeries { resolution: Resolution::Step(Span::from_us(1)), ..RawSeries::default() };
     let mut min_latency = None;
     for field in fields.split(',').skip(1).map(str::trim) {
-        let unknown = || InputError::new("not a field of go-ycsb").got(excerpt(field));
+        let unknown = || InputError::new("invalid field in the go-ycsb summary").got(excerpt(field));
         let (name, value) = field.split_once(':').ok_or_else(unknown)?;
         match name {
             "OPS" => {}

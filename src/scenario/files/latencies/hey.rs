@@ -37,7 +37,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 let responses = parse_count(responses)?;
                 responded = responded.saturating_add(responses);
                 if status == "[404]" {
-                    report.notes.push(format!("the responses 404 in line {line} count as answers"));
+                    report.notes.push(format!("the 404 responses on line {line} are counted as successes"));
                 } else if !is_success_status(status.trim_matches(['[', ']'])) {
                     error_responses = error_responses.saturating_add(responses);
                     report.error_lines.push(line);
@@ -83,7 +83,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
 fn drop_mean(report: &mut Report) {
     for (_, series) in &mut report.operations {
         if series.mean.take().is_some() {
-            report.notes.push("the mean is left out, since hey overstates it above a million responses".into());
+            report
+                .notes
+                .push("ignoring the mean, because hey overstates it in runs with more than a million responses".into());
         }
     }
 }

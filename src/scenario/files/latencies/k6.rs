@@ -52,7 +52,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     let names = || trends.iter().map(|(name, ..)| name.as_str());
     let wanted = tag.or(names().find(|name| *name == SUCCESS_TAG)).unwrap_or(K6_METRIC);
     if names().all(|name| name != wanted) {
-        let error = InputError::new(format!("no metric {wanted:?}; `tag:NAME=FILE` chooses one"));
+        let error = InputError::new(format!("metric {wanted:?} not found; select a metric with `tag:NAME=FILE`"));
         return Err(error.suggest(wanted, names()).into());
     }
     for (name, values, line) in trends.iter().filter(|(name, ..)| name == wanted) {
@@ -64,7 +64,10 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         }
     }
     if tag.is_none() {
-        report.notes.push(format!("{K6_METRIC} mixes all HTTP methods; `k6 run --out csv=FILE` keeps them apart, and `tag:NAME=FILE` takes a line in braces"));
+        report.notes.push(format!(
+            "{K6_METRIC} combines all HTTP methods; use `k6 run --out csv=FILE` to separate them, or \
+             `tag:NAME=FILE` to select a sub-metric (a line in braces)"
+        ));
     }
     let find_values = |wanted: &str| trends.iter().find(|(name, ..)| name == wanted).map(|(_, values, _)| values);
     if failure_rate > 0.0
@@ -73,7 +76,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     {
         report.warn_possible_failures(
             failure_rate,
-            "they were no slower than the others, and k6 also counts the status 404",
+            "these requests were no slower than the others, and k6 also counts 404 responses as failures",
         );
         report.error_lines.clear();
         total = total.map(|total| (total as f64 * (1.0 - failure_rate)) as u64);

@@ -52,7 +52,8 @@ impl Label {
 }
 
 fn invalid_label(part: &str) -> InputError {
-    InputError::new(format!("{part:?} is no label")).allowed(
-        "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, column:NAME, unit:us",
+    InputError::new(format!("invalid label {part:?}")).allowed(
+        "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, column:NAME or \
+         unit:us",
     )
 }

@@ -34,7 +34,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         } else if OVERALL_TITLES.iter().any(|title| line.contains(title)) {
             section = Some((String::new(), !has_functions));
             if has_functions {
-                report.notes.push(format!("the section in line {number} is left out: it mixes all functions"));
+                report
+                    .notes
+                    .push(format!("ignoring the section on line {number}, because it combines all workload functions"));
             }
         } else if let Some((name, is_used)) = section.as_ref()
             && !line.contains("══")
@@ -71,9 +73,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
     }
     if has_functions && !has_requests_per_op {
-        report
-            .notes
-            .push("latte times whole functions, and no line gives `req/op`; each is taken as one request".into());
+        report.notes.push(
+            "latte times whole workload functions, and the report has no `req/op` line; assuming one request \
+                 per function call"
+                .into(),
+        );
     }
     let failure_rate = cycles.map_or(0.0, |total| failure_fraction(total.saturating_sub(errors), errors));
     for (name, series) in &mut report.operations {
@@ -90,23 +94,23 @@ fn check_one_request_per_cycle(per_cycle: &str) -> Result<(), InputError> {
     if per_cycle.parse() == Ok(1.0) {
         return Ok(());
     }
-    let error = InputError::new("latte times whole functions, and these do not make one request each");
+    let error = InputError::new("latte times whole workload functions, so each function must make exactly one request");
     Err(error
         .field("req/op")
         .got(excerpt(per_cycle))
         .allowed("1")
-        .hint("measure a workload with one request in each function"))
+        .hint("measure a workload with one request per function"))
 }
 
 fn parse_row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(), InputError> {
     let ([label, value] | [label, value, "±", _]) = words else {
-        let error = InputError::new("a row needs a percentile and one latency");
-        return Err(error.hint("of a comparison of two runs, give the report of one"));
+        let error = InputError::new("expected a percentile and one latency");
+        return Err(error.hint("if this report compares two runs, pass the report of a single run"));
     };
     let fraction = parse_named_quantile(label)
         .or_else(|| parse_named_quantile(&format!("p{label}")))
         .map(|quantile| quantile.to_f64())
         .filter(|quantile| *quantile <= 1.0);
-    let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").allowed("Min, Max, or 0 to 100"))?;
+    let fraction = fraction.ok_or_else(|| InputError::new("invalid percentile").allowed("Min, Max, or 0 to 100"))?;
     report.add_quantile(name, QuantileRow { fraction, value: parse_latency(value, 1e6)?, line }).map(|_| ())
 }

@@ -35,9 +35,9 @@ use crate::scenario::text::{ascii_lowercase, excerpt, normalize_text};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
-pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, latte, \
-                           k6, hey, wrk, wrk2 and vegeta, the CSV of JMeter and Locust, an HdrHistogram log, a table of \
-                           samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
+pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, latte, k6, hey, wrk, \
+     wrk2 and vegeta; JMeter and Locust CSV files; HdrHistogram logs; and tables of samples (such as `get_ms`) or \
+     quantiles (such as `quantile,get_ms,put_ms`)";
 
 /// The quantiles computed from samples. A table with more quantiles than these is reduced to them.
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];
@@ -69,13 +69,13 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
     let is_log = histogram_log::is_log(text);
     let is_tool_output = !tables.is_empty() || !reports.is_empty();
     if label.tag.is_some() && is_tool_output && reports.is_empty() {
-        return Err(FileErrors::for_file("the label does not fit: nodetool prints no tags"));
+        return Err(FileErrors::for_file("cannot use `tag` in the label, because nodetool output has no tags"));
     }
     if label.unit.is_some() && is_tool_output {
-        collector.notes.push("`unit` in the label has no effect, since the report prints its own".into());
+        collector.notes.push("ignoring `unit` in the label, because the report specifies its own units".into());
     }
     if label.column.is_some() && (is_log || is_tool_output) {
-        return Err(FileErrors::for_file("the label does not fit: only tables have columns"));
+        return Err(FileErrors::for_file("cannot use `column` in the label, because this file is not a table"));
     }
     if is_tool_output {
         reports.into_iter().try_for_each(|report| collector.add_report(report))?;
@@ -91,7 +91,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
         return Err(FileErrors::for_file(format!(
-            "it has no latencies of {}s{notes}",
+            "the file contains no {} latencies{notes}",
             label.kind.map_or("request", op_kind_name)
         )));
     }
@@ -125,7 +125,7 @@ impl SeriesCollector<'_> {
     /// Reports the rejected series. This is an error only if the file has no usable series.
     fn report_unusable_series(&mut self) -> Result<(), FileErrors> {
         for (name, unusable) in std::mem::take(&mut self.unusable) {
-            let text = format!("the {name} are left out: {}", unusable.reason);
+            let text = format!("ignoring the {name}: {}", unusable.reason);
             match self.series.first_mut() {
                 None => return Err(unusable.error.into()),
                 Some(other) if unusable.is_due_to_failures => other.failure_warnings.push(text),
@@ -161,14 +161,17 @@ impl SeriesCollector<'_> {
         let (points, max) = select_points(quantiles)?;
         let max = samples.last().copied().or(max);
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
-            let error = InputError::new(format!("its latencies would begin at {lowest}")).allowed("at most an hour");
-            return Err(error.hint("are they timestamps, or in another unit?").into());
+            let error = InputError::new(format!("implausible latencies: the lowest percentile is {lowest}"))
+                .allowed("at most 1 hour");
+            return Err(error.hint("check whether the values are timestamps or use another unit").into());
         }
         let label = self.label;
         if let Some((actual, labeled)) =
             level.as_ref().zip(label.setup.level.as_ref()).filter(|(actual, labeled)| actual != labeled)
         {
-            return Err(FileErrors::for_file(format!("it was measured at {actual}, and its label says {labeled}")));
+            return Err(FileErrors::for_file(format!(
+                "the latencies were measured at consistency level {actual}, but the label specifies {labeled}"
+            )));
         }
         let kind = kind.or(label.kind);
         let mut setup = MeasurementSetup { level: level.or(label.setup.level.clone()), ..label.setup.clone() };
@@ -198,7 +201,7 @@ impl SeriesCollector<'_> {
             return;
         }
         if self.label.setup.level.is_some() || self.label.setup.write_level.is_some() {
-            self.add_note("its columns for R and W take precedence over the levels in the label".into());
+            self.add_note("the file's R and W columns override the consistency levels in the label".into());
         }
         setup.write_level = quorums.write.or(setup.write_level.take()).or(setup.level.clone());
         // `setup.level` also applies to writes if `setup.write_level` is unset. So don't set it to R for a series of
@@ -216,8 +219,9 @@ impl SeriesCollector<'_> {
             && request_tables.is_empty()
             && self.series.is_empty()
         {
-            let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
-            let error = first.location.error("tablehistograms times one replica's storage, not whole requests");
+            let hint = "pass this file to `dynamo-sim import`, and the output of `nodetool proxyhistograms` to fit";
+            let error =
+                first.location.error("tablehistograms measures storage latency on one replica, not whole requests");
             return Err(error.hint(hint).into());
         }
         for table in request_tables {
@@ -232,8 +236,10 @@ impl SeriesCollector<'_> {
                     series.measured_at = MeasurementPoint::Coordinator;
                 }
             }
-            let unused =
-                table.other_columns.iter().map(|name| format!("{name} in line {} is left out", table.location.line));
+            let unused = table
+                .other_columns
+                .iter()
+                .map(|name| format!("ignoring column {name} on line {}", table.location.line));
             self.notes.extend(unused);
         }
         Ok(())
@@ -249,7 +255,7 @@ impl SeriesCollector<'_> {
             reported_level.zip(label.write_level.as_ref()).filter(|(actual, labeled)| actual != labeled)
         {
             return Err(FileErrors::for_file(format!(
-                "its writes were measured at {actual}, and its label says {labeled}"
+                "the writes were measured at consistency level {actual}, but the label specifies {labeled}"
             )));
         }
         for ((_, raw), _) in report.operations.into_iter().zip(selected).filter(|(_, is_selected)| *is_selected) {
@@ -257,7 +263,11 @@ impl SeriesCollector<'_> {
                 continue;
             }
             if raw.count.or(raw.max_count).is_none() && raw.samples.is_empty() {
-                self.add_note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
+                self.add_note(
+                    "the report has no request and error counts, so the reliability of its percentiles cannot be \
+                     checked; the file may be truncated"
+                        .into(),
+                );
             }
             if let Some(LatencySeries { setup, .. }) = self.add_series(raw)? {
                 setup.write_level = reported_level.cloned().or(setup.write_level.take());
@@ -273,9 +283,10 @@ impl SeriesCollector<'_> {
         let has = |wanted: &str| operations.iter().any(|(name, _)| *name == wanted);
         if let Some(tag) = &self.label.tag {
             let error = if !has(tag) {
-                InputError::new(format!("no tag {tag:?}")).suggest(tag, operations.iter().map(|entry| entry.0))
+                InputError::new(format!("unknown tag {tag:?}")).suggest(tag, operations.iter().map(|entry| entry.0))
             } else if tag.ends_with("-wt") {
-                InputError::new(format!("{tag:?} is the wait before a request")).hint("take -rt or -st")
+                InputError::new(format!("tag {tag:?} measures the wait before a request is sent"))
+                    .hint("use the -rt or -st tag")
             } else {
                 return Ok(operations.iter().map(|(name, _)| name == tag).collect());
             };
@@ -293,14 +304,14 @@ impl SeriesCollector<'_> {
         let mut selected = Vec::new();
         for &(name, kind) in operations {
             let skip_reason = if is_partial(name) {
-                Some("it is only a part of the latency")
+                Some("it measures only part of the latency")
             } else if kind.is_none() && !is_only_operation {
-                Some("`get,tag:TAG=FILE` reads a tag as gets")
+                Some("use `get,tag:TAG=FILE` to treat a tag as gets")
             } else {
                 None
             };
             if let Some(skip_reason) = skip_reason {
-                self.notes.push(format!("the tag {} is skipped; {skip_reason}", excerpt(name)));
+                self.notes.push(format!("skipped tag {}; {skip_reason}", excerpt(name)));
             }
             selected.push(skip_reason.is_none());
         }
@@ -324,7 +335,7 @@ impl SeriesCollector<'_> {
         {
             if unit.is_none() && log.unit_warning(values).is_some() {
                 return Err(FileErrors::for_file(
-                    "the log may not be in nanoseconds; name its unit: unit:us=FILE or unit:ns=FILE",
+                    "the log's values may not be in nanoseconds; specify the unit with unit:us=FILE or unit:ns=FILE",
                 ));
             }
             let factor = unit.map_or(1, |unit| unit.0);
@@ -340,13 +351,13 @@ impl SeriesCollector<'_> {
             .strip_prefix('{')
             .is_some_and(|rest| rest.trim_start().starts_with('"'))
         {
-            return Err(InputError::new("fit reads no JSON")
-                .hint("give the load generator's text report or CSV")
+            return Err(InputError::new("fit does not support JSON input")
+                .hint("pass the load generator's text report or CSV file")
                 .into());
         }
         if text.lines().any(|line| line.contains("  # reqs") || line.contains("100% # reqs")) {
-            return Err(InputError::new("this is the console output of Locust")
-                .hint("run it with --csv NAME, and give NAME_stats.csv")
+            return Err(InputError::new("Locust's console output is not supported")
+                .hint("run Locust with --csv NAME, and pass NAME_stats.csv")
                 .into());
         }
         let Label { kind, unit, column, tag, .. } = self.label;
@@ -360,7 +371,7 @@ impl SeriesCollector<'_> {
 
 fn unknown_format_error() -> FileErrors {
     FileErrors::for_file(format!(
-        "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
+        "no latencies found; fit accepts {FORMATS}. A tool's report must include its final summary"
     ))
 }
 
@@ -405,8 +416,8 @@ const PREAMBLE_MARKERS: [(&str, &str); 10] = [
 /// Returns an error if `text`, which is not a valid table, is the start of a report without its summary.
 fn missing_summary_error(text: &str) -> Option<FileErrors> {
     let (tool, _) = PREAMBLE_MARKERS.iter().find(|(_, marker)| text.contains(marker))?;
-    let error = InputError::new(format!("this output of {tool} ends before its summary"));
-    Some(error.hint("give the whole output of a run that has finished").into())
+    let error = InputError::new(format!("this {tool} output ends before the summary"));
+    Some(error.hint("pass the complete output of a finished run").into())
 }
 
 fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
@@ -416,12 +427,14 @@ fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
     {
         let problem = if pair[0].fraction == pair[1].fraction {
-            "repeats the quantile"
+            "duplicates the quantile"
         } else {
-            "is faster than the lower quantile"
+            "has a lower latency than the lower quantile"
         };
-        let error = InputError::new(format!("this {problem} in line {}", pair[0].line)).on_line(pair[1].line);
-        return Err(error.hint("if the rows are of several runs, choose one by a cell, as in `tag:CELL=FILE`").into());
+        let error = InputError::new(format!("this quantile {problem} on line {}", pair[0].line)).on_line(pair[1].line);
+        return Err(error
+            .hint("if the rows come from several runs, select one run by a cell value, as in `tag:CELL=FILE`")
+            .into());
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
     rows.retain(|row| USABLE_QUANTILES.contains(&row.fraction) && row.value.0 > 0);

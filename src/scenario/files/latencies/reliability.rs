@@ -74,14 +74,16 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
     let requests = pluralize(filter.count.unwrap_or(0), "request");
 
     if !rows.iter().any(|row| filter.is_unaffected_by_failures(row)) {
-        let reason = format!("{:.2}% of the {noun}s failed, which may decide each percentile", 100.0 * failure_rate);
+        let reason =
+            format!("{:.2}% of the {noun}s failed, which is enough to distort every percentile", 100.0 * failure_rate);
         let unusable = UnusableSeries { is_due_to_failures: true, ..UnusableSeries::new(reason) };
-        return Err(unusable.with_hint("measure at a load at which they succeed", rows[0].line));
+        return Err(unusable.with_hint("measure at a load that the cluster can serve without failures", rows[0].line));
     }
     let (well_sampled, undersampled): (Vec<QuantileRow>, Vec<QuantileRow>) =
         rows.iter().partition(|row| filter.has_enough_samples(row));
     if !well_sampled.iter().any(|row| filter.is_unaffected_by_failures(row)) {
-        let reason = format!("{requests} (allowed at least 20, and ten beyond a percentile)");
+        let reason =
+            format!("too few samples: got {requests}, but need at least 20 in total and 10 beyond a percentile");
         return Err(UnusableSeries::new(reason).with_hint("measure for longer", rows[0].line));
     }
 
@@ -89,14 +91,14 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
     if !undersampled.is_empty() && series.samples.is_empty() {
         let names: Vec<_> = undersampled.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)).collect();
         let names = truncated_list(names.iter().map(String::as_str), 6);
-        discarded.notes.push(format!("left out, with fewer than ten of {requests} beyond: {names}"));
+        discarded.notes.push(format!("ignoring {names}, because fewer than 10 of the {requests} lie beyond each"));
     }
     if well_sampled.iter().any(|row| !filter.is_unaffected_by_failures(row)) {
         discarded.failure_rate = Some(failure_rate.max(series.possible_failure_rate));
     }
     if let Some(cause) = filter.mean_distortion(series) {
         series.mean = None;
-        discarded.notes.push(format!("the mean of the {noun}s is left out, since {cause} may decide it"));
+        discarded.notes.push(format!("ignoring the mean {noun} latency, because {cause} may distort it"));
     }
     // Keep the maximum however few requests there were, because it is used only as an upper bound. Drop it if failures
     // may have affected it.
@@ -140,7 +142,7 @@ impl ReliabilityFilter {
             return Some("failures");
         }
         let highest = usable_rows(&series.quantiles).filter(|row| row.fraction >= 0.9).map(|row| row.value).max()?;
-        (mean > highest).then_some("a few very slow ones")
+        (mean > highest).then_some("a few very slow requests")
     }
 }
 

@@ -56,7 +56,7 @@ impl Report {
             .or_else(|| parse_named_quantile(&format!("p{rank}")))
             .map(|quantile| quantile.to_f64())
             .filter(|quantile| *quantile <= 1.0);
-        let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
+        let fraction = fraction.ok_or_else(|| InputError::new("invalid percentile").got(excerpt(rank)))?;
         self.add_quantile(name, QuantileRow { fraction, value: parse_span(value)?, line }).map(drop)
     }
 
@@ -112,8 +112,9 @@ impl Report {
         const MAX_QUANTILES: usize = 1_000;
         let series = self.series_mut(name)?;
         if let Some(earlier) = series.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
-            let reason = format!("line {} already has this percentile of {}", earlier.line, excerpt(name));
-            return Err(InputError::new(reason).hint("give each run a file of its own"));
+            let operation = if name.is_empty() { String::new() } else { format!(" for {}", excerpt(name)) };
+            let reason = format!("duplicate percentile{operation}, first reported on line {}", earlier.line);
+            return Err(InputError::new(reason).hint("put each run in a separate file"));
         } else if series.quantiles.len() == MAX_QUANTILES {
             return Err(InputError::over_limit(MAX_QUANTILES, "percentiles"));
         }
@@ -124,18 +125,16 @@ impl Report {
     /// Returns all notices about the report. The notice about the load is omitted if the label gives a rate.
     pub fn notes(&self, has_rate: bool) -> Vec<String> {
         let lines: Vec<String> = self.unparsed_lines.iter().map(u32::to_string).collect();
-        let unread = format!(
-            "these lines are not understood, and left out: {}",
-            truncated_list(lines.iter().map(String::as_str), 8)
-        );
+        let unread = format!("ignoring unrecognised lines: {}", truncated_list(lines.iter().map(String::as_str), 8));
         let unused_load = if !has_rate { self.load_line } else { None };
         let load = unused_load.map(|line| {
-            format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
+            format!(
+                "ignoring the request rate on line {line} and simulating the scenario's rate instead; use \
+                 `rate:RATE=FILE` to set the rate"
+            )
         });
         let errors = self.error_lines.first().map(|line| {
-            format!(
-                "line {line} counts errors: requests failed, so these latencies may not be those of normal operation"
-            )
+            format!("line {line} reports failed requests, so these latencies may not reflect normal operation")
         });
         (!lines.is_empty())
             .then_some(unread)
@@ -171,7 +170,7 @@ pub(super) fn parse_latency(text: &str, unit_ns: f64) -> Result<Span, InputError
         .map(|number| (number * unit_ns).round())
         .filter(|ns| (0.0..=HOUR_NS).contains(ns));
     ns.map(|ns| Span(ns as u64))
-        .ok_or_else(|| InputError::new("not a latency").got(excerpt(text)).allowed("one number, at most an hour"))
+        .ok_or_else(|| InputError::new("invalid latency").got(excerpt(text)).allowed("a single number, up to 1 hour"))
 }
 
 /// Parses a duration with a unit.
@@ -180,7 +179,7 @@ pub(super) fn parse_span(text: &str) -> Result<Span, InputError> {
         .parse(text, ParseContext::default())
         .map_err(|error| Dimension::Time.to_input_error(&error, text))?;
     let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
-    ns.map(Span).ok_or_else(|| InputError::new("too large").got(excerpt(text)))
+    ns.map(Span).ok_or_else(|| InputError::new("value is too large").got(excerpt(text)))
 }
 
 pub(super) fn parse_count(text: &str) -> Result<u64, InputError> {

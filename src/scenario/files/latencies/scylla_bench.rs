@@ -21,10 +21,10 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         match (words, &section) {
             (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = parse_op_kind(name),
             (["Mode:", name], _) => {
-                return Err(InputError::new("these requests are not simulated")
+                return Err(InputError::new("unsupported scylla-bench mode")
                     .field("Mode")
                     .got(*name)
-                    .allowed("read, write, mixed"));
+                    .allowed("read, write or mixed"));
             }
             (["Consistency", "level:", name], _) => report.level = normalize_level(name),
             (["Total", "ops:", number], _) => succeeded = Some(parse_count(number)?),

@@ -18,7 +18,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             && let Some(number) = codes.iter().find_map(|code| code.strip_prefix("404:"))
         {
             not_found = parse_count(number)?;
-            report.notes.push(format!("the responses 404 in line {line} count as answers"));
+            report.notes.push(format!("the 404 responses on line {line} are counted as successes"));
         }
         let rest = words[1..].concat();
         let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
@@ -32,9 +32,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 }
             }
             "Latencies" if names.len() != values.len() => {
-                return Err(
-                    InputError::new("each name in the brackets needs one latency").hint("is the line cut or wrapped?")
-                );
+                return Err(InputError::new("expected one latency for each name in the brackets")
+                    .hint("check whether the line is truncated or wrapped"));
             }
             "Latencies" => names.into_iter().zip(values).try_for_each(|pair| report.add_statistic("", pair, line))?,
             _ => {}

@@ -68,18 +68,21 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         Ok(())
     })?;
     if report.operations.is_empty() {
-        return Err(InputError::new("this report of wrk has no percentiles").hint("run it with --latency").into());
+        return Err(InputError::new("this wrk report has no percentiles").hint("run wrk with --latency").into());
     }
     let fraction = |number: u64| total.map_or(0.0, |total| number as f64 / total.max(1) as f64).min(1.0);
     let mut report = report.with_requests(total, fraction(socket_errors));
     if error_responses > 0 {
         report.warn_possible_failures(
             fraction(error_responses),
-            "wrk does not tell errors from the status 404, and times both",
+            "wrk does not distinguish errors from 404 responses, and includes both in its latencies",
         );
     }
     if timeouts_or_idle > 0 {
-        report.warn_possible_failures(fraction(timeouts_or_idle), "wrk2 does not tell timeouts from idle connections");
+        report.warn_possible_failures(
+            fraction(timeouts_or_idle),
+            "wrk2 does not distinguish timeouts from idle connections",
+        );
     }
 
     let connection_time = connections.zip(duration).map(|(connections, duration)| connections * duration);

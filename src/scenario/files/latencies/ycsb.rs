@@ -93,7 +93,7 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
             match cells[1..] {
                 [_, value] => parse_latency(value, 1e3)
                     .and_then(|value| report.series_mut(name).map(|series| series.samples.push(value))),
-                _ => Err(InputError::new("a row of raw data needs an operation, a time and a latency")),
+                _ => Err(InputError::new("expected an operation, a timestamp and a latency in each row of raw data")),
             }
         } else {
             if raw_section.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ") {
@@ -127,8 +127,8 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
         for (name, series) in &mut report.operations {
             centre_in_buckets(series, min_latency.get(name).copied());
         }
-        let note = "its percentiles are the lower edges of buckets of 1 ms, whose middles are taken; \
-                    `measurementtype=hdrhistogram` gives exact ones";
+        let note = "the reported percentiles are the lower bounds of 1 ms buckets, so the bucket midpoints are used; run \
+             YCSB with `measurementtype=hdrhistogram` for exact percentiles";
         report.notes.push(note.into());
     }
     errors.into_result(Some(report))
@@ -201,7 +201,7 @@ fn parse_metric(
         word.strip_suffix("percentile").map(|ordinal| format!("p{}", ordinal.trim_end_matches(char::is_alphabetic)));
     let value = || match cells {
         [_, value] => Ok(*value),
-        _ => Err(InputError::new("needs one value").field(cells[0])),
+        _ => Err(InputError::new("expected exactly one value").field(cells[0])),
     };
     if metric.starts_with("throughput") {
         report.load_line = Some(line);

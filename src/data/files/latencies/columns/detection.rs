@@ -29,7 +29,7 @@ pub(super) fn find_column_by_name(headings: &[Heading], name: &str) -> Result<(u
         |heading: &Heading| heading.text.eq_ignore_ascii_case(name) || heading.name.eq_ignore_ascii_case(name);
     let index = headings.iter().position(|heading| heading.text == name).or_else(|| headings.iter().position(similar));
     let unknown = || {
-        InputError::new(format!("no column {}", excerpt(name)))
+        InputError::new(format!("unknown column {}", excerpt(name)))
             .suggest(name, headings.iter().map(|heading| heading.text.as_str()))
     };
     let index = index.ok_or_else(unknown)?;
@@ -101,10 +101,10 @@ impl Columns {
             self.select_latency_columns(&sheet.headings, first)
         } else {
             Err(InputError::new(format!(
-                "the column {} rises in even steps, as a clock does",
+                "column {} increases in regular steps, so it looks like a time column",
                 excerpt(&clock_name.text)
             ))
-            .hint("name the column of latencies, as in `column:NAME=FILE`"))
+            .hint("specify the latency column, as in `column:NAME=FILE`"))
         }
     }
 
@@ -157,9 +157,13 @@ impl Columns {
         } else if plain.iter().any(|(index, _)| headings[*index].is_quantity()) || summary.is_empty() {
             plain
         } else {
-            let reason =
-                format!("the column {} has neither samples nor percentiles", excerpt(&headings[summary[0].0].text));
-            return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
+            let reason = format!(
+                "column {} contains a summary statistic, not samples or percentiles",
+                excerpt(&headings[summary[0].0].text)
+            );
+            return Err(
+                InputError::new(reason).hint("export samples or percentiles, with column names such as `read_p99_ms`")
+            );
         };
         reject_ambiguous_columns(&chosen, &candidates, headings, first)?;
         Ok(chosen)
@@ -220,8 +224,11 @@ fn reject_ambiguous_columns(
     let names: Vec<_> = ambiguous.iter().map(|index| excerpt(&headings[*index].text)).collect();
     let Some((last, others)) = names.split_last() else { return Ok(()) };
     let others = truncated_list(others.iter().map(String::as_str), 12);
-    let error = InputError::new(format!("the columns {others} and {last} may each be the latency"));
-    Err(error.hint("choose one, as in `column:NAME=FILE`, or name the operation in each, as in `get_ms` and `put_ms`"))
+    let error = InputError::new(format!("cannot tell which of the columns {others} and {last} contains the latencies"));
+    Err(error.hint(
+        "select one, as in `column:NAME=FILE`, or include the operation in each column name, as in `get_ms` and \
+         `put_ms`",
+    ))
 }
 
 fn has_word(heading: &Heading, word_list: &str) -> bool {

@@ -30,8 +30,9 @@ impl Columns {
                     let is_other_operation = kind.is_some() && series.kind.is_some() && kind != series.kind;
                     if !is_other_operation && warned.insert(key) {
                         series.failure_warnings.push(format!(
-                            "the column {} is ignored, but has {} in line {}, so failures may distort these latencies; \
-                             beside percentiles, the columns `requests` and `errors` give the failure rate",
+                            "ignored column {} contains {} on line {}, so failed requests may distort these \
+                             latencies; in a table of percentiles, use columns named `requests` and `errors` to \
+                             supply the failure rate",
                             excerpt(&heading.text),
                             excerpt(errors),
                             row.line

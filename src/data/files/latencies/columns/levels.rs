@@ -57,7 +57,8 @@ impl Columns {
         let first = rows.next()?;
         let other = rows.find(|row| row.cell(column) != first.cell(column))?;
         Some(format!(
-            "the column {} changes in line {}, but all rows are compared with the scenario's N; give each N its own file",
+            "the value of column {} changes on line {}, but all rows are compared with the scenario's N; use a \
+             separate file for each N",
             excerpt(&sheet.headings[column].text),
             other.line
         ))

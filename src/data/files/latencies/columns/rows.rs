@@ -31,7 +31,7 @@ impl Columns {
             let Some(column) = sheet.rows().filter_map(|row| row.cells.iter().position(|cell| cell == tag)).min()
             else {
                 let error = InputError::new(format!("no row has the tag {}", excerpt(tag)));
-                return Err(error.hint("a tag is a whole cell, such as the name of a metric"));
+                return Err(error.hint("a tag must match an entire cell, such as a metric name"));
             };
             self.required.push((column, tag.into()));
         }
@@ -67,7 +67,7 @@ impl Columns {
             &self.metadata_columns().chain(self.request).collect::<Vec<_>>(),
             &is_included,
         ) {
-            Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
+            Some(reason) => Err(InputError::new(reason).hint("select the rows of one metric, as in `tag:NAME=FILE`")),
             None => Ok(()),
         }
     }
@@ -83,10 +83,10 @@ impl Columns {
     /// Returns the cell that marks a row as a total, a failure, another operation or an unsupported level.
     pub(super) fn skip_reason(&self, row: &TableLine<'_>, headings: &[Heading]) -> Option<String> {
         if self.tool == Some(LoadGenerator::JMeter) && load_generators::is_transaction(row) {
-            return Some("the total of a transaction".into());
+            return Some("a JMeter transaction total".into());
         }
         if self.sub_results.as_ref().is_some_and(|(column, labels)| labels.contains(row.cell(*column))) {
-            return Some("a sub-result of a request".into());
+            return Some("a JMeter sub-result".into());
         }
         // If rows name their operations, a row without one is a total, like Locust's `Aggregated`.
         if self.op.is_some_and(|column| row.cell(column).is_empty()) {
@@ -98,7 +98,7 @@ impl Columns {
             if !self.has_no_operations && self.operation(row).is_none() { cell(row, self.op) } else { None };
         let reason = Some(row.cell(0)).filter(is_total).or(unknown_operation);
         if let (None, Some(level)) = (reason, self.unsupported_level(row)) {
-            return Some(format!("the unsupported level {}", excerpt(level)));
+            return Some(format!("unsupported consistency level {}", excerpt(level)));
         }
         reason.or(self.failure_marker(row, headings)).map(excerpt)
     }
@@ -173,9 +173,9 @@ pub(super) fn parse_failure_rate(cell: &str, total: Option<u64>, mark: DecimalMa
         quantity::parse_count::<u64>(cell, mark).ok().zip(total).map(|(failed, total)| failed as f64 / total as f64)
     };
     rate.filter(|rate| *rate <= 1.0).ok_or_else(|| {
-        InputError::new("not a number of failures")
+        InputError::new("invalid failure count")
             .got(excerpt(cell))
-            .allowed("a percentage, or a count up to that of the requests")
+            .allowed("a percentage, or a count no greater than the request count")
     })
 }
 

@@ -52,12 +52,14 @@ pub(super) fn merge_into_operations(
                 None => min_latency.remove(operation),
             };
             format!(
-                "most {operation} requests found no key, so the latencies of {name} are used; `tag:{operation}=FILE` takes the others"
+                "most {operation} requests did not find their key, so the {name} latencies are used; use \
+                 `tag:{operation}=FILE` to select the requests that did"
             )
         } else {
             found.omits_failures = true;
             format!(
-                "the latencies of {name} are left out: these requests found no key, and percentiles cannot be pooled"
+                "ignoring the {name} latencies, because these requests did not find their key and percentiles \
+                 cannot be merged"
             )
         };
         report.notes.push(note);

@@ -125,7 +125,7 @@ fn format_recovery(row: &CaseRow) -> String {
     let seconds =
         |ms: Option<f64>, is_unfinished: bool| if is_unfinished { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
     let unfinished_text =
-        row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", format_duration(waited)));
+        row.waited_s.map_or("unfinished".into(), |waited| format!("not within {}", format_duration(waited)));
     let format_transfer = |duration| {
         format!(
             "{} in {}",

@@ -15,7 +15,7 @@ pub(super) const GUARANTEED: usize = 1;
 #[cfg(feature = "cli")]
 pub(super) mod legend {
     pub const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
-    pub const NEVER: &str = "never: the configuration rules it out";
+    pub const NEVER: &str = "never: ruled out by the configuration";
 }
 
 /// Returns the index of `zero` in [`ZERO_LABELS`].
@@ -56,7 +56,7 @@ pub(super) fn cell_remarks(cell: &Cell, format_number: &dyn Fn(f64) -> String) -
         }
     }
     if cell.unfinished_runs > 0 {
-        remarks.push(format!("not over in {}", pluralize(cell.unfinished_runs, "run")));
+        remarks.push(format!("unfinished in {}", pluralize(cell.unfinished_runs, "run")));
     }
     remarks
 }
@@ -86,9 +86,9 @@ pub(super) fn unseen_zeros_note<'a>(cells: impl IntoIterator<Item = &'a Cell>) -
     let runs =
         |cell: &Cell| if let ZeroMeaning::NotObserved { runs } = cell.zero_meaning()? { Some(runs) } else { None };
     Some(match cells.into_iter().filter_map(runs).min()? {
-        1 => "None seen in 1 run is no guarantee".into(),
+        1 => "None seen in 1 run, which is not a guarantee".into(),
         runs => format!(
-            "None seen in {} is no guarantee: up to {} of runs may have some",
+            "None seen in {}, but up to {} of runs could still be affected",
             pluralize(runs, "run"),
             precise_percent(unseen_upper_limit(runs))
         ),

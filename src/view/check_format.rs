@@ -114,7 +114,7 @@ pub(super) fn coverage_line(seeds: &Seeds, outcome: &Outcome) -> Option<String> 
         let _ = write!(line, "; not reached: {}", names.join(", "));
     }
     if missing.len() > SHOWN {
-        let _ = write!(line, " and {} more, in `--format json`", missing.len() - SHOWN);
+        let _ = write!(line, " and {} more (see `--format json`)", missing.len() - SHOWN);
     }
     (total > 0).then_some(line)
 }

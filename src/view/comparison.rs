@@ -16,7 +16,7 @@ pub(super) fn comparison_verdict(changes: &Changes) -> String {
         Some(ChangeVerdict::Worse) => format!("Worse: {}.", lost_guarantee(changes).unwrap_or(names)),
         Some(ChangeVerdict::Undecided) => format!("Undecided: {names}."),
         _ if changes.unfinished_sweep().is_some() => format!("{}.", changes.statement()),
-        Some(ChangeVerdict::Better) => format!("Better: {names}. Nothing was seen to be worse."),
+        Some(ChangeVerdict::Better) => format!("Better: {names}. No regression was observed."),
         _ if changes.also_changed.is_empty() => format!("{}.", changes.statement()),
         _ => format!("{}. Also changed: {}.", changes.statement(), row_names(&changes.also_changed, 2)),
     }
@@ -106,7 +106,7 @@ pub(super) fn change_cells(row: &Change) -> [String; 4] {
             (_, None, _) if is_guaranteed && row.unit == "guarantee" => "guaranteed".into(),
             (.., Some(0)) => ZERO_LABELS[zero_label_index(zero)].into(),
             (_, None, _) => NO_DATA.into(),
-            (_, Some(f64::INFINITY), _) => "not over".into(),
+            (_, Some(f64::INFINITY), _) => "unfinished".into(),
             (_, Some(mean), Some(runs)) if row.unit == "count" => {
                 format!("{} in {}", with_commas((mean * row.seeds as f64).round() as u64), pluralize(runs, "run"))
             }

@@ -143,7 +143,7 @@ impl Report {
         for (goal, outcome) in scope.goals.iter().zip(search.outcomes) {
             let mut finding = self.build_finding(setting, goal, &outcome);
             if search.has_failed_fast && matches!(outcome, GoalOutcome::Survived(_)) {
-                finding.not_tested = Some("--fail-fast left its search unfinished".into());
+                finding.not_tested = Some("--fail-fast stopped the search early".into());
                 if !self.unfinished.contains(&finding.property) {
                     self.unfinished.push(finding.property.clone());
                 }
@@ -209,14 +209,14 @@ impl Report {
     /// Builds the checklist of requested checks after all settings have been added. `expectations` are those written
     /// by the user.
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
-        let reason = "stories have no such fault, and `chaos` has no other";
+        let reason = "the exhaustive search does not support this fault, or any other that `chaos` enables";
         let classes = &self.untried_classes;
         let removed: Vec<_> = classes
             .iter()
             .map(|class| Omission::new(&format!("chaos.{class}"), reason, OmissionKind::Unexcused))
             .collect();
         let handling = |index: usize, setting: u32| self.handlings[&setting][index];
-        let without_steps = Some("stories take the place of the script; `run` judges it");
+        let without_steps = Some("the exhaustive search replaces the script; use `run` to check the script");
         self.checklist = Checklist::new(
             loaded,
             expectations,
@@ -294,15 +294,18 @@ fn search_notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = S
     let candidates = [
         (
             spec.clients.is_empty() && inherits_clients,
-            "the scenario has no `clients`, so the stories have the clients and the `chaos` of its base",
+            "the scenario has no `clients`, so the search uses the clients and `chaos` of its base scenario",
         ),
         (
             spec.clients.is_empty() && !inherits_clients,
-            "the scenario has no `clients`, so the stories get, put, update and delete",
+            "the scenario has no `clients`, so the search uses get, put, update and delete operations",
         ),
-        (!spec.script.is_empty(), "stories take the place of the scenario's `script`"),
-        (has_fifo_links, "in stories, a late message is overtaken also on a link with `fifo`"),
-        (has_client_coordinators, "in stories, a node coordinates for the clients that would do so themselves"),
+        (!spec.script.is_empty(), "the exhaustive search replaces the scenario's `script` with generated executions"),
+        (has_fifo_links, "the exhaustive search can reorder late messages even on links with `fifo`"),
+        (
+            has_client_coordinators,
+            "the exhaustive search uses a node as coordinator even for clients that coordinate their own requests",
+        ),
     ];
     candidates.into_iter().filter(|(applies, _)| *applies).map(|(_, notice)| notice.into())
 }

@@ -7,7 +7,7 @@ use crate::measure::humanize::{compact_number, pluralize, precise_percent, round
 use crate::measure::metrics::LossCause;
 use crate::results::summary::SettingSummary;
 
-/// Formats the causes of lost writes as a phrase to follow "lost", such as ` with an expired hint`. The most frequent
+/// Formats the causes of lost writes as a phrase to follow "lost", such as ` due to hint expiry`. The most frequent
 /// cause comes first. `count` returns the value of a metric.
 pub(super) fn describe_loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> String {
     let counts =
@@ -19,19 +19,19 @@ pub(super) fn describe_loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> St
 
 pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
     match cause {
-        LossCause::LastWriteWins => " under last write wins",
-        LossCause::ClockCollision => " in a collision of vector clocks (`cluster.versioning=dotted` has none)",
-        LossCause::Truncation => " with a truncated vector clock",
-        LossCause::StandInCrash => " with the disk of the node that held the hint",
-        LossCause::HintExpired => " with an expired hint",
-        LossCause::DiskLoss => " with a disk",
-        LossCause::Unflushed => " in a crash before the flush",
-        LossCause::Tombstone => " under a tombstone",
+        LossCause::LastWriteWins => " due to last-write-wins",
+        LossCause::ClockCollision => " due to a vector clock collision (avoided by `cluster.versioning=dotted`)",
+        LossCause::Truncation => " due to vector clock truncation",
+        LossCause::StandInCrash => " due to disk loss on the node holding the hint",
+        LossCause::HintExpired => " due to hint expiry",
+        LossCause::DiskLoss => " due to disk loss",
+        LossCause::Unflushed => " in a crash before being flushed",
+        LossCause::Tombstone => " due to a tombstone",
         LossCause::Cleanup => " in a cleanup",
-        LossCause::Banned => " with a node that was replaced and banned",
-        LossCause::Stranded => " on non-owners that never hand off",
+        LossCause::Banned => " when their node was replaced and banned",
+        LossCause::Stranded => " on non-owners that never hand them off",
         LossCause::NeverStored => " without ever being stored",
-        LossCause::Unexplained => " for no known cause",
+        LossCause::Unexplained => " for an unknown reason",
     }
 }
 

@@ -7,10 +7,10 @@ use crate::import::{Finding, Findings};
 pub fn text(findings: &Findings, width: usize) -> String {
     const MAX_SUBJECT_WIDTH: usize = 22;
     let lists = [
-        ("Taken", &findings.taken),
-        ("Assumed, and what would set it", &findings.assumed),
+        ("Imported", &findings.taken),
+        ("Assumed values, and how to set them", &findings.assumed),
         ("Not simulated", &findings.not_simulated),
-        ("Warnings, and what would resolve them", &findings.warnings),
+        ("Warnings, and how to resolve them", &findings.warnings),
     ];
     let lengths = lists.iter().flat_map(|(_, list)| *list).map(|finding| finding.subject.chars().count());
     let subject_width = lengths.filter(|length| *length <= MAX_SUBJECT_WIDTH).max().unwrap_or(0);

@@ -43,10 +43,10 @@ fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> 
     if paths.is_empty() {
         return None;
     }
-    Some(format!("Latencies rest on assumed delays: {list}"))
+    Some(format!("Latencies depend on assumed delays: {list}"))
 }
 
 /// The notice for results of a scenario that leaves `cluster.storage.workers` at its default of 1. That default can
 /// change the stale read rate tenfold.
 const ONE_WORKER_NOTICE: &str =
-    "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";
+    "Assumed: one storage worker per node (cluster.storage.workers), so reads queue behind writes.";

@@ -13,13 +13,13 @@ impl Omission {
     pub(in crate::view) fn explanation(&self) -> String {
         match (self.excuse, &self.settings[..]) {
             (OmissionKind::InvalidSetting, _) => format!("skipped: {}", self.because),
-            (_, []) => format!("not judged, since {}", self.because),
+            (_, []) => format!("not evaluated because {}", self.because),
             (_, settings) => {
                 let separator = if settings.iter().any(|setting| setting.contains(',')) { "; " } else { ", " };
                 let listed = settings[..settings.len().min(MAX_LISTED_SETTINGS)].join(separator);
                 let more = settings.len().saturating_sub(MAX_LISTED_SETTINGS);
                 let more = if more > 0 { format!(" and {} more", with_commas(more as u64)) } else { String::new() };
-                format!("not judged in {listed}{more}, since {}", self.because)
+                format!("not evaluated in {listed}{more}, because {}", self.because)
             }
         }
     }
@@ -54,12 +54,12 @@ pub(crate) fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omi
     sentences.chain(skipped).collect()
 }
 
-/// Formats the qualifier appended to a passing verdict, as in `; 2 expectations not judged`.
+/// Formats the qualifier appended to a passing verdict, as in `; 2 expectations not evaluated`.
 pub(in crate::view) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
     let unexcused = omissions.iter().filter(|omission| omission.excuse <= OmissionKind::Unsupported);
     let (complete, partial): (Vec<_>, Vec<_>) = unexcused.partition(|omission| omission.settings.is_empty());
     let partial = std::collections::BTreeSet::from_iter(partial.iter().map(|omission| &omission.what));
-    let parts = [(complete.len(), "not judged"), (partial.len(), "not judged in some settings")];
+    let parts = [(complete.len(), "not evaluated"), (partial.len(), "not evaluated in some settings")];
     let parts = parts.into_iter().filter(|(count, _)| *count > 0);
     parts.map(|(count, label)| format!("; {} {label}", pluralize(count, "expectation"))).collect()
 }
@@ -67,8 +67,8 @@ pub(in crate::view) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
 /// Returns the reason to report if a command is inconclusive only because of its omissions.
 pub(in crate::view) fn inconclusive_reason(omissions: &[Omission]) -> Option<&'static str> {
     match omissions.iter().map(|omission| omission.excuse).min()? {
-        OmissionKind::Unexcused => Some("something that was asked was not judged"),
-        OmissionKind::Unsupported => Some("nothing that the scenario expects was judged"),
+        OmissionKind::Unexcused => Some("a requested check was not evaluated"),
+        OmissionKind::Unsupported => Some("none of the scenario's expectations was evaluated"),
         OmissionKind::ExcludedByUser | OmissionKind::InvalidSetting => None,
     }
 }

@@ -220,7 +220,8 @@ fn write_ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     add_row("total", &last_step.1, Some(model));
     let _ = writeln!(
         out,
-        "\n  {DIM}one effect per line: share of reads fresh at 0ms, time until 99 % are fresh, latencies (ms){RESET}"
+        "\n  {DIM}one effect per line: fraction of reads fresh at 0ms, time until 99 % are fresh, latencies \
+         (ms){RESET}"
     );
     out.push_str(&render_table(&mut rows, 1));
 }

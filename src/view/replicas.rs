@@ -19,14 +19,16 @@ pub(super) fn describe(run: &SingleRunSummary) -> Option<(SyncState, String)> {
     }
 
     let when = format!("{} after {}", duration_ms(elapsed_ms), describe_fault_end(run));
-    let behind = format!("acknowledged writes of {} were still not in sync {when}", pluralize(keys_behind, "key"));
+    let behind = format!("acknowledged writes to {} were still not in sync {when}", pluralize(keys_behind, "key"));
     let text = match (state, describe_ongoing_fault(run)) {
         (SyncState::CaughtUp, None) if keys_behind > 0 => {
             let keys = pluralize(keys_behind, "key");
-            format!("earlier acknowledged writes were in sync {when}, but later writes left {keys} behind at the end")
+            format!(
+                "earlier acknowledged writes were in sync {when}, but later writes left {keys} out of sync at the end"
+            )
         }
         (SyncState::CaughtUp, None) => format!("acknowledged writes were in sync {when}"),
-        (SyncState::CaughtUp, Some(ongoing)) => format!("copies restored {when}; {ongoing} when the run ended"),
+        (SyncState::CaughtUp, Some(ongoing)) => format!("replicas restored {when}; {ongoing} when the run ended"),
         (SyncState::Stalled, _) => format!("{behind}, and background repair will not restore them all"),
         _ => format!("{behind}, when the run ended"),
     };
@@ -48,16 +50,16 @@ fn describe_durability(run: &SingleRunSummary) -> Option<(SyncState, String)> {
         None
     } else if longest.is_finite() {
         let text =
-            format!("the missing copies were on disk {} after {}", duration_ms(longest), describe_fault_end(run));
+            format!("the missing replicas were on disk {} after {}", duration_ms(longest), describe_fault_end(run));
         Some((SyncState::CaughtUp, text))
     } else {
-        Some((SyncState::CatchingUp, "not all copies were on disk when the run ended".into()))
+        Some((SyncState::CatchingUp, "not all replicas were on disk when the run ended".into()))
     }
 }
 
 fn describe_fault_end(run: &SingleRunSummary) -> String {
     let ended: Vec<&FaultOutcome> = run.faults.iter().filter(|fault| fault.to_ms.is_some()).collect();
-    let [fault] = ended[..] else { return "a fault, at worst".into() };
+    let [fault] = ended[..] else { return "a fault (worst case)".into() };
     match stopped_node(fault) {
         Some(node) => format!("{node} came back"),
         None => "the fault".into(),
@@ -68,7 +70,7 @@ fn describe_ongoing_fault(run: &SingleRunSummary) -> Option<String> {
     let fault = run.faults.iter().find(|fault| fault.to_ms.is_none())?;
     Some(match stopped_node(fault) {
         Some(node) => format!("{node} had not come back"),
-        None => "another fault was not over".into(),
+        None => "another fault was still active".into(),
     })
 }
 

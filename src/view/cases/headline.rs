@@ -58,7 +58,7 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
     // permanent, so report the risk even if no run showed it.
     if let Some((table, row)) = rows.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
     {
-        sentences.push(format!("Deleted data can return after {}.", case_name(sweep, table, row)));
+        sentences.push(format!("Deleted data can reappear after {}.", case_name(sweep, table, row)));
     }
 
     if has_faults {
@@ -72,7 +72,7 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
     if let Some((table, row)) = faults.clone().max_by_key(|(_, row)| failures_at_full_load(row))
         && failures_at_full_load(row) > failures_at_full_load(worst)
     {
-        sentences.push(format!("Greatest outage: {}. {}.", case_name(sweep, table, row), describe_failures(row)));
+        sentences.push(format!("Largest outage: {}. {}.", case_name(sweep, table, row), describe_failures(row)));
     }
 
     // The ranking puts a single failure above any number of stale reads. If another case has a higher stale read rate,
@@ -116,11 +116,11 @@ fn describe_effects(table: &CaseTable, row: &CaseRow) -> String {
 
 fn describe_failures(row: &CaseRow) -> String {
     match (row.total_failures(), row.sample) {
-        (0, 1) => "No failure is seen".into(),
-        (0, _) => "No failure is seen in a sample".into(),
+        (0, 1) => "No operations fail".into(),
+        (0, _) => "No sampled operations fail".into(),
         (1, 1) => "1 operation fails".into(),
         (failed @ 2..MIN_RELIABLE_EVENTS, 1) => format!("{failed} operations fail"),
-        (failed @ 1..MIN_RELIABLE_EVENTS, _) => format!("A sample has {}", pluralize(failed, "failure")),
+        (failed @ 1..MIN_RELIABLE_EVENTS, _) => format!("The sampled run has {}", pluralize(failed, "failure")),
         _ => {
             let rate = format_rough_percent(row.failed_fraction);
             format!("Up to {rate} of {}operations fail for {}", region_qualifier(row), format_duration(row.outage_s))

@@ -37,7 +37,8 @@ pub(super) fn finding_notes(rows: &[NamedRow<'_>]) -> Vec<String> {
     let differing = rows.iter().filter(|named| named.row.divergent_keys > 0);
     let is_recovering =
         differing.clone().any(|named| named.row.may_converge || named.row.not_recovered || named.row.still_moving);
-    let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
+    let subject =
+        if is_recovering { "Divergent keys at the end of the run" } else { "Keys that stay divergent until repaired" };
     let differing: Vec<String> = differing
         .map(|named| format!("{} in {}", format_count(named.row.divergent_keys, named.row), unique_name(named, rows)))
         .collect();
@@ -58,14 +59,14 @@ fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
 fn repair_note(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
     let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(format_duration)) {
         None => String::new(),
-        Some((0.0, grace_period)) => format!("; tombstones last {grace_period}, so deleted data can return"),
+        Some((0.0, grace_period)) => format!("; tombstones expire after {grace_period}, so deleted data can reappear"),
         Some((remaining, grace_period)) => {
-            format!(" within {} (tombstones last {grace_period})", format_duration(remaining))
+            format!(" within {} (tombstones expire after {grace_period})", format_duration(remaining))
         }
     };
     let writes = format_two_digits(row.unhinted_writes as f64);
     if row.unhinted_writes > 0 {
-        Some(format!("{name}: {writes} writes got no hint and need a repair{deadline}"))
+        Some(format!("{name}: {writes} writes were not hinted and need a repair{deadline}"))
     } else {
         None
     }
@@ -102,44 +103,44 @@ fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
 
 /// Formats the legend. `noun` is the term for a row, such as `drill`.
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
-    const SAMPLE_CAVEAT: &str = "counts are rough, latencies unknown and brief failures missed";
+    const SAMPLE_CAVEAT: &str = "counts are approximate, latencies are unknown, and brief failures are missed";
     let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
-    let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
+    let seeds = if seeds > 1 { format!(", worst of {seeds} seeds") } else { ", one run".into() };
     let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
     let sampled_are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
     let sampled = match sampled {
         0 => String::new(),
         1 if sampled_are_last => {
-            format!(" The last {noun} simulates a sample: {SAMPLE_CAVEAT}.")
+            format!(" The last {noun} is a sampled run: {SAMPLE_CAVEAT}.")
         }
         _ => {
             let subject =
                 if sampled_are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {subject} simulate a sample: {SAMPLE_CAVEAT}.")
+            format!(" {subject} are sampled runs: {SAMPLE_CAVEAT}.")
         }
     };
-    format!("Shares and times: the worst region {seeds}. P99: answered operations, in the worst phase.{sampled}")
+    format!("Rates and times: worst region{seeds}. P99: successful operations, worst phase.{sampled}")
 }
 
 pub(super) fn assumptions_note(assumptions: &CaseAssumptions) -> String {
     let keys = truncated_list(assumptions.keys.iter().map(String::as_str), 2);
-    let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
+    let mut parts = vec![format!("{keys} (affects stale reads and divergent keys)")];
     parts.push(match assumptions.utilization {
         Some(0.0) => "requests take no disk or CPU time".into(),
-        Some(utilization) => format!("busiest node {} in use (decides P99)", format_rough_percent(utilization)),
-        None => "the file's service times (decide P99)".into(),
+        Some(utilization) => format!("busiest node at {} utilization (affects P99)", format_rough_percent(utilization)),
+        None => "the scenario's service times (affect P99)".into(),
     });
     if assumptions.failures_known_at_once {
-        parts.push("clients know at once which nodes they cannot reach (`failures_known`, decides failures)".into());
+        parts.push("clients detect unreachable nodes immediately (`failures_known`, affects failures)".into());
     }
     if assumptions.loses_unflushed_writes {
-        parts.push("a crash loses unflushed writes (decides differing keys)".into());
+        parts.push("a crash loses unflushed writes (affects divergent keys)".into());
     }
     if assumptions.closed_clients {
-        parts.push("closed clients send nothing while they wait, which hides stalls".into());
+        parts.push("closed-loop clients send nothing while waiting, which hides stalls".into());
     }
     if assumptions.free_streams {
-        parts.push("streams cost no disk time".into());
+        parts.push("streaming uses no disk time".into());
     }
     format!("Assumed: {}; warm caches, no compaction, no full disk.", parts.join("; "))
 }

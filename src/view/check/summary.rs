@@ -43,7 +43,7 @@ impl Report<'_> {
         let verdicts = self.short_verdict_lines();
         let limits = self.coverage_limits();
         let render = |others: &[Vec<String>]| {
-            let heading = "Seen, but no expectation forbids it (--details has the lines to add to \"expect\"):";
+            let heading = "Seen, but not forbidden by any expectation (--details shows what to add to \"expect\"):";
             let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
             let seen = others.first().map(|_| heading.to_string()).into_iter().chain(others.concat());
             let sections = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
@@ -83,8 +83,8 @@ impl Report<'_> {
                 format!("No violation in {runs}, but not tested: {}.", truncated_list(untested, MAX_SHOWN_VIOLATIONS))
             }
             Status::Passed => match self.user_expectation_count {
-                _ if self.is_built_in => format!("Passed: the simulator's own checks found nothing in {runs}."),
-                0 => format!("Passed: the guarantees of this configuration were kept in {runs}."),
+                _ if self.is_built_in => format!("Passed: the simulator's self-checks found no problems in {runs}."),
+                0 => format!("Passed: the guarantees of this configuration held in {runs}."),
                 1 => format!("Passed: the expectation was met in {runs}."),
                 2 => format!("Passed: both expectations were met in {runs}."),
                 count => format!("Passed: all {count} expectations were met in {runs}."),
@@ -94,9 +94,9 @@ impl Report<'_> {
                 let prefix = unjudged
                     .filter(|count| *count < self.seeds.runs)
                     .map(|count| format!("{} of ", with_commas(count)));
-                format!("Inconclusive: an expectation could not be judged in {}{runs}.", prefix.unwrap_or_default())
+                format!("Inconclusive: an expectation could not be evaluated in {}{runs}.", prefix.unwrap_or_default())
             }
-            Status::Failed => "Failed: the program failed in a run.".into(),
+            Status::Failed => "Failed: a run ended with a program error.".into(),
             Status::Violated => match self.seeds.violations().first() {
                 Some((name, failures)) => match self.harm_for_violation(name) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => {
@@ -105,7 +105,7 @@ impl Report<'_> {
                     _ => format!("Failed: {name} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
                 },
                 None if self.outcome.coverage_broken().is_empty() => {
-                    format!("Failed: an expectation about all {runs} together was violated.")
+                    format!("Failed: an expectation aggregated over all {runs} was violated.")
                 }
                 None => format!("Failed: a coverage point was not reached in {runs}."),
             },
@@ -209,7 +209,7 @@ impl Report<'_> {
             ));
         }
         if violations.len().max(unpassed.len()) > MAX_SHOWN_VIOLATIONS {
-            lines.push("  and more, with --details".into());
+            lines.push("  use --details to see the rest".into());
         }
         lines.extend(inconclusive_line(self.seeds).iter().flat_map(|text| wrap_with_label("? ", text)));
         let is_unresolved = |name: &str| {
@@ -271,7 +271,9 @@ impl Report<'_> {
         }
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
         if has_passed {
-            lines.push("Random faults seldom meet at one key; --exhaustive tries up to three there.".into());
+            lines.push(
+                "Random faults rarely coincide on one key; --exhaustive tries up to three on the same key.".into(),
+            );
         }
         lines.push(totals_line(self.seeds));
         lines
@@ -300,7 +302,7 @@ fn describe_frequency(harm: &CheckHarm) -> String {
                 super::denominator_noun(harm.kind)
             )
         }
-        _ => format!("{} in all", with_commas(harm.total)),
+        _ => format!("{} in total", with_commas(harm.total)),
     };
     format!(
         "{}{setting} in {} of {} ({size})",

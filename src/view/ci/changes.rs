@@ -20,7 +20,7 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     changes.caveat().inspect(|text| page.paragraph(text));
     page.list(describe_omissions(&changes.left_out).iter().chain(&changes.notes));
     if !unchanged.is_empty() {
-        let summary = format!("{} with no change seen", pluralize(unchanged.len(), "row"));
+        let summary = format!("{} with no observed change", pluralize(unchanged.len(), "row"));
         page.collapsible(&summary, |page| page.table(HEADER, unchanged.into_iter().map(change_cells)));
     }
     page.finish()

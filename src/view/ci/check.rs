@@ -81,7 +81,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
-    page.collapsible("Commands, and the faults that were tried", |page| {
+    page.collapsible("Commands and faults tried", |page| {
         page.code(&(report.survey_text() + &crate::view::check_format::totals_line(report.seeds)))
     });
     page.finish()

@@ -10,7 +10,7 @@ fn test_cases(report: &Report) -> Vec<TestCase> {
         let suffix = match finding.status {
             Status::Inconclusive if finding.not_tested.is_some() => "",
             Status::Inconclusive if report.is_interrupted => ", but the search was interrupted",
-            Status::Inconclusive => ", but the budget is used up",
+            Status::Inconclusive => ", but the budget ran out",
             _ => "",
         };
         let mut text = [vec![finding.sentence() + suffix], finding.counterexample_lines()].concat().join("\n");
@@ -52,9 +52,9 @@ pub(crate) fn markdown(report: &Report) -> String {
     }
     let shown = report.findings.iter().filter(|finding| finding.is_listed);
     page.table(
-        ["property", "fewest faults that violate it"],
+        ["property", "minimum faults to violate"],
         shown.map(|finding| [finding.subject(), finding.min_faults_cell()]),
     );
-    page.collapsible("What was tried", |page| page.code(&report.scope_lines().join("\n")));
+    page.collapsible("Search scope", |page| page.code(&report.scope_lines().join("\n")));
     page.finish()
 }

@@ -100,8 +100,10 @@ impl Markdown {
             self.0 += &format!("{header}{}\n{footer}\n", lines[..shown].join("\n"));
         }
         if shown < lines.len() {
-            self.0 +=
-                &format!("… and {}; `--format json` has all numbers.\n\n", pluralize(lines.len() - shown, "more line"));
+            self.0 += &format!(
+                "… and {}; use `--format json` for the full results.\n\n",
+                pluralize(lines.len() - shown, "more line")
+            );
         }
     }
 }

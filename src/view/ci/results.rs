@@ -133,7 +133,7 @@ impl Report<'_> {
     fn summarize_cases(&self, cases: &[TestCase]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
-            Status::Failed => "the program or a policy failed in a run".into(),
+            Status::Failed => "a run ended with a program or policy error".into(),
             Status::Passed if self.is_choice => "a setting meets the bounds".into(),
             Status::Violated if self.is_choice => "no setting meets the bounds".into(),
             Status::Inconclusive if self.is_choice => "undecided".into(),
@@ -147,7 +147,7 @@ impl Report<'_> {
             }
             status if matches!(self.summary, Summary::Sweep(sweep) if sweep.settings.len() > 1) => {
                 format!(
-                    "{} of {} {status} (each setting counts)",
+                    "{} of {} {status} (counted per setting)",
                     with_commas(with_status as u64),
                     pluralize(cases.len(), "expectation")
                 )

@@ -24,7 +24,7 @@ use crate::view::comparison::{comparison_verdict, prefix_with_setting};
 const MAX_MARKDOWN_BYTES: usize = 60_000;
 
 const WITHOUT_EXPECTATIONS: &str = "without expectations";
-const PARTIALLY_PASSED: &str = "passed as far as judged";
+const PARTIALLY_PASSED: &str = "passed but only partly evaluated";
 const WITH_ERROR: &str = "ended with an error";
 const NOT_TESTED: &str = "with a property that was not tested";
 
@@ -116,14 +116,15 @@ impl ScenarioReport {
 
     /// Creates the report of a scenario that has no expectation that an exhaustive check can evaluate.
     pub fn skipped_unsupported(file: &str) -> ScenarioReport {
-        let reason = "stories judge only properties and harms that must be 0; `run` judges its expectations";
+        let reason =
+            "the exhaustive search checks only properties and harms that must be 0; use `run` for this scenario";
         Self::skipped(file, reason)
     }
 
     /// Creates the report of a generated regression test, which an exhaustive check skips: searching it would only
     /// repeat the search of the scenario that it extends.
     pub fn skipped_regression_test(file: &str) -> ScenarioReport {
-        Self::skipped(file, "it is a regression test, which `run` judges")
+        Self::skipped(file, "it is a regression test, which is checked by `run`")
     }
 
     fn skipped(file: &str, reason: &str) -> ScenarioReport {
@@ -135,7 +136,7 @@ impl ScenarioReport {
         let status = comparison.status();
         let answer = comparison_verdict(comparison);
         let counted_as = match status {
-            Status::Passed => "with nothing seen to be worse",
+            Status::Passed => "with no observed regression",
             Status::Inconclusive => "undecided",
             _ => "worse",
         };
@@ -153,7 +154,7 @@ impl ScenarioReport {
             report.left_out.extend(comparison.warnings.clone());
             for row in comparison.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
                 report.left_out.push(format!(
-                    "{}: too rare to tell; {}",
+                    "{}: too rare to compare; {}",
                     prefix_with_setting(row, &row.measure),
                     row.reason
                 ));
@@ -169,7 +170,7 @@ impl ScenarioReport {
         let status = case.status.unwrap_or(Status::Passed);
         let verdict = case.text.clone();
         let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
-        let counted_as = if is_unexcused { "unfinished" } else { "not judged" }.into();
+        let counted_as = if is_unexcused { "unfinished" } else { "not evaluated" }.into();
         let json = json!({ "left_out": [omission.encode()] }).to_string();
         ScenarioReport { counted_as, is_untested: !is_unexcused, json, ..report }
     }
@@ -178,7 +179,11 @@ impl ScenarioReport {
     /// (`is_missing`), the result is inconclusive, because that may hide a regression.
     pub fn unpaired(name: &str, is_missing: bool) -> ScenarioReport {
         let (status, counted_as, verdict) = if is_missing {
-            (Status::Inconclusive, "missing in new", "missing in new: it was removed, renamed, or ended with an error")
+            (
+                Status::Inconclusive,
+                "missing in new",
+                "missing in new: the scenario was removed, was renamed, or ended with an error",
+            )
         } else {
             (Status::Passed, "only in new", "only in new, so nothing was compared")
         };
@@ -190,13 +195,13 @@ impl ScenarioReport {
     /// Creates the report of a scenario with several result `folders`. Each of the `commands` compares one pair.
     pub fn ambiguous(name: &str, folders: &[String], commands: Vec<String>) -> ScenarioReport {
         let status = Status::Inconclusive;
-        let verdict = format!("several results, and nothing records which is current: {}", folders.join(", "));
+        let verdict = format!("multiple results, and no record of which is current: {}", folders.join(", "));
         let alternative = if commands.is_empty() { "." } else { ", or compare one pair, such as:" };
-        let mut advice = vec![format!("Move the outdated ones out of the compared folders{alternative}")];
+        let mut advice = vec![format!("Move the outdated results out of the compared directories{alternative}")];
         advice.extend(commands);
         let explanation = format!("{verdict}\n{}", advice.join("\n"));
 
-        let mut page = Markdown::new(status, &format!("{name} has several results"));
+        let mut page = Markdown::new(status, &format!("{name} has multiple results"));
         page.code(&advice.join("\n"));
         let suite = Suite::new(name, vec![TestCase::new("compare", status, &explanation)]);
         let reason = format!("it has {explanation}");
@@ -363,7 +368,7 @@ impl SuiteReport {
         let mut text = page.finish();
         for report in reports.iter().filter(|report| report.status != Status::Passed) {
             if text.len() + report.markdown.len() > MAX_MARKDOWN_BYTES {
-                return text + "… and more; `--format json` has all numbers.\n\n";
+                return text + "… output truncated; use `--format json` for the full results.\n\n";
             }
             text += &report.markdown;
         }

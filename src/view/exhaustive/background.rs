@@ -100,13 +100,13 @@ impl<'a> BackgroundObserver<'a> {
             NodeEvent::Coordinated { op, key, version, .. } if Some(*key) == self.key => {
                 if self.writes.contains(op) {
                     let value = self.describe_value(version);
-                    let suffix = ["s", ""].map(|ending| format!(" coordinate{ending} the write of {value} once more"));
+                    let suffix = ["s", ""].map(|ending| format!(" coordinate{ending} the write of {value} again"));
                     return self.record(at, String::new(), suffix);
                 }
                 self.writes.push(*op);
             }
             NodeEvent::HintDropped { owner, key, expired, version } if Some(*key) == self.key => {
-                let reason = if *expired { " expires" } else { " is dropped for lack of room" };
+                let reason = if *expired { " expires" } else { " is dropped because the hint store is full" };
                 let prefix =
                     format!("The hint of {} for {} on ", self.describe_value(version), self.names.node(*owner));
                 self.record(at, prefix, both_forms(reason.into()));
@@ -128,7 +128,7 @@ impl<'a> BackgroundObserver<'a> {
                     AppliedBy::ReadRepair => "a read repair",
                     AppliedBy::Hint => "a hint",
                     AppliedBy::AntiEntropy => "anti-entropy",
-                    AppliedBy::Transfer => "the transfer of a range",
+                    AppliedBy::Transfer => "a range transfer",
                 };
                 let value = self.describe_value(version);
                 let first_new = self.events.len();
@@ -164,22 +164,23 @@ impl<'a> BackgroundObserver<'a> {
         }
         let from = self.names.node(from);
         let first = self.first_forward.map_or(String::new(), |node| self.names.node(node));
-        let prefix = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
+        let prefix =
+            format!("{from} gets no confirmation of the write that it forwarded to {first}, and retries with ");
         self.record((now, to), prefix, Default::default());
     }
 
     fn on_lost(&mut self, header: Header, message: &Message) {
         let label = match (message, header.leg) {
             (Message::ForwardAck { .. }, _) => "confirmation of the forwarded write",
-            (Message::Poll { .. }, _) => "poll for a coordinator",
-            (Message::PollAck { .. }, _) => "answer to the poll for a coordinator",
+            (Message::Poll { .. }, _) => "coordinator poll",
+            (Message::PollAck { .. }, _) => "response to the coordinator poll",
             (_, Leg::Forward) => "forwarded write",
             (_, Leg::WriteRequest) => "write",
             (_, Leg::WriteAck) => "acknowledgement",
             (_, Leg::ReadRequest) => "read request",
             (Message::RepairAck { .. }, _) => "acknowledgement of the read repair",
             (_, Leg::ReadRepair) => "read repair",
-            _ => "answer",
+            _ => "response",
         };
         let [from, to] =
             [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |node| self.names.node(node)));

@@ -102,7 +102,7 @@ fn describe_steps(
             now,
             match operation.next {
                 NextStart::WhileInFlight => format!(
-                    "{} begins a {} through {}{remarks}. Only after the following reads, {description}.",
+                    "{} begins a {} through {}{remarks}. It completes only after the following reads: {description}.",
                     operation.client.name(),
                     op_kind_name(operation.kind),
                     scope.node_name(execution.case, via)
@@ -131,7 +131,7 @@ fn matching_node_names(
 /// repair. Returns clauses to append to the operation's sentence.
 fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> String {
     let legs =
-        [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];
+        [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "response from"), (Leg::ReadRepair, "read repair of")];
     let mut remarks = String::new();
     for (leg, label) in legs {
         let nodes = matching_node_names(
@@ -145,7 +145,7 @@ fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> Str
         }
     }
     if phase.choices.contains(&Choice::NoRepair) {
-        remarks += "; by chance, it repairs no replica";
+        remarks += "; by chance, read repair is skipped";
     }
     remarks
 }
@@ -168,10 +168,10 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
             let (state, after) = match how {
                 OutageKind::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
                 OutageKind::Down(DiskFate::TailLost) => {
-                    (format!("{name} loses power and what it had not flushed, and is down"), "")
+                    (format!("{name} loses power and its unflushed writes, and is down"), "")
                 }
                 OutageKind::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
-                OutageKind::Paused => (format!("{name} is paused"), ", and then handles what it was sent"),
+                OutageKind::Paused => (format!("{name} is paused"), ", and then processes its queued messages"),
                 OutageKind::Partitioned => {
                     let [far, near] = scope.partition_sides(execution, phase);
                     let (smaller, larger) = if near.len() < far.len() { (near, far) } else { (far, near) };
@@ -180,34 +180,34 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
                     } else {
                         join_with_and(larger)
                     };
-                    (format!("A partition cuts {} off from {rest}", join_with_and(smaller)), "")
+                    (format!("A network partition separates {} from {rest}", join_with_and(smaller)), "")
                 }
             };
             let detection = match onset {
                 Onset::Sudden => "",
-                Onset::Detected => "; the failure detector notices that beforehand",
-                Onset::PastHintWindow => "; by then that has lasted longer than the hint window",
+                Onset::Detected => "; the failure detector has already noticed",
+                Onset::PastHintWindow => "; by then the outage has outlasted the hint window",
             };
             format!("{state} during the following {during}{after}{detection}.")
         }
         Choice::Skew { node, is_ahead } => {
             let owner = node.map_or(scripted?.client.name(), |_| name);
             format!(
-                "The clock of {owner} is {} {} during the following {operation}, and is then set right.",
+                "The clock of {owner} is {} {} during the following {operation}, and is then corrected.",
                 span(scope.timing.skew),
                 if is_ahead { "ahead" } else { "behind" }
             )
         }
-        Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
+        Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk intact."),
         Choice::Crash(_, DiskFate::TailLost) => {
-            format!("{name} loses power, and restarts without what it had not flushed.")
+            format!("{name} loses power, and restarts without its unflushed writes.")
         }
         Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
         Choice::Wipe(_) => format!("{name} loses its disk."),
         Choice::Join(_) if scope.spec.cluster.transfer.joins == JoinMode::Empty => {
             format!("{name} joins the ring without data.")
         }
-        Choice::Join(_) => format!("{name} begins to join the ring."),
+        Choice::Join(_) => format!("{name} starts joining the ring."),
         Choice::Wait(_) => {
             format!("A wait of {} begins.", span(scope.wait_duration(execution, phase).unwrap_or_default()))
         }

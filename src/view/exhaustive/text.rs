@@ -14,7 +14,7 @@ use crate::view::omissions;
 const MAX_NARRATED: usize = 2;
 
 fn format_execution_count(count: u64) -> String {
-    format!("{} {}", with_commas(count), if count == 1 { "story" } else { "stories" })
+    format!("{} {}", with_commas(count), if count == 1 { "execution" } else { "executions" })
 }
 
 pub(super) fn format_subject(property: &str, setting: &str) -> String {
@@ -31,12 +31,16 @@ impl StoryFinding {
         let subject = self.subject();
         match (self.faults, self.survives, &self.not_tested) {
             (.., Some(reason)) => format!("{subject} was not tested: {reason}"),
-            (Some(0), ..) => format!("{subject} is violated without any fault"),
-            (Some(1), ..) => format!("1 fault violates {subject}, and no story without one does"),
-            (Some(faults), ..) => format!("{faults} faults violate {subject}, and no story with {} does", faults - 1),
-            (None, Some(0), _) => format!("no story without a fault violates {subject}"),
-            (None, Some(faults), _) => format!("no story with up to {} violates {subject}", pluralize(faults, "fault")),
-            (None, None, _) => format!("no story that was tried violates {subject}"),
+            (Some(0), ..) => format!("{subject} is violated without any faults"),
+            (Some(1), ..) => format!("1 fault violates {subject}, and no fault-free execution does"),
+            (Some(faults), ..) => {
+                format!("{faults} faults violate {subject}, and no execution with {} does", faults - 1)
+            }
+            (None, Some(0), _) => format!("no fault-free execution violates {subject}"),
+            (None, Some(faults), _) => {
+                format!("no execution with up to {} violates {subject}", pluralize(faults, "fault"))
+            }
+            (None, None, _) => format!("no explored execution violates {subject}"),
         }
     }
 
@@ -94,19 +98,23 @@ impl Report {
         let up_to = if had_faults {
             format!("with up to {}", pluralize(self.limits.faults, "fault"))
         } else {
-            "without a fault".into()
+            "without faults".into()
         };
         match (status, worst, &named[..]) {
-            (_, None, _) => "Inconclusive: the scenario expects nothing that a story could violate.".into(),
+            (_, None, _) => {
+                "Inconclusive: the scenario has no expectation that the exhaustive search can check.".into()
+            }
             (Status::Passed, _, [only]) if !had_faults && only.faults.is_none() => {
-                format!("Passed: no story {up_to} violates {}.", only.subject())
+                format!("Passed: no execution {up_to} violates {}.", only.subject())
             }
             (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
-            (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
-            (Status::Passed, ..) if omissions::passed_verdict_suffix(self.omissions()).is_empty() => {
-                format!("Passed: the stories {up_to} meet all expectations.")
+            (Status::Passed, _, []) => {
+                format!("Passed: no execution {up_to} violates a guarantee of this configuration.")
             }
-            (Status::Passed, ..) => format!("Passed: the stories {up_to} meet the expectations that they can judge."),
+            (Status::Passed, ..) if omissions::passed_verdict_suffix(self.omissions()).is_empty() => {
+                format!("Passed: executions {up_to} meet all expectations.")
+            }
+            (Status::Passed, ..) => format!("Passed: executions {up_to} meet the expectations that could be checked."),
             (Status::Inconclusive, Some(first), _) if first.not_tested.is_some() => {
                 format!("Inconclusive: {}.", first.sentence())
             }
@@ -115,14 +123,14 @@ impl Report {
             }
             (Status::Inconclusive, Some(first), _) => {
                 let budget = format_execution_count(self.limits.executions);
-                let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
+                let fewer = first.survives.map_or(String::new(), |faults| format!(" or use --faults {faults}"));
                 format!(
-                    "Inconclusive: {}, but the budget of {budget} is used up; raise --budget{fewer}.",
+                    "Inconclusive: {}, but the budget of {budget} ran out; raise --budget{fewer}.",
                     first.sentence()
                 )
             }
             (_, Some(first), _) if first.faults.is_none() => {
-                format!("Failed: {}, though one was expected to.", first.sentence())
+                format!("Failed: {}, but a violation was expected.", first.sentence())
             }
             (_, Some(first), _) if self.is_interrupted => {
                 format!("Failed: {}; the search was interrupted.", first.sentence())
@@ -165,7 +173,7 @@ impl Report {
         }
         let mut table = self.min_faults_table();
         if narrated.len() < violations.len() {
-            table.push("--details tells each story.".into());
+            table.push("Use --details to see every counterexample.".into());
         }
         let text = join_paragraphs([lines, table, self.scope_lines()]);
         text.lines().map(|line| format!("{}\n", escape_control_chars(line))).collect()
@@ -202,7 +210,8 @@ impl Report {
         } else {
             align_rows(shown.iter().map(|finding| vec![finding.subject(), finding.min_faults_cell()]).collect())
         };
-        [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
+        [vec!["Minimum number of faults that violate each property (✗ if that fails the check):".into()], lines]
+            .concat()
     }
 
     /// Describes what was and was not tried.
@@ -218,7 +227,7 @@ impl Report {
         let mut tried: Vec<_> =
             late.into_iter().chain(self.tried_faults().map(FaultKind::exhaustive_label)).map(String::from).collect();
         if tried.is_empty() {
-            tried.push("no fault".into());
+            tried.push("no faults".into());
         }
         let mut lines = wrap_list(&format!("Tried on {keys}:"), tried);
         lines.extend(wrap_list("Not tried:", self.untried_faults().into_iter().map(String::from).collect()));

@@ -103,13 +103,13 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
 
     let title = match only_fault {
         Some(fault) if has_recovery => {
-            format!("Success rate {}, or in the recovery if that is worse", describe_window(fault))
+            format!("Success rate {}, or during recovery if lower", describe_window(fault))
         }
         Some(fault) => format!("Success rate {}", describe_window(fault)),
         None => format!("Success rate {}", worst_window_label(&settings.list)),
     };
-    const RARE: &str = "Over whole runs, some settings fail in fewer than half of the seeds, which a median hides; \
-                        see the figure `failures`.";
+    const RARE: &str = "Some settings have failures in at most half of their runs, which the median hides; see the \
+        `failures` figure.";
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
     let has_rare_failures = rates.iter().any(|rate| rate.statistic == Statistic::Median)
         && failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
@@ -117,7 +117,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
     if only_fault.is_none()
         && let Some(window) = take_shared_label(&mut all_series)
     {
-        notes.push(format!("All marks below 99.9% are of the time {}.", describe_window(&window)));
+        notes.push(format!("All points below 99.9% were measured {}.", describe_window(&window)));
     }
     if has_rare_failures {
         notes.push(RARE.into());

@@ -52,11 +52,13 @@ pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart
 
     let omitted_count = strips.split_off(strips.len().min(STRIPS_MAX)).len();
     let mut notes = vec![
-        "Shares use a square-root scale, and P99 a logarithmic one. Each P99 pools enough time to cover 1,000 answered reads."
+        "Rates use a square-root scale, and P99 a logarithmic scale. Each P99 covers an interval long enough to \
+         contain 1,000 successful reads."
             .to_string(),
     ];
     if strips.iter().any(|strip| strip.slices.iter().all(|slice| slice.latency.is_none())) {
-        notes.push("Strips without P99 have too few reads, or simulate a sample, which misses brief failures.".into());
+        notes
+            .push("Strips without P99 have too few reads or come from sampled runs, which miss brief failures.".into());
     }
     let empty = truncated_list(empty.iter().map(|strip| strip.label.as_str()), 8);
     if !empty.is_empty() {
@@ -68,9 +70,9 @@ pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart
     let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
     Some(StripChart {
         name: "drills".into(),
-        title: format!("What clients get in each {}", values.axes.iter().find(|axis| axis.cases)?.name),
+        title: format!("Client impact of each {}", values.axes.iter().find(|axis| axis.cases)?.name),
         subtitle: format!(
-            "{}{choice}, seed {}. The worst region at each moment.",
+            "{}{choice}, seed {}. Shows the worst region at each point in time.",
             super::common::scenario_label(&values.scenario, values.setup.as_ref()),
             values.seeds.first()?
         ),

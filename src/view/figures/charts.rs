@@ -58,7 +58,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
     Some(Figure {
         name: name.into(),
         title: format!("{operation} latency against stale reads"),
-        about: settings.subtitle_with_keys("Dominated settings are pale."),
+        about: settings.subtitle_with_keys("Dominated settings are faded."),
         x: axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, Form::Plain),
         panels: [stale].into_iter().chain(failed).collect(),
         shades: Vec::new(),

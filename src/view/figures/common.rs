@@ -48,7 +48,7 @@ pub fn truncate_label(text: &str) -> String {
 
 /// Returns the caption's note that one storage worker per node was assumed; empty unless `is_assumed`.
 pub fn one_worker_note(is_assumed: bool) -> &'static str {
-    if is_assumed { ", one storage worker a node (the default)" } else { "" }
+    if is_assumed { ", one storage worker per node (the default)" } else { "" }
 }
 
 /// Returns the scenario name, with its overrides in parentheses.
@@ -119,7 +119,7 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
         return None;
     }
     Some(format!(
-        "Not drawn, because failures reach the {}: {}.",
+        "Not drawn, because the {} falls among the failed operations: {}.",
         metric_phrase(column).replace(&format!(" {WITH_FAILURES}"), ""),
         format_list(&failing)
     ))

@@ -15,7 +15,7 @@ impl AxisOverride {
         axis.scale = self.is_log.map_or(axis.scale.clone(), |is_log| if is_log { Scale::Log } else { Scale::Linear });
         if axis.scale == Scale::Log && [self.min, self.max].contains(&Some(0.0)) {
             return Err(InputError::new(format!(
-                "the logarithmic axis {:?} cannot reach 0; add `linear,` before the limits",
+                "the logarithmic axis {:?} cannot have a limit of 0; add `linear,` before the limits",
                 axis.label
             )));
         }

@@ -54,7 +54,7 @@ pub fn guaranteed_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option
 
 /// Describes what the guaranteed zeros of these harms assume, and what they do not cover.
 pub fn guarantee_assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
-    let note = "Never: the configuration rules it out, with the faults of this scenario";
+    let note = "Never: ruled out by the configuration, given the faults in this scenario";
     let caveat =
         settings.iter().find_map(|setting| kinds.iter().find_map(|kind| setting.stored.caveat(kind.to_check_kind())));
     caveat.map_or(format!("{note}."), |caveat| format!("{note}; {caveat}."))
@@ -106,23 +106,24 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         notes.push(format!("Writes were lost{causes}."));
     }
     if harms.len() > NAMES_MAX {
-        notes.push(format!("Not drawn: {} with a smaller share.", pluralize(harms.len() - NAMES_MAX, "setting")));
+        notes.push(format!("Not drawn: {} with a lower rate.", pluralize(harms.len() - NAMES_MAX, "setting")));
         harms.truncate(NAMES_MAX);
     }
     sort::by_key(&mut harms, |(setting, _)| setting.number);
     let visible: Vec<&Setting> = harms.iter().map(|(setting, _)| *setting).collect();
     notes.extend(guaranteed_zero_note(&visible, &[kind]));
     if unseen_zero_note(&visible, &[kind]).is_some() {
-        notes.push("In brackets: up to this share of runs may have some, although none was seen.".into());
+        notes.push("In brackets: none seen, but up to this fraction of runs could still be affected.".into());
     }
     let rough: Vec<String> =
         harms.iter().filter(|(_, harm)| harm.is_rough()).map(|(setting, _)| settings.label(setting)).collect();
     match rough.len() {
         0 => {}
         count if count == harmed_count => {
-            notes.push("The intervals are rough, because fewer than 10 runs had any.".into())
+            notes.push("The intervals are approximate, because fewer than 10 runs were affected.".into())
         }
-        _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", format_list(&rough))),
+        _ => notes
+            .push(format!("Approximate intervals, because fewer than 10 runs were affected: {}.", format_list(&rough))),
     }
 
     let mut longest = 0.0_f64;
@@ -134,7 +135,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     Some(Scorecard {
         name: name.into(),
         title,
-        subtitle: settings.subtitle("Shares are pooled over all runs, with 95 % confidence intervals."),
+        subtitle: settings.subtitle("Rates are pooled over all runs, with 95 % confidence intervals."),
         label_headings: settings.label_headings(),
         columns: vec![
             column(format!("Share of {}", denominator_name(kind)), Some(longest)),

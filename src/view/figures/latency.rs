@@ -10,7 +10,7 @@ use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
 use crate::results::reader::RunFiles;
 
-const LINE_END_NOTE: &str = "a line ends where fewer than ten are slower";
+const LINE_END_NOTE: &str = "each line ends where fewer than ten samples remain";
 
 fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
     Figure {
@@ -71,14 +71,14 @@ pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
 
     let mut notes = Vec::new();
     if settings.numbers.has_coarse_ccdfs() {
-        notes.push("These results have no histograms, so lines join a few quantiles.".into());
+        notes.push("These results have no histograms, so lines interpolate between a few quantiles.".into());
     }
     if !failing.is_empty() {
-        notes.push(format!("A line levels off at the share that fails: {}.", format_list(&failing)));
+        notes.push(format!("Lines level off at the failure rate: {}.", format_list(&failing)));
     }
     let y = axis(format!("Share of {} that are slower", pluralize_op(op)), Scale::Log, Form::Percent);
     let subtitle = if has_failures {
-        "Pooled over all seeds; a failed request counts as slower than any other.".into()
+        "Pooled over all seeds; a failed request counts as slower than any successful one.".into()
     } else {
         format!("Successful operations, pooled over all seeds; {LINE_END_NOTE}.")
     };
@@ -148,7 +148,7 @@ fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, not
 
     notes.extend(not_drawn_note(&groups, PANELS_MAX));
     if settings.axes.len() > 2 {
-        notes.push(format!("Lines of one colour are settings that differ in axes other than {color_axis}."));
+        notes.push(format!("Lines of the same colour are settings that differ in axes other than {color_axis}."));
     }
     panels
 }

@@ -114,7 +114,7 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
 /// Lists the groups after the first `limit` as not drawn.
 pub fn omitted_groups_note(groups: &[Group], limit: usize) -> Option<String> {
     let labels: Vec<String> = groups.iter().map(|group| group.label.clone()).collect();
-    not_drawn_note(&labels, limit).map(|note| note + " --where chooses them.")
+    not_drawn_note(&labels, limit).map(|note| note + " Use --where to select them.")
 }
 
 /// Returns the groups that get a file, each with its file name and a note on the omitted groups.
@@ -141,7 +141,7 @@ pub fn has_named_levels(settings: &[&Setting]) -> bool {
 pub fn mixed_levels_note(settings: &Settings) -> Option<String> {
     let mixed =
         settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
-    Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
+    Some(format!("Clients use a mix of consistency levels, shown as in {mixed}. Values cover all clients."))
 }
 
 /// Supplies the values that curves and grids plot.
@@ -233,7 +233,10 @@ impl Latencies {
             let labels: Vec<_> = visible.iter().filter(lacks_latency).map(|setting| settings.label(setting)).collect();
             let subjects = if labels.len() == visible.len() { "all settings".into() } else { format_list(&labels) };
             notes.extend(labels.first().map(|_| {
-                format!("No latency, because there are too few samples for the {}: {subjects}.", metric_phrase(&column))
+                format!(
+                    "Latency is not shown, because there are too few samples for the {}: {subjects}.",
+                    metric_phrase(&column)
+                )
             }));
         }
         notes

@@ -34,7 +34,7 @@ pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result
 /// Suggests a custom figure for results that have no standard figure.
 #[cfg(not(target_family = "wasm"))]
 pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> String {
-    let crate::results::reader::Results::Sweep(sweep) = results else { return "this run has nothing to draw".into() };
+    let crate::results::reader::Results::Sweep(sweep) = results else { return "this run has no data to plot".into() };
     let request = Request::default();
     let settings = Settings::new(sweep, &request);
     let differs = |metric: &String| {
@@ -45,7 +45,7 @@ pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> S
         settings.numbers.column_names().into_iter().filter(differs).take(4).map(|metric| format!(" --y {metric}"));
     match options.collect::<String>().as_str() {
         "" => "no metric differs between settings".into(),
-        options => format!("to draw what differs between settings, use{options}"),
+        options => format!("to plot the metrics that differ between settings, use{options}"),
     }
 }
 
@@ -107,8 +107,11 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
         .map(|(setting, cell)| (settings.label(setting), *cell));
     let mut notes = custom::notes::point_notes(&quantity, &Vec::from_iter(marks));
     if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
-        notes
-            .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
+        notes.push(
+            "An interval that reaches the edge is unbounded, because some runs ended too early or there are too \
+                 few runs."
+                .into(),
+        );
     }
     notes.extend(unseen_zero_note(&Vec::from_iter(&settings.list), harm_kind_for_column(column).as_slice()));
     let mut x = Axis { scale: choose_sweep_axis_scale(dots.iter().map(|point| point.x)), ..quantity.axis() };
@@ -141,12 +144,15 @@ pub fn convergence_figure(settings: &Settings) -> Option<Figure> {
         if !settings.request.includes_sparse {
             return None;
         }
-        figure
-            .notes
-            .insert(0, "A run without `settle` cannot tell: it ends while its last writes are under way.".into());
+        figure.notes.insert(
+            0,
+            "Convergence cannot be measured without `settle`, because the run ends while its last writes are in \
+                 flight."
+                .into(),
+        );
     }
     figure.name = "convergence".into();
-    figure.title = "Time until all replicas agree, from the last write or fault".into();
+    figure.title = "Time from the last write or fault until all replicas agree".into();
     add_recovery(settings, &mut figure);
     Some(figure)
 }
@@ -197,7 +203,7 @@ pub fn balance_figure(settings: &Settings) -> Option<Figure> {
     }
     figure.x =
         common::axis(format!("Size of the metadata: nodes × {axis}"), choose_scale(sizes.into_iter()), Form::Plain);
-    let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
+    let title = "Ring balance against metadata size (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
 

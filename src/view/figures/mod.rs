@@ -136,13 +136,17 @@ pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
 #[cfg(not(target_family = "wasm"))]
 pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
-        CURVES => Some("curves need an axis on R or W, stale reads and latencies; `scorecard` compares any settings"),
-        GRIDS => Some("the grid needs an axis on R or W"),
+        CURVES => Some(
+            "curves require an axis on R or W, stale reads and latencies; use `scorecard` to compare arbitrary \
+             settings",
+        ),
+        GRIDS => Some("the grid requires an axis on R or W"),
         FAULT_CURVES | FAULT_GRIDS | fault_availability::NAME => Some(
-            "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later, or 0.13 with cases",
+            "this figure requires an axis on R or W, operations both without a fault and during or after one, and \
+             results from version 0.11 or later (0.13 with cases)",
         ),
         "visibility" => Some(visibility::SPARSE_DATA_HINT),
-        tail::NAME => Some("it needs runs with `--show tail`"),
+        tail::NAME => Some("this figure requires runs made with `--show tail`"),
         _ => None,
     }
 }
@@ -154,11 +158,11 @@ pub(crate) fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'s
     if !sweep.values.has_cases() || SWEEP_FIGURES.iter().all(|(other, _)| *other != name) {
         None
     } else if name == fault_availability::NAME {
-        Some("it is not drawn for cases; `fault-quorums` has their failures")
+        Some("this figure is not available for sweeps with cases; use `fault-quorums` to see their failures")
     } else if !names(results).contains(&name) {
-        Some("it compares whole runs, and cases differ in length; they have `drills` and the figures by phase")
+        Some("this figure compares whole runs, but cases differ in length; use `drills` or the per-phase figures")
     } else {
-        sweep.values.is_sampled.then_some("some cases are samples, which have no latencies")
+        sweep.values.is_sampled.then_some("some cases are sampled runs, which do not measure latency")
     }
 }
 

@@ -51,7 +51,7 @@ fn risk_figure(
     Figure {
         name: format!("nines-against-{name}"),
         title: format!("Nines against {name}"),
-        about: format!("{scenario}: higher is safer, and 3 nines are a risk of 0.001."),
+        about: format!("{scenario}: higher is safer; 3 nines means a risk of 0.001."),
         x: swept.axis(name),
         panels,
         shades: Vec::new(),
@@ -68,18 +68,18 @@ fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
 fn panel_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
     let reads_match_writes = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
     let mut risks = vec![
-        (RiskKind::AnyLoss, "Chance of any loss in a year"),
-        (RiskKind::LostShare, "Share of the data lost in a year"),
+        (RiskKind::AnyLoss, "Probability of any data loss per year"),
+        (RiskKind::LostShare, "Fraction of data lost per year"),
     ];
     let value = |row: &SettingRisks, kind| row.risk(kind).map(|risk| risk.value);
     if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
-        risks.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
+        risks.insert(0, (RiskKind::LostWrite, "Probability of losing an acknowledged write per year"));
     }
     if reads_match_writes {
-        risks.push((RiskKind::Reads, "Share of time without a quorum"));
+        risks.push((RiskKind::Reads, "Fraction of time without a quorum"));
     } else {
-        risks.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
-        risks.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
+        risks.push((RiskKind::Reads, "Fraction of time without a read quorum"));
+        risks.push((RiskKind::Writes, "Fraction of time without a write quorum"));
     }
     risks
 }
@@ -146,13 +146,13 @@ fn notes(rows: &[SettingRisks]) -> Vec<String> {
         notes.push("Inconclusive estimates are not drawn.".into());
     }
     if biases.contains(&Bias::MayBeLow) {
-        notes.push("Some nines may be too high; nines.json says which.".into());
+        notes.push("Some nines may be overestimated; see nines.json for details.".into());
     }
     if biases.contains(&Bias::UpperBound) {
-        notes.push("Some nines are lower bounds; nines.json says which.".into());
+        notes.push("Some nines are lower bounds; see nines.json for details.".into());
     }
     if rows.iter().any(|row| row.cross_check.is_some()) {
-        notes.push("Intervals reach over the sum and the 95 % interval of the episodes.".into());
+        notes.push("Intervals cover both the computed value and the 95 % interval from simulated episodes.".into());
     }
     notes
 }

@@ -37,7 +37,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
     }
     Some(Figure {
         name: "load".into(),
-        title: "Load of each node".into(),
+        title: "Load per node".into(),
         about: run_subtitle(run, "One bar per node; the dashed line is the mean."),
         x: axis("Node", Scale::Names(names), Form::Plain),
         panels,

@@ -66,7 +66,7 @@ fn phase_figure<'a>(
     }
 
     let mut notes =
-        vec!["All numbers are pooled over the seeds. A failed request counts as slower than any other.".into()];
+        vec!["All values are pooled across seeds. A failed request counts as slower than any successful one.".into()];
     if row_outcomes.iter().any(|outcome| updates_may_fail_on_read(outcome)) {
         notes.push(uppercase_first(WRITE_FAILS_WITH_READ) + ".");
     }

@@ -73,7 +73,7 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
         scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
-        title: format!("Stale reads by R and W, without and with the fault{}", file.title_suffix),
+        title: format!("Stale reads by R and W, with and without the fault{}", file.title_suffix),
         subtitle: settings.subtitle("Darker is worse."),
         legend: legend(&file.settings, &sections),
         sections,
@@ -99,7 +99,8 @@ fn grids_by_n(
 
 fn margin_note() -> String {
     format!(
-        "A margin has the median of its row or column, or the range if its ends differ more than {MARGIN_RANGE_FACTOR} times."
+        "Margins show the median of each row or column, or its range if the values differ by more than a factor of \
+         {MARGIN_RANGE_FACTOR}."
     )
 }
 
@@ -264,14 +265,14 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     let overlap = match cells.iter().filter(|cell| cell.is_past_boundary).count() {
         0 => LegendSymbol::None.with_label("in every cell, a read may miss a write's replicas"),
         count if count == cells.len() => LegendSymbol::None.with_label(format!("{rule} in every cell")),
-        _ => LegendSymbol::Border.with_label(format!("beyond it, {rule}")),
+        _ => LegendSymbol::Border.with_label(format!("beyond this line, {rule}")),
     };
 
     let mut entries = vec![overlap];
     for (text, meaning) in [
         (GUARANTEED, "never (guaranteed)"),
         (NONE_SEEN, "none seen"),
-        (MEDIAN_ZERO, "some failed, but at other times or in few runs"),
+        (MEDIAN_ZERO, "some failures, but in other windows or in few runs"),
     ] {
         if cells.iter().any(|cell| cell.text == text) {
             entries.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
@@ -280,7 +281,9 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     let overlapping = settings.iter().filter(|setting| setting.quorums_overlap());
     let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
     if !reasons.is_empty() {
-        entries.push(LegendSymbol::None.with_label(format!("Overlap is no guarantee here: {reasons}.")));
+        entries.push(
+            LegendSymbol::None.with_label(format!("Quorum overlap does not guarantee fresh reads here: {reasons}.")),
+        );
     }
     entries
 }

@@ -52,7 +52,7 @@ impl Request {
             if values.is_empty() {
                 let axes: Vec<String> = sweep.axes.iter().map(|axis| axis.name.clone()).collect();
                 return Err(InputError::new(format!(
-                    "the sweep has no axis `{axis}`; the axes are {}",
+                    "the sweep has no axis `{axis}`; available axes: {}",
                     format_list(&axes)
                 ))
                 .field("--where"));
@@ -60,13 +60,17 @@ impl Request {
             let Some(label) = find_label(wanted, &values) else {
                 let values = format_list(&super::common::distinct(values.iter().map(String::as_str)));
                 return Err(InputError::new(format!(
-                    "no setting has {axis}={wanted}; the values are {values}, one for each --where"
+                    "no setting has {axis}={wanted}; each --where accepts one of {values}"
                 ))
                 .field("--where"));
             };
             wanted.clone_from(label);
         }
         let has_match = self.filters.is_empty() || sweep.settings.iter().any(|setting| self.selects(setting));
-        if has_match { Ok(()) } else { Err(InputError::new("no setting has all of these values").field("--where")) }
+        if has_match {
+            Ok(())
+        } else {
+            Err(InputError::new("no setting matches all of these filters").field("--where"))
+        }
     }
 }

@@ -45,7 +45,9 @@ pub fn figure(settings: &Settings) -> Option<Scorecard> {
 /// rely on that figure's file to exist.
 pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
     let mut card = settings.frontier.and_then(|_| figure(settings))?;
-    card.notes.push("This is the scorecard, because curves need an axis on R or W, stale reads and latencies.".into());
+    card.notes.push(
+        "Showing the scorecard instead, because curves require an axis on R or W, stale reads and latencies.".into(),
+    );
     Some(Scorecard { name: name.into(), ..card })
 }
 
@@ -62,7 +64,7 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], index: us
     let violated = criteria.iter().filter(|criterion| criterion.cells[index].verdict == Verdict::Violated);
     let dominator = setting.dominated_by.and_then(|number| settings.files.values.settings.get(number));
     let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
-        (Some(Fit::Meets), _) if setting.is_recommended => (Verdict::Passed, "take this one".into()),
+        (Some(Fit::Meets), _) if setting.is_recommended => (Verdict::Passed, "recommended".into()),
         (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
         (Some(Fit::Undecided), _) if setting.fit.as_ref().is_some_and(SettingFit::is_unconfirmed) => {
             (Verdict::Undecided, "not confirmed".into())
@@ -97,7 +99,7 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
     let mut notes = vec![settings.subtitle(&statistics_note(settings, criteria))];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && visible.iter().any(|setting| setting.dominated_by.is_some()) {
-        notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
+        notes.push("Faded: Pareto-dominated by another setting with at least as many replicas.".into());
     }
 
     let losses: Vec<_> = visible.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)).collect();
@@ -117,11 +119,11 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
         bounds.filter(|(index, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*index)));
     let omitted_bounds: Vec<String> = omitted_bounds.map(|(_, bound)| bound.text.clone()).collect();
     if !omitted_bounds.is_empty() {
-        notes.push(format!("Never violated, so not drawn: {}.", format_list(&omitted_bounds)));
+        notes.push(format!("Not drawn because never violated: {}.", format_list(&omitted_bounds)));
     }
     if settings.list.len() > visible.len() {
         notes.push(format!(
-            "Not drawn: {}; summary.csv has all.",
+            "Not drawn: {}; see summary.csv for all settings.",
             pluralize(settings.list.len() - visible.len(), "more setting")
         ));
     }
@@ -133,20 +135,20 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     let has_medians = criteria.iter().any(|criterion| criterion.is_latency && criterion.source == Source::Medians);
     let has_pooled = criteria.iter().any(|criterion| criterion.is_latency && criterion.source != Source::Medians);
     if settings.seed_count_range.1 <= 1 {
-        let percentiles = if has_pooled { " Percentiles are of successful requests only unless marked." } else { "" };
+        let percentiles = if has_pooled { " Percentiles cover only successful requests unless marked." } else { "" };
         return format!("One run per setting, so no intervals.{percentiles}");
     }
 
     let times = match (has_medians, has_pooled) {
-        (true, true) => "Times without a bound are medians over the seeds. ",
-        (true, false) => "Times are medians over the seeds. ",
-        (false, true) => "Percentiles are pooled, and of successful requests only unless marked. ",
+        (true, true) => "Times without a bound are medians across seeds. ",
+        (true, false) => "Times are medians across seeds. ",
+        (false, true) => "Percentiles are pooled, and cover only successful requests unless marked. ",
         (false, false) => "",
     };
     let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
-    let lines = if has_bounds { "Vertical lines are bounds, thin lines" } else { "Thin lines are" };
+    let lines = if has_bounds { "Vertical lines are bounds, and thin lines are" } else { "Thin lines are" };
     let has_undecided =
         criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
-    let undecided_note = if has_undecided { " A ? marks a value that the seeds do not decide." } else { "" };
-    format!("{times}Shares are pooled. {lines} confidence intervals.{undecided_note}")
+    let undecided_note = if has_undecided { " A ? marks a value that is inconclusive with these seeds." } else { "" };
+    format!("{times}Rates are pooled. {lines} confidence intervals.{undecided_note}")
 }

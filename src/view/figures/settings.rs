@@ -423,11 +423,11 @@ impl<'a> Settings<'a> {
             .collect();
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
-            Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),
+            Some((Statistic::Pooled, false)) => "Pooled across seeds.".into(),
             Some((Statistic::Mean, _)) if self.numbers.has_mean_intervals => {
                 "Means, with 95 % confidence intervals.".into()
             }
-            Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
+            Some((Statistic::Mean, _)) => "Means, with the range across seeds.".into(),
             Some((Statistic::Median, _)) | None => {
                 self.describe_medians_excluding(known.iter().map(|cell| cell.omitted_runs).max().unwrap_or(0))
             }
@@ -446,8 +446,8 @@ impl<'a> Settings<'a> {
         let level = percent(levels.fold(1.0, f64::min));
         match max {
             0 | 1 => "One run per setting, so no intervals.".into(),
-            _ if min < max => format!("Medians over the seeds, with confidence intervals of at least {level}."),
-            _ => format!("Medians over the seeds, with {level} confidence intervals."),
+            _ if min < max => format!("Medians across seeds, with confidence intervals of at least {level}."),
+            _ => format!("Medians across seeds, with {level} confidence intervals."),
         }
     }
 }

@@ -54,8 +54,10 @@ pub(crate) fn figure(
     }
 
     if figure.layers.is_empty() {
-        let reason =
-            figure.notes.first().map_or("no successful operation took any time", |note| note.trim_end_matches('.'));
+        let reason = figure
+            .notes
+            .first()
+            .map_or("no successful operation had a non-zero latency", |note| note.trim_end_matches('.'));
         return Err(InputError::new(reason));
     }
     Ok(Drawing::Stacks(figure))
@@ -80,7 +82,7 @@ fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown])
 fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, operations: &[Vec<&LatencyBreakdown>]) {
     let visible = &settings.list[..settings.list.len().min(NAMES_MAX)];
     if visible.len() < settings.list.len() {
-        figure.notes.push(format!("Only the first {NAMES_MAX} settings are drawn; --where selects others."));
+        figure.notes.push(format!("Only the first {NAMES_MAX} settings are drawn; use --where to select others."));
     }
     for setting in visible {
         figure.rows.push(StackRow { label: settings.label(setting), setting: Some(setting.number as u64) });
@@ -88,7 +90,7 @@ fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, opera
     let bands: Vec<_> = operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)).collect();
     let components = add_layers(figure, bands.iter().copied());
     if let Some(min_operations) = bands.iter().map(|band| band.operations).min() {
-        figure.notes.push(format!("Requests in each bar: {} or more.", with_commas(min_operations)));
+        figure.notes.push(format!("Requests per bar: at least {}.", with_commas(min_operations)));
     }
 
     for breakdowns in operations {

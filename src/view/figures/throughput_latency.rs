@@ -124,16 +124,16 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
 fn statistics_note(settings: &Settings, are_pooled: bool, has_bands: bool) -> String {
     let mut throughputs = settings.list.iter().map(|setting| setting.cell(Metric::Throughput(MetricOp::Ops), "all"));
     let values = if !are_pooled {
-        "Medians over the seeds"
+        "Medians across seeds"
     } else if throughputs.any(|cell| cell.statistic == Statistic::Median) {
         "Percentiles are pooled, throughput is the median"
     } else {
-        "Pooled over the seeds"
+        "Pooled across seeds"
     };
     match (settings.seed_count_range.1, has_bands) {
         (0 | 1, _) => settings.describe_medians(),
-        (_, true) => format!("{values}; bands are confidence intervals, left out where they are unbounded."),
-        (_, false) => format!("{values}; bands need {MIN_SEEDS} seeds."),
+        (_, true) => format!("{values}; bands are confidence intervals, omitted where unbounded."),
+        (_, false) => format!("{values}; confidence bands require at least {MIN_SEEDS} seeds."),
     }
 }
 
@@ -150,7 +150,7 @@ fn throughput_panel(settings: &Settings, lines: &LoadCurves<'_>) -> (Panel, Opti
     let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
     let series = lines.series(|setting| setting.cell(Metric::from_column(metric)?, "all").estimate());
-    let caveat = "These results count operations where they began, so goodput is too high beyond saturation.";
+    let caveat = "These results count operations by start time, so goodput is overestimated beyond saturation.";
     let multi_get_note = settings.has_column("multi_get.count").then_some("Throughput counts each get of a multi-get.");
     (Panel { title: String::new(), y, series }, (!is_stored).then_some(caveat).or(multi_get_note).map(String::from))
 }
@@ -200,7 +200,7 @@ fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) ->
     if failing.is_empty() {
         return None;
     }
-    Some(format!("Not drawn, because failures violate {}: {}.", bound.text, format_list(&failing)))
+    Some(format!("Not drawn, because failed operations violate {}: {}.", bound.text, format_list(&failing)))
 }
 
 /// Builds the panel for the latency that `bound` limits, from the same values that the verdicts use.

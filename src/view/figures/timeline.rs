@@ -100,15 +100,15 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
         p99.y.scale = choose_scale(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
         p99.y.least = if p99.y.scale == Scale::Linear { Some(0.0) } else { None };
         notes.push(
-            "Each P99 pools the buckets of 1,000 operations, or of the last ones, so a step can be wider than a fault."
+            "Each P99 pools buckets to reach 1,000 operations (fewer at the end), so a step can be wider than a fault."
                 .into(),
         );
     }
     let x = axis("Virtual time (s)", Scale::Linear, Form::Plain);
     Some(Figure {
         name: "timeline".into(),
-        title: format!("The run over time{}", if run.values.faults.is_empty() { "" } else { ", faults shaded" }),
-        about: run_subtitle(run, "One value per time bucket. Outcomes count when an operation ends."),
+        title: format!("Run timeline{}", if run.values.faults.is_empty() { "" } else { ", faults shaded" }),
+        about: run_subtitle(run, "One value per time bucket. Outcomes are counted when the operation ends."),
         x: Axis { least: Some(0.0), most: end, ..x },
         panels,
         shades: fault_shades(run, end),

@@ -93,7 +93,7 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     let figure = assemble_figure(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
     Some(Facets {
         name: file.name,
-        title: format!("Stale reads against latency, without and with the fault{}", file.title_suffix),
+        title: format!("Stale reads against latency, with and without the fault{}", file.title_suffix),
         notes: [file.notes, figure.notes.clone()].concat(),
         ..figure
     })
@@ -186,7 +186,11 @@ fn assemble_figure(
 
     let mut notes = Vec::new();
     if panels.flat_map(Facet::dots).any(|dot| dot.point.x.is_infinite()) {
-        notes.push("In the grey strip, failures reach the tail of the latency. Dotted lines lead off a scale.".into());
+        notes.push(
+            "Points in the grey strip have too many failures to measure the tail latency. Dotted lines lead to \
+             off-scale points."
+                .into(),
+        );
     }
     notes.extend(zero_notes(all_settings, &[StaleReads]));
     let interval_note =

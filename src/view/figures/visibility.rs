@@ -29,9 +29,9 @@ const DECAY_FACTOR: f64 = 100.0;
 const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
-pub const SPARSE_DATA_HINT: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
-                          and \"keys\": \"new\" measure every time, but only without read repair, hints, retries \
-                          and disk latency";
+pub const SPARSE_DATA_HINT: &str = "curves require at least ten stale reads at each of five delays after a write; \
+    clients with the mix `write_then_read` and \"keys\": \"new\" measure every delay, but only without read repair, \
+    hints, retries and disk latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
@@ -159,14 +159,14 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
     let x_max = lines(&rows).filter_map(decay_time).reduce(f64::max)?;
 
     let mut notes = vec![if is_sparse {
-        format!("Only single points: {SPARSE_DATA_HINT}.")
+        format!("Only individual points are shown: {SPARSE_DATA_HINT}.")
     } else {
-        "A line ends once it has dropped and fewer than ten reads are stale.".into()
+        "Each line ends once the rate has dropped and fewer than ten reads are stale.".into()
     }];
     let omitted = lines(&omitted).filter_map(|line| settings.find(line.dots[0].point.setting? as usize));
     let omitted: Vec<String> = omitted.map(|setting| settings.label(setting)).collect();
     if !omitted.is_empty() {
-        notes.push(format!("Not drawn: {}. --where chooses them.", format_list(&omitted)));
+        notes.push(format!("Not drawn: {}. Use --where to select them.", format_list(&omitted)));
     }
     notes.extend(unseen_zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
@@ -289,9 +289,9 @@ fn missing_line_legend(settings: &Settings, curves: &Curves) -> Vec<LegendEntry>
 /// number to pairs of time and stale read rate. Returns whether any were added.
 pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(f64, f64)>) -> bool {
     const MODEL: &str = "WARS model";
-    const LIMIT: &str = "In the WARS model, every replica is a network delay away from the coordinator. Where replicas \
-                         coordinate, as they do by default, their own copy has no delay, and the curves can differ widely. \
-                         `predict --ladder` shows by how much.";
+    const LIMIT: &str = "In the WARS model, every replica is one network delay away from the coordinator. When \
+        replicas coordinate, as they do by default, the local replica has no delay, so the curves can differ widely. \
+        `predict --ladder` shows by how much.";
     let figure = match drawing {
         Drawing::Facets(figure) if figure.name == NAME => figure,
         _ => return false,

@@ -46,9 +46,9 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
         panels.push(Panel { title: String::new(), y, series: lines });
     }
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();
-    let model = if paths.is_empty() { "as it is".into() } else { format!("with {} fitted", paths.join(", ")) };
+    let model = if paths.is_empty() { "unchanged".into() } else { format!("with {} fitted", paths.join(", ")) };
     if !fitted.warnings.is_empty() && !paths.is_empty() {
-        notes.push("The fit has warnings; read them before you use this model for forecasts.".into());
+        notes.push("The fit has warnings; review them before using this model for forecasts.".into());
     }
     Figure {
         name: "fit".into(),
@@ -57,7 +57,8 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
             (100.0 * fitted.largest_error()).round()
         ),
         about: format!(
-            "{name}, {model}. Dots are measured and lines simulated; thin dashes go beyond the last measured quantile."
+            "{name}, {model}. Dots are measured and lines are simulated; thin dashes extend beyond the last \
+             measured quantile."
         ),
         x: axis("Latency (ms)", Scale::Log, Form::Plain),
         panels,

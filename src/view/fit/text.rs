@@ -28,7 +28,7 @@ pub fn text(name: &str, fitted: &FitResult, width: usize) -> String {
     }
     out += &render_table(&mut rows, 2);
     if !fitted.delays.is_empty() {
-        let mut rows = new_table(&["fitted delay", "P50 ms", "P99 ms", "P50 may be, ms"].map(String::from));
+        let mut rows = new_table(&["fitted delay", "P50 ms", "P99 ms", "P50 range, ms"].map(String::from));
         for delay in &fitted.delays {
             rows.add_row([
                 delay.path.clone(),

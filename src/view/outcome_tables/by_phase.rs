@@ -15,7 +15,7 @@ pub(in crate::view) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> 
         sheet.legend.extend(legend::sample_note(run));
         sheet.legend.extend(legend::run_p999_note(&run.outcomes));
         if sheet.rows.len() > 1 && run.faults.iter().any(|fault| fault.in_warmup) {
-            sheet.legend.push("the fault's time includes the warm-up".into());
+            sheet.legend.push("the fault window includes the warm-up".into());
         }
     }
     sheet.findings = findings::for_run(run, has_table);

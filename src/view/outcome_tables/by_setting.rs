@@ -41,7 +41,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> 
     }
     let unlisted = sweep.settings.len() - settings.len();
     if unlisted > 0 {
-        sheet.legend.push(format!("{} with --details", pluralize(unlisted, "more setting")));
+        sheet.legend.push(format!("--details shows {}", pluralize(unlisted, "more setting")));
     }
 
     sheet.findings = findings::for_sweep_table(sweep, has_outcomes);

@@ -70,7 +70,7 @@ impl<'a> ClientRows<'a> {
     /// Returns a note on the groups that have no row.
     pub fn unlisted_note(&self) -> Option<String> {
         if self.unlisted_groups > 0 {
-            Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "further group")))
+            Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "other group")))
         } else {
             None
         }

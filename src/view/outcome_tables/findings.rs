@@ -75,11 +75,11 @@ pub(super) fn for_run(run: &SingleRunSummary, has_table: bool) -> Findings {
     let failed_early =
         run.faults.iter().any(|fault| fault.failures_begun_before > 0 || fault.in_warmup && fault.failures > Some(0));
     if failed_early && run.harm_count(CheckHarmKind::FailedOperations).is_none() {
-        harms.push("Only operations of the warm-up failed.".into());
+        harms.push("Only warm-up operations failed.".into());
         evidence.occurred.push(CheckHarmKind::FailedOperations);
     }
     let is_sampled = run.metric(&Metric::RunSample).is_some();
-    Findings { harms, unseen: evidence.describe_unseen_harms(if is_sampled { " seen in a sample" } else { "" }) }
+    Findings { harms, unseen: evidence.describe_unseen_harms(if is_sampled { " seen (sampled)" } else { "" }) }
 }
 
 pub(super) fn setting_findings(sweep: &SweepSummary, setting: &SettingSummary, has_table: bool) -> Findings {
@@ -173,7 +173,7 @@ fn affected_runs_suffix(runs: Option<AffectedRuns>) -> String {
 }
 
 fn seen_suffix(sweep: &SweepSummary) -> &'static str {
-    if sweep.is_sampled { " seen in a sample" } else { " seen" }
+    if sweep.is_sampled { " seen (sampled)" } else { " seen" }
 }
 
 fn loss_causes_sentence(sweep: &SweepSummary) -> Option<String> {
@@ -188,8 +188,8 @@ impl MetricTotals<'_> {
         (sum > 0.0).then(|| format_per_run(sum, self.runs))
     }
 
-    /// Formats a sentence such as `168 acknowledged writes (20.7%) were lost with a disk.` If there are several causes,
-    /// each is listed with its count.
+    /// Formats a sentence such as `168 acknowledged writes (20.7%) were lost due to disk loss.` If there are several
+    /// causes, each is listed with its count.
     fn describe_lost_writes(&self, lost: u64, fraction: f64, affected_runs: Option<AffectedRuns>) -> String {
         let mut sentence = count_per_run_phrase(lost, self.runs, "acknowledged write");
         // A result file may have rounded a small fraction down to 0.

@@ -33,7 +33,7 @@ pub(super) fn cell_notes(
     let mut notes = Vec::new();
     if measures.iter().any(|measure| matches!(measure, Measure::Latency(..))) {
         let has_failures = shown.iter().any(|outcome| outcome.failed > 0);
-        notes.push(if has_failures { "latencies in ms, of successes" } else { "latencies in ms" }.into());
+        notes.push(if has_failures { "latencies in ms, successes only" } else { "latencies in ms" }.into());
         if columns.iter().flat_map(|column| &column.cells).any(|cell| cell == NO_DATA) {
             let mostly_fail =
                 shown.iter().flat_map(|outcome| &outcome.operations).any(OperationOutcome::is_mostly_failing);
@@ -55,7 +55,7 @@ pub(in crate::view) fn missing_maximum_note(table: &[Outcome], shown: &[&Outcome
             if sample_size::needs_maximum(table, outcome, class)
                 && outcome.latency(class, Stat::Max).value == Err(MissingReason::NoData)
             {
-                return Some("a phase has too few samples for P99, and these results lack its maximum".into());
+                return Some("a phase has too few samples for P99, and its maximum was not recorded".into());
             }
         }
     }
@@ -68,7 +68,7 @@ pub(super) fn missing_latencies_note(sweep: &SweepSummary) -> Option<String> {
     let mut outcomes = sweep.outcomes.iter().filter(|outcome| outcome.covers_all_clients());
     let lacks_any = outcomes.any(|outcome| !outcome.operations.iter().any(OperationOutcome::has_latencies));
     if has_steps && lacks_any && !sweep.is_sampled {
-        Some("these results lack the latencies of some phases".into())
+        Some("latencies were not recorded for some phases".into())
     } else {
         None
     }
@@ -90,7 +90,7 @@ pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<Str
 /// Explains the `during` phase if its name is not enough, or explains why it is missing.
 pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
     if windows.contains(&Window::During) {
-        setup?.has_several_faults.then(|| "during: first fault to end of last".into())
+        setup?.has_several_faults.then(|| "during: from first fault to end of last".into())
     } else {
         windows.contains(&Window::After).then(|| "no operation began during the fault".into())
     }
@@ -113,7 +113,7 @@ pub(in crate::view) fn quorum_overlap_note(sweep: &SweepSummary) -> Option<Strin
     if reasons.is_empty() {
         reasons.push(&lacking.because);
     }
-    Some(format!("R+W>N is no guarantee here: {}", reasons.join(", and ")))
+    Some(format!("R+W>N does not guarantee fresh reads here: {}", reasons.join(", and ")))
 }
 
 pub(super) fn sample_note(run: &SingleRunSummary) -> Option<String> {
@@ -122,13 +122,13 @@ pub(super) fn sample_note(run: &SingleRunSummary) -> Option<String> {
         return None;
     }
     Some(format!(
-        "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
+        "1 in {} keys and operations is simulated, so counts are scaled up and latency is unknown",
         with_commas(sample)
     ))
 }
 
 pub(super) fn seeds_note(sweep: &SweepSummary, runs: usize) -> Option<String> {
-    let sampled = if sweep.is_sampled { "; a sample has no latencies" } else { "" };
+    let sampled = if sweep.is_sampled { "; sampled runs have no latencies" } else { "" };
     if runs <= 1 {
         return None;
     }

@@ -68,14 +68,15 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
     table.sheet = bands_sheet(breakdown, slowest);
     table.below.extend(describe_largest_components(slowest, &noun));
     if breakdown.bands.len() == 1 {
-        table.below.push(format!("A tail needs 100 successful {noun}s."));
+        table.below.push(format!("A tail breakdown requires at least 100 successful {noun}s."));
     }
     let failures = pluralize(breakdown.failed, &noun);
     if let Some(percentile) = failing_percentile(breakdown) {
         let rate = precise_percent(breakdown.failure_rate());
-        table
-            .above
-            .push(format!("{failures} failed ({rate}), so {percentile} is a failure. The table covers successes."));
+        table.above.push(format!(
+            "{failures} failed ({rate}), so {percentile} falls among the failures. The table covers only \
+                 successes."
+        ));
     } else if breakdown.failed > 0 {
         table.below.push(format!("Not included: {failures} that failed."));
     }
@@ -147,9 +148,10 @@ fn settings_table(sweep: &SweepSummary, breakdowns: &[&LatencyBreakdown]) -> Tai
     let failing = breakdowns.iter().filter(|breakdown| failing_percentile(breakdown).is_some()).count();
     if failing > 0 {
         let settings = pluralize(failing, "setting");
-        table
-            .above
-            .push(format!("In {settings}, so many {noun}s failed that P99.9 is a failure. Times cover successes."));
+        table.above.push(format!(
+            "In {settings}, so many {noun}s failed that P99.9 falls among the failures. Times cover only \
+                 successes."
+        ));
     }
     table.above.push(format!("{noun} latency{suffix}, {}, mean ms", band_name(first)));
     if bands.contains(&None) {

@@ -31,7 +31,7 @@ fn run_data(run: &RunFiles) -> Json {
     json!({
         "kind": "run",
         "name": run.values.scenario,
-        "title": format!("run of seed {}", run.values.seed),
+        "title": format!("run with seed {}", run.values.seed),
         "about": run.values.shown_about(),
         "notices": notices_json(Caveats::from_run(&run.values)),
         "ran": outcome_tables::setup::run_lines(&run.values),

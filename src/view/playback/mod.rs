@@ -82,7 +82,7 @@ pub(crate) fn encode_run(
     let encoder = RunEncoder::new(config, recording);
     let key_number = |name: &str| {
         let key = encoder.names.parse_key(name)?;
-        encoder.key_number(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
+        encoder.key_number(key).ok_or_else(|| InputError::new(format!("the run has no events for key {name}")))
     };
     let find = violation.map_or_else(
         || initial_view::default_highlight(recording),

@@ -59,13 +59,13 @@ pub(crate) fn record_run(
     opening: &InitialView<'_>,
 ) -> Result<RecordedRun, InputError> {
     if is_idle(config) {
-        let reason = "there is nothing to play back: the scenario has no clients, and its script only inspects";
+        let reason = "nothing to play back: the scenario has no clients, and its script only inspects state";
         return Err(InputError::new(reason));
     }
     let nodes = config.node_names.len();
     if nodes > MAX_NODES {
-        let reason = format!("{nodes} nodes are too many for a page (at most {MAX_NODES})");
-        return Err(InputError::new(reason).hint("trace prints them as text"));
+        let reason = format!("playback supports at most {MAX_NODES} nodes, got {nodes}");
+        return Err(InputError::new(reason).hint("use `trace` to print the run as text"));
     }
     let mut recorder = Recorder::new(config);
     let run =
@@ -95,7 +95,9 @@ pub(crate) fn simulate_seed(
         messages += run.message_count;
         if messages > MAX_MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
-            return Err(InputError::new(format!("more than {MAX_MESSAGES} messages in {choices}")));
+            return Err(InputError::new(format!(
+                "too many messages to play back: more than {MAX_MESSAGES} in {choices}"
+            )));
         }
         Ok(run)
     };

@@ -32,7 +32,7 @@ pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) 
     );
     write_paragraph(&mut out, "  ", 2, &comparison_heading(changes, verbosity.item_limit(3)), width, "");
     let (mut visible, unchanged) = partition_rows(changes);
-    let omitted_suffix = if visible.len() > ROWS_MAX { "" } else { ", with no change seen" };
+    let omitted_suffix = if visible.len() > ROWS_MAX { "" } else { ", with no observed change" };
     let row_count = visible.len() + unchanged.len();
     if row_count <= verbosity.item_limit(ROWS_MAX) {
         visible.extend(unchanged);

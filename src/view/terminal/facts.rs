@@ -43,7 +43,7 @@ pub(super) fn run_facts(run: &SingleRunSummary, verbosity: Verbosity) -> Facts {
         facts.extend(busiest_node_facts(overview));
     }
     if let Some(fraction) = run.metric(&Metric::NetworkUtilization) {
-        facts.push(("busiest link".into(), format!("in use {} of the time", percent(fraction))));
+        facts.push(("busiest link".into(), format!("{} utilization", percent(fraction))));
     }
     facts.extend(run.faults.iter().map(|outcome| (format!("fault {}", outcome.step), describe_fault(run, outcome))));
     facts
@@ -94,7 +94,7 @@ fn harm_facts(run: &SingleRunSummary) -> Facts {
     facts.extend(harm_fact(
         "unfinished",
         metric_value(Metric::Unfinished(MetricOp::Ops)),
-        " had neither a response nor a timeout",
+        " neither completed nor timed out",
     ));
     // Lost writes are not measured without the checker or an acknowledged write, so the line is then omitted.
     facts.extend(metric_value(Metric::LostWrites).map(|_| ("lost writes".into(), format_lost_writes(metric_value))));
@@ -124,26 +124,26 @@ fn harm_fact(name: &str, count: Option<f64>, suffix: &str) -> Option<(String, St
 fn extra_request_facts(overview: &RunOverview, verbosity: Verbosity) -> Facts {
     let requests = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
     let mut lines = vec![
-        ("retries", vec![(requests("retries"), "sent"), (requests("retries_denied"), "denied by the budget")]),
-        ("hedges", vec![(requests("hedges"), "sent by clients"), (requests("hedges_won"), "answered first")]),
+        ("retries", vec![(requests("retries"), "sent"), (requests("retries_denied"), "denied by the retry budget")]),
+        ("hedges", vec![(requests("hedges"), "sent by clients"), (requests("hedges_won"), "responded first")]),
     ];
     if verbosity == Verbosity::Details {
-        lines.push(("hedged reads", vec![(requests("hedged_reads"), "asked one more replica")]));
-        let refused = (requests("queue_refused"), "refused by a full queue");
+        lines.push(("hedged reads", vec![(requests("hedged_reads"), "sent to an extra replica")]));
+        let refused = (requests("queue_refused"), "rejected by a full queue");
         lines.push(("shed", vec![refused, (requests("queue_expired"), "expired in a queue")]));
     }
     lines.into_iter().filter_map(|(name, counts)| Some((name.into(), format_nonzero_counts(&counts)?))).collect()
 }
 
 fn busiest_node_facts(overview: &RunOverview) -> Facts {
-    let in_use =
-        |busiest: &BusiestNode| format!("{}, in use {} of the time", busiest.node, percent(busiest.utilization));
+    let in_use = |busiest: &BusiestNode| format!("{}, {} utilization", busiest.node, percent(busiest.utilization));
     let mut facts = Facts::new();
     if let Some(disk) = &overview.busiest_disk {
         facts.push(("busiest disk".into(), in_use(disk)));
     }
     if let Some(cpu) = &overview.busiest_cpu {
-        let assumption = format!("assuming {} of the whole node a request (`cluster.cpu`)", overview.cpu_per_request);
+        let assumption =
+            format!("assuming that a request occupies all cores for {} (`cluster.cpu`)", overview.cpu_per_request);
         facts.push(("busiest CPU".into(), format!("{}, {assumption}", in_use(cpu))));
     }
     facts
@@ -217,8 +217,8 @@ fn describe_fault_failures(fault: &FaultOutcome) -> String {
     let warm_up = if fault.in_warmup { ", warm-up included" } else { "" };
     match fault.failures_begun_before {
         0 => format!("{prefix}{warm_up}"),
-        earlier if earlier == failed => format!("{prefix} (begun before the fault{warm_up})"),
-        earlier => format!("{prefix} ({} begun before the fault{warm_up})", with_commas(earlier)),
+        earlier if earlier == failed => format!("{prefix} (started before the fault{warm_up})"),
+        earlier => format!("{prefix} ({} started before the fault{warm_up})", with_commas(earlier)),
     }
 }
 
@@ -235,14 +235,14 @@ fn describe_recovery_time(fault: &FaultOutcome) -> String {
 fn describe_sync_time(fault: &FaultOutcome) -> String {
     let mut text = match fault.sync_ms.map(Value::as_f64) {
         None => String::new(),
-        Some(Some(0.0)) => ", no copies missing when it ended".into(),
+        Some(Some(0.0)) => ", no replicas behind when it ended".into(),
         Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration_ms(ms)),
         Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
     };
     if fault.recovery_ms != fault.sync_ms {
         match fault.recovery_ms.and_then(Value::as_f64) {
-            Some(ms) => text += &format!(", all copies on disk after {}", duration_ms(ms)),
-            None => text += ", not all copies on disk when the run ended",
+            Some(ms) => text += &format!(", all replicas on disk after {}", duration_ms(ms)),
+            None => text += ", not all replicas on disk when the run ended",
         }
     }
     text

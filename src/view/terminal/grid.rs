@@ -157,14 +157,14 @@ impl<'a> Grids<'a> {
             phrases.push(if self.shows_run_counts { runs.legend() } else { "*: only in some runs".into() });
         }
         if !self.is_complete() {
-            phrases.push("other settings with --details".into());
+            phrases.push("--details shows the other settings".into());
         }
         if self.is_unchanged_after_fault() {
             phrases.push(legend::AFTER_UNCHANGED_NOTE.into());
         }
         phrases.extend(legend::during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()));
         if outcomes.iter().any(|outcome| outcome.failed > 0) {
-            phrases.push("in a percentile, failures count as slowest".into());
+            phrases.push("percentiles count failures as slowest".into());
         }
         phrases.extend(legend::missing_maximum_note(&sweep.outcomes, &outcomes));
         phrases.extend(peer_timeouts::note(&sweep.outcomes, &outcomes, |_, _| true));
@@ -180,7 +180,7 @@ impl<'a> Grids<'a> {
         phrases.extend(guarantee_caveat(sweep));
         phrases.extend(legend::quorum_overlap_note(sweep));
         if sweep.answer.is_some() {
-            phrases.push("✓ within bounds, ✗ not, ? undecided".into());
+            phrases.push("✓ within bounds, ✗ outside, ? undecided".into());
         } else if setting_verdict_symbol(sweep, 0).is_some() {
             phrases.push("✓ passed, ✗ violated, ? inconclusive".into());
         }

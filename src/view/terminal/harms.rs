@@ -11,7 +11,7 @@ use crate::results::summary::SweepSummary;
 
 /// Writes a table for each kind of harm, then their causes.
 pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize) {
-    const GUARANTEED_ZERO: &str = "0, as the configuration guarantees";
+    const GUARANTEED_ZERO: &str = "0, guaranteed by the configuration";
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
     for kind in HarmKind::ALL {
@@ -38,7 +38,7 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
             notes.push(format!("others: {GUARANTEED_ZERO}"));
         }
         if nonzero.iter().any(|harm| harm.is_rough() && harm.runs > 1) {
-            notes.push("~ rough: it rests on fewer than 10 runs".into());
+            notes.push("~ approximate: based on fewer than 10 runs".into());
         }
         if !notes.is_empty() {
             write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
@@ -80,7 +80,7 @@ fn describe_unseen(harm: &Harm, sweep: &SweepSummary) -> String {
 }
 
 fn harm_table(kind: HarmKind, harms: &[&Harm], sweep: &SweepSummary) -> String {
-    let mut rows = new_table(&[kind.words(), "total", "in runs", "share", "95 % interval"].map(String::from));
+    let mut rows = new_table(&[kind.words(), "total", "in runs", "rate", "95 % interval"].map(String::from));
     for harm in harms {
         let rough = if harm.is_rough() { "~" } else { "" };
         rows.add_row([
@@ -105,18 +105,18 @@ fn describe_causes(sweep: &SweepSummary) -> Vec<String> {
     let reasons = [("failed", format_failures(total)), ("lost writes", format_lost_writes(total))].into_iter();
     let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
-    let unfinished = unfinished.map(|count| format!("{} unfinished, over {runs}.", pluralize(count, "operation")));
+    let unfinished = unfinished.map(|count| format!("{} unfinished across {runs}.", pluralize(count, "operation")));
     let others = CheckHarmKind::non_headline().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;
         Some(describe_worst_setting(sweep, kind).unwrap_or_else(|| {
-            format!("{}, over {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
+            format!("{}, across {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
         }))
     });
     reasons.map(|(label, reasons)| format!("{label} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
 }
 
-/// Describes the setting with the most of a harm, as in `1 removed item came back, over 5 runs with R=1.` Returns
+/// Describes the setting with the most of a harm, as in `1 removed item came back, across 5 runs with R=1.` Returns
 /// `None` if there is only one setting or no per-setting count.
 fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<String> {
     if sweep.settings.len() < 2 {
@@ -138,8 +138,8 @@ fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<S
     // Tables show the mean per run, so give it here too.
     let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
     let mean = mean.map_or(String::new(), |mean| {
-        format!(" ({} a run)", crate::measure::humanize::with_unit(mean, crate::measure::metrics::Unit::Count))
+        format!(" ({} per run)", crate::measure::humanize::with_unit(mean, crate::measure::metrics::Unit::Count))
     });
-    let runs = if worst.runs > 1 { format!(" over {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };
+    let runs = if worst.runs > 1 { format!(" across {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };
     Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), truncated_list(tied, 2)))
 }

@@ -48,7 +48,7 @@ pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, lead: &str
         (Status::Violated, violated @ 1.., _) => {
             let violated = with_commas(violated as u64);
             let total = pluralize(runs, "run");
-            Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {total}")))
+            Some((Verdict::Broken, format!("a step had an unexpected result in {violated} of {total}")))
         }
         (status, ..) => status_headline(status, &verdicts, untested),
     };
@@ -136,7 +136,7 @@ fn status_headline(status: Status, verdicts: &[Verdict], untested: usize) -> Hea
         Status::Passed => Verdict::Held,
         Status::Inconclusive => Verdict::NotJudged,
         Status::Violated => Verdict::Broken,
-        Status::Failed => return Some((Verdict::Broken, "the program or a policy failed in a run".into())),
+        Status::Failed => return Some((Verdict::Broken, "a run ended with a program or policy error".into())),
     };
     let text = match verdicts.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),

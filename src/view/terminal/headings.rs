@@ -114,7 +114,7 @@ impl<'a> Headings<'a> {
         if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.includes_failures) {
             let mut note = String::from("percentiles of successful requests only");
             if percentiles.iter().any(|percentile| percentile.includes_failures) {
-                note += &format!(", unless {WITH_FAILURES}");
+                note += &format!(", unless marked \"{WITH_FAILURES}\"");
             }
             notes.push(note);
         }

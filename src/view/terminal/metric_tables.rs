@@ -22,7 +22,7 @@ use crate::view::outcome_tables::{DetailLevel, Sheet, SheetColumn};
 use crate::view::percentile::Percentile;
 use crate::view::replicas::load_ends_in_fault;
 
-const ENDLESS_FAULT_NOTE: &str = "the time to sync leaves out a fault that does not end";
+const ENDLESS_FAULT_NOTE: &str = "the time to sync excludes a fault that never ends";
 
 /// Returns whether `show` selects the table's metrics.
 pub(super) fn has_custom_table(sweep: &SweepSummary) -> bool {
@@ -119,7 +119,7 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
     sheet.columns = all_columns.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
     sheet.legend = legend_notes(sweep, &sheet, &all_columns, &headings);
     if all_columns.is_empty() {
-        sheet.legend.push("summary.csv has the numbers of each setting".into());
+        sheet.legend.push("see summary.csv for per-setting metrics".into());
     }
     sheet::write(out, &sheet, width);
     write_settle_notes(out, &all_columns, width);
@@ -234,7 +234,7 @@ fn legend_notes(sweep: &SweepSummary, sheet: &Sheet, added: &[&Column], headings
     let candidates = [
         (
             has_gap(MissingReason::NoData),
-            if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" },
+            if sweep.is_sampled { "– no data, or not measured in sampled runs" } else { "– no data" },
         ),
         (has_gap(MissingReason::TooFewSamples), "too few: needs more samples"),
         (has_never, legend::NEVER),
@@ -381,7 +381,7 @@ pub(super) fn write_settle_notes(out: &mut String, stored_columns: &[&Column], w
 pub(super) fn write_zero_note(out: &mut String, columns: &[Column], width: usize) {
     let zeros = crate::view::scope_labels::hidden_zero_labels(columns);
     if !zeros.is_empty() {
-        write_paragraph(out, "  ", 2, &format!("zero: {}", zeros.join(", ")), width, super::DIM);
+        write_paragraph(out, "  ", 2, &format!("metrics that are zero: {}", zeros.join(", ")), width, super::DIM);
     }
 }
 

@@ -23,14 +23,14 @@ pub(super) fn write_operations(out: &mut String, run: &SingleRunSummary, overvie
     output.add_rows(&lines);
     let _ = write!(out, "\n{}", render_table(&mut output, 1));
     let notes = [
-        (!during.is_empty(), format!("during: {during}; operations count in the phase in which they began")),
+        (!during.is_empty(), format!("during: {during}; operations are counted in the phase in which they started")),
         (
             rows.iter().any(|row| row.op == MetricOp::Update.word()),
-            "an update is a get and a put, which count in their rows too".into(),
+            "an update is a get plus a put, which are also counted in their own rows".into(),
         ),
         (
             rows.iter().any(|row| row.op == OpClass::MultiGet.as_str()),
-            "a multi_get waits for all its gets, which count in their row too".into(),
+            "a multi_get waits for all of its gets, which are also counted in the get row".into(),
         ),
         (
             lines.iter().flatten().any(|cell| cell == "–"),

@@ -23,7 +23,7 @@ pub(super) fn fit_symbol(fit: Fit) -> (&'static str, &'static str) {
 }
 
 /// Writes the recommendation. `reservation` is `Some` for results of `choose`, and holds a possibly empty qualifier to
-/// append, such as `; 2 expectations not judged`.
+/// append, such as `; 2 expectations not evaluated`.
 pub(super) fn write_statement(out: &mut String, answer: &Answer, reservation: Option<&str>, width: usize) {
     let (color, symbol) = fit_symbol(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
     let prefix = if reservation.is_some() { format!("{color}{symbol}{RESET} ") } else { "  ".into() };
@@ -96,7 +96,7 @@ pub(super) fn write_alternatives(
             && answer.best.is_empty()
             && answer.with(Fit::Undecided).any(|setting| !has_undecidable_bound(setting))
         {
-            notes.push("more seeds (--budget) may decide, and reuse these runs".into());
+            notes.push("more seeds (--budget) may resolve this; existing runs are reused".into());
         }
         if verbosity == Verbosity::Details
             && let Some(seeds) = answer.with(Fit::Meets).map(|setting| setting.seeds).min()
@@ -224,7 +224,7 @@ pub(super) fn write_precision(out: &mut String, precision: &Precision, width: us
     let scope = if total == 1 { String::new() } else { format!(" in {} of {total} settings", unreached.len()) };
     let seeds = precision.settings.iter().map(|setting| setting.seeds).min().unwrap_or(0);
     let failed = latencies().find_map(|latency| Some((latency.failed?, latency.metric.trim_end_matches("_ms"))));
-    const MORE: &str = "a larger --budget continues from here";
+    const MORE: &str = "raise --budget to continue from these runs";
     let text = match (failed, latencies().map(|latency| latency.reach()).reduce(f64::max)) {
         _ if unreached.is_empty() => {
             let mut latencies = precision.settings.iter().flat_map(|setting| &setting.latencies);
@@ -233,16 +233,22 @@ pub(super) fn write_precision(out: &mut String, precision: &Precision, width: us
             format!("the headline latencies{window_suffix} are known to within {target}")
         }
         (Some((failed, metric)), _) => {
-            format!("no precision{scope}: {} of the operations failed, so {metric} is no time", precise_percent(failed))
+            format!(
+                "precision not reached{scope}: {} of operations failed, so {metric} has no value",
+                precise_percent(failed)
+            )
         }
-        (None, None) => format!("no precision{scope}: too few operations to measure latency"),
+        (None, None) => format!("precision not reached{scope}: too few operations to measure latency"),
         _ if seeds < FIRST_ANALYSIS_SEEDS => {
-            format!("no precision from {seeds} seeds: it takes {FIRST_ANALYSIS_SEEDS}")
+            format!("precision not reached: at least {FIRST_ANALYSIS_SEEDS} seeds are required, got {seeds}")
         }
-        (None, Some(f64::INFINITY)) => format!("no precision{scope}: failed operations may reach a percentile; {MORE}"),
+        (None, Some(f64::INFINITY)) => {
+            format!("precision not reached{scope}: a percentile may fall among the failed operations; {MORE}")
+        }
         (None, Some(worst)) => {
             format!(
-                "the budget ended before a precision of {target}{scope}: the worst is ±{}; {MORE}",
+                "the budget ran out before reaching a precision of {target}{scope}: the widest interval is ±{}; \
+                 {MORE}",
                 precise_percent(worst)
             )
         }

@@ -98,13 +98,16 @@ impl Reproduction {
         };
         match self.mismatched_runs.len() {
             0 if self.differences.differences.is_empty() => {
-                format!("Reproduced: the digests of {runs} and all {numbers}.")
+                format!("Reproduced: the digests of {runs} and all {numbers} match.")
             }
-            0 if self.is_same_build => format!("Not reproduced: the digests of {runs} are the same, but {difference}."),
+            0 if self.is_same_build => format!("Not reproduced: the digests of {runs} match, but {difference}."),
             0 => {
-                format!("Reproduced: the digests of {runs}. {difference}, which another build may measure differently.")
+                format!(
+                    "Reproduced: the digests of {runs} match. {difference}, possibly because this build measures \
+                     differently."
+                )
             }
-            count => format!("Not reproduced: another digest in {} of {runs}.", with_commas(count as u64)),
+            count => format!("Not reproduced: the digest differs in {} of {runs}.", with_commas(count as u64)),
         }
     }
 
@@ -126,7 +129,7 @@ impl Reproduction {
         let limit = if has_details { usize::MAX } else { LISTED_MAX };
         lines.iter().take(limit).for_each(|line| _ = writeln!(out, "    {}", escape_control_chars(line)));
         if lines.len() > limit {
-            _ = writeln!(out, "    and {} more, with --details", with_commas((lines.len() - limit) as u64));
+            _ = writeln!(out, "    and {} more (see --details)", with_commas((lines.len() - limit) as u64));
         }
 
         for caveat in &self.caveats {

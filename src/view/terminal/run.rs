@@ -32,7 +32,7 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
         && run.expect.is_empty()
         && !run.has_show
     {
-        let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
+        let text = r#"The scenario has no operations. To generate load, add "clients": [ { "rate": "100/s" } ]."#;
         write_paragraph(&mut out, "  ", 2, text, width, "");
     }
     let outcomes =
@@ -91,12 +91,12 @@ pub fn render_replay_verdict(
 ) -> String {
     let (verdict, text) = match (stored, expected) {
         (Some(other), _) if other != digest => {
-            (Verdict::Broken, format!("Not reproduced: the stored run has another digest, {other:032x}."))
+            (Verdict::Broken, format!("Not reproduced: the stored run has a different digest, {other:032x}."))
         }
         (_, Some(other)) if other != digest => {
-            (Verdict::Broken, format!("Not reproduced: the replay does not have the expected digest, {other:032x}."))
+            (Verdict::Broken, format!("Not reproduced: the replay does not match the expected digest, {other:032x}."))
         }
-        (Some(_), _) => (Verdict::Held, "Reproduced: the replay has the digest of the stored run.".into()),
+        (Some(_), _) => (Verdict::Held, "Reproduced: the digest matches the stored run.".into()),
         (None, Some(_)) => (Verdict::Held, "Reproduced: the replay has the expected digest.".into()),
         (None, None) => return String::new(),
     };

@@ -36,8 +36,8 @@ pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, width: usi
         let has_same_steps = first.iter().map(|line| &line.step).eq(setting.script.iter().map(|line| &line.step));
         let differing: Vec<_> = setting.script.iter().filter(|line| !has_same_steps || !first.contains(line)).collect();
         let suffix = match differing.len() {
-            0 => ": as in the first setting",
-            count if count < setting.script.len() => ", where it differs from the first setting:",
+            0 => ": same as the first setting",
+            count if count < setting.script.len() => ", steps that differ from the first setting:",
             _ => ":",
         };
         write_paragraph(out, "  ", 2, &format!("{}{suffix}", setting.name), width, BOLD);

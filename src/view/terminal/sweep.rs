@@ -196,11 +196,11 @@ pub(super) fn write_violated_steps(out: &mut String, sweep: &SweepSummary, verbo
         } else {
             String::new()
         };
-        let text = format!("{setting_prefix}seed {seed}: {} did not come out as expected", step_label(step, script));
+        let text = format!("{setting_prefix}seed {seed}: {} had an unexpected result", step_label(step, script));
         write_paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if steps.len() > limit {
-        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", pluralize(steps.len() - limit, "more run"));
+        let _ = writeln!(out, "  {RED}✗{RESET} and steps in {}", pluralize(steps.len() - limit, "more run"));
     }
 }
 

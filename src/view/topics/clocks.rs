@@ -12,7 +12,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
         if run.number(Metric::Siblings(Stat::Max)) == Some(1.0) {
             clauses.push("no read had siblings".into());
         }
-        clauses.push(format!("at most {} in a clock", format_count(entries, "entry", "entries")));
+        clauses.push(format!("at most {} per clock", format_count(entries, "entry", "entries")));
     }
     let truncated = run.count(Metric::ClockTruncated);
     if truncated > 0 {
@@ -20,13 +20,13 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     }
 
     let shadowed = match run.count(Metric::ShadowedLost) {
-        0 => "shadowed by the timestamp of an earlier one".into(),
-        lost => format!("shadowed by the timestamp of an earlier one ({} of them lost)", with_commas(lost)),
+        0 => "shadowed by an earlier write's timestamp".into(),
+        lost => format!("shadowed by an earlier write's timestamp ({} of them lost)", with_commas(lost)),
     };
     let losers = [
         (run.count(Metric::Lost(LossCause::LastWriteWins)), "lost to a higher timestamp"),
         (run.count(Metric::ShadowedWrites), &shadowed),
-        (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent one, counted at the end"),
+        (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent write (counted at the end)"),
     ];
     for (writes, outcome) in losers {
         if writes > 0 {

@@ -23,17 +23,17 @@ fn detection_clause(run: &TopicMetrics) -> Option<String> {
     let outage = outage_label(has_fault(run, "crash"), has_fault(run, "pause"));
     match run.time(Metric::DetectionLatency(Stat::Mean)) {
         DurationValue::NotMeasured => None,
-        DurationValue::Unfinished => Some(format!("the run ended before all nodes had noticed {outage}")),
+        DurationValue::Unfinished => Some(format!("the run ended before all nodes had detected {outage}")),
         DurationValue::Ms(mean) => {
             let noticed = match run.number(Metric::DetectionNoticed) {
                 Some(fraction) if fraction < 1.0 => {
-                    format!("{outage} was noticed by {} of the nodes", precise_percent(fraction))
+                    format!("{outage} was detected by {} of the nodes", precise_percent(fraction))
                 }
-                _ => format!("{outage} was noticed"),
+                _ => format!("{outage} was detected"),
             };
             let longest = run.number(Metric::DetectionLatency(Stat::Max))?;
             if longest == 0.0 {
-                return Some(format!("{noticed} at once"));
+                return Some(format!("{noticed} immediately"));
             }
             Some(format!("{noticed} after {} on average, at most {}", duration_ms(mean), duration_ms(longest)))
         }
@@ -93,7 +93,7 @@ fn false_suspicions_clause(run: &TopicMetrics) -> Option<String> {
 fn dissemination_clause(run: &TopicMetrics) -> Option<String> {
     match run.time(Metric::GossipConvergenceTime) {
         DurationValue::NotMeasured => None,
-        DurationValue::Unfinished => Some("the run ended before all running nodes knew of the change".into()),
-        DurationValue::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration_ms(ms))),
+        DurationValue::Unfinished => Some("the run ended before all running nodes learned of the change".into()),
+        DurationValue::Ms(ms) => Some(format!("all running nodes learned of the change within {}", duration_ms(ms))),
     }
 }

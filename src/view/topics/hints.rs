@@ -11,7 +11,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     let origins = format_nonzero_counts(&[
         (for_writes, "stored for writes"),
         (total(HintTotal::ByReadRepair), if for_writes > 0 { "by read repair" } else { "stored by read repair" }),
-        (run.count(Metric::HintsFromWarmup), "left from the warm-up"),
+        (run.count(Metric::HintsFromWarmup), "left over from the warm-up"),
     ]);
     let outcomes = format_nonzero_counts(&[
         (total(HintTotal::Delivered), run.terms.delivered),
@@ -21,13 +21,13 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
         (run.count(Metric::HintsPendingEnd), "pending at the end"),
     ]);
     let not_stored = format_nonzero_counts(&[
-        (total(HintTotal::PastWindow), "never made, as the hint window had passed"),
-        (total(HintTotal::Dropped), "never made, as a hint store was full"),
+        (total(HintTotal::PastWindow), "not stored because the hint window had passed"),
+        (total(HintTotal::Dropped), "not stored because a hint store was full"),
     ]);
 
     let mut clauses: Vec<String> = [origins, outcomes, not_stored].into_iter().flatten().collect();
     if let DurationValue::Ms(ms) = run.time(Metric::HintsDrainTime) {
-        clauses.push(format!("the fault's backlog was gone after {}", duration_ms(ms)));
+        clauses.push(format!("the fault's backlog drained in {}", duration_ms(ms)));
     }
     clauses
 }

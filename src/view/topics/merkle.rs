@@ -11,7 +11,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     let skipped = run.count(Metric::AntiEntropyTotal(Skipped));
     if skipped > 0 {
         let rounds = format_count(skipped, "round was", "rounds were");
-        clauses.push(format!("{rounds} skipped, as exchanges were still open or peers suspected"));
+        clauses.push(format!("{rounds} skipped because exchanges were in flight or peers were suspected"));
     }
     clauses
 }

@@ -23,7 +23,7 @@ fn has_membership_changes(run: &TopicMetrics) -> bool {
 }
 
 fn request_balance_clause(run: &TopicMetrics) -> Option<String> {
-    let when = if has_membership_changes(run) { "at first " } else { "" };
+    let when = if has_membership_changes(run) { "initially " } else { "" };
     let requests = compact_number(run.number(Metric::RequestImbalance)?);
     let node = busiest_node_suffix(run, LoadKind::Load, &requests);
     let mut text = format!("{when}the busiest node{node} served {requests} times the mean load");
@@ -31,7 +31,7 @@ fn request_balance_clause(run: &TopicMetrics) -> Option<String> {
         && by_capacity != requests
     {
         let node = busiest_node_suffix(run, LoadKind::LoadPerCapacity, &by_capacity);
-        text += &format!(", the busiest for its capacity{node} {by_capacity} times");
+        text += &format!(", and the busiest relative to capacity{node} {by_capacity} times");
     }
     Some(text)
 }
@@ -51,17 +51,17 @@ fn key_balance_clause(run: &TopicMetrics) -> Option<String> {
     let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(compact_number);
     let keys = imbalance(LoadKind::Stored)?;
     if !has_membership_changes(run) {
-        return Some(format!("the fullest has {keys} times the mean keys"));
+        return Some(format!("the fullest holds {keys} times the mean key count"));
     }
     // Former owners may still hold their copies.
     let ownership = imbalance(LoadKind::Ring)?;
-    Some(format!("the fullest node ends with {keys} times the mean keys ({ownership} by ownership)"))
+    Some(format!("the fullest node ends with {keys} times the mean key count ({ownership} by ownership)"))
 }
 
 fn movement_clause(run: &TopicMetrics) -> Option<String> {
     let moved = run.summary.overview.as_ref()?.moved.as_ref()?;
     let copies = run.number(Metric::MovementTotalKeys)? as u64;
-    let sent = format!("{} {}", format_count(copies, "copy was", "copies were"), run.terms.sent);
+    let sent = format!("{} {}", format_count(copies, "key replica was", "key replicas were"), run.terms.sent);
     if moved.incomplete > 0 {
         return Some(format!("{} not complete when the run ended; {sent}", pluralize(moved.incomplete, "change")));
     }
@@ -69,7 +69,7 @@ fn movement_clause(run: &TopicMetrics) -> Option<String> {
     let duration = duration_ms(run.number(Metric::MovementTime)?);
     let time = match moved.changes {
         1 => format!("in {duration}"),
-        changes => format!("in {changes} changes of up to {duration}"),
+        changes => format!("in {changes} changes of up to {duration} each"),
     };
     let (Some(fraction), Some(reassigned)) =
         (run.number(Metric::MovementReassigned), run.number(Metric::MovementCopies))
@@ -80,10 +80,10 @@ fn movement_clause(run: &TopicMetrics) -> Option<String> {
     // `reassigned` exceeds the number of copies sent if some keys were never written. Omit it then, because it would
     // count copies that do not exist.
     let count_suffix = if reassigned <= copies { format!(" ({})", with_commas(reassigned)) } else { String::new() };
-    let text = format!("{} of the copies{count_suffix} moved {time}", precise_percent(fraction));
+    let text = format!("{} of key replicas{count_suffix} moved {time}", precise_percent(fraction));
     Some(match copies.cmp(&reassigned) {
         Ordering::Equal => text,
         Ordering::Less => format!("{text}; {sent}"),
-        Ordering::Greater => format!("{text}; with repeats, {sent}"),
+        Ordering::Greater => format!("{text}; including repeats, {sent}"),
     })
 }

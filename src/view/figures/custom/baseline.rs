@@ -28,7 +28,7 @@ impl<'a> Baseline<'a> {
     ) -> Result<Baseline<'a>, InputError> {
         const OPTION: &str = "--baseline";
         let Some(settings) = settings else {
-            return Err(InputError::new("needs results of a sweep, not of a single run").field(OPTION));
+            return Err(InputError::new("requires the results of a sweep, not of a single run").field(OPTION));
         };
         let all_settings = settings.numbers.settings();
         let axes = all_settings.first().copied().unwrap_or_default().iter().map(|(axis, _)| axis.as_str());
@@ -70,7 +70,7 @@ impl<'a> Baseline<'a> {
         notes: &mut Vec<String>,
     ) -> Result<Vec<Cell>, InputError> {
         if slices.iter().any(MetricSlice::has_only_medians) {
-            let error = InputError::new("a ratio needs the value of each run, and these results have only medians");
+            let error = InputError::new("ratios require per-run values, but these results store only medians");
             return Err(error.field("--baseline").hint("run the sweep again"));
         }
         let mut ratios = Vec::new();
@@ -89,13 +89,15 @@ impl<'a> Baseline<'a> {
             let template = match (ratio.value, ratio.interval) {
                 // The metric itself already has a note.
                 _ if cell.value.is_err() => None,
-                _ if baseline.is_none() => Some("No ratio of {}, because the sweep has skipped the baseline"),
-                (Err(_), _) => Some("No ratio of {}, because that of the baseline is 0 or has no value"),
+                _ if baseline.is_none() => Some("No ratio for {}, because the sweep skipped the baseline setting"),
+                (Err(_), _) => Some("No ratio for {}, because the baseline value is 0 or missing"),
                 (_, None) if !is_exact && self.settings.seed_count_range.1 > 1 => {
-                    Some("The runs give no interval for the ratio of {}")
+                    Some("No confidence interval could be computed for the ratio of {}")
                 }
-                (_, Some((_, f64::INFINITY))) => Some("The runs are too few for an upper limit on the ratio of {}"),
-                _ if ratio.omitted_runs > 0 => Some("The ratio of {} leaves out seeds in which it is undefined"),
+                (_, Some((_, f64::INFINITY))) => {
+                    Some("Too few runs to compute an upper confidence limit for the ratio of {}")
+                }
+                _ if ratio.omitted_runs > 0 => Some("The ratio of {} excludes seeds for which it is undefined"),
                 _ => None,
             };
             if let Some(template) = template {
@@ -122,7 +124,7 @@ impl<'a> Baseline<'a> {
         let median_note = medians.first().map(|_| {
             let prefix = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
             format!(
-                "{prefix} are those of paired seeds: {}",
+                "{prefix} are computed from paired seeds: {}",
                 lowercase_first(&self.settings.describe_statistic(medians.iter().copied()))
             )
         });

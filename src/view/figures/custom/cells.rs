@@ -62,8 +62,8 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     let (XAxis::Dimension(across), Some(down)) =
         (&figure.x, figure.by.as_ref().filter(|by| others.contains(by)).or(longest))
     else {
-        let error = InputError::new("a heat map needs two axes that vary").field("--kind");
-        return Err(error.hint("add an axis, or let `by` be `region`, `client`, `node` or `window`"));
+        let error = InputError::new("a heat map requires two axes with more than one value").field("--kind");
+        return Err(error.hint("add an axis, or set `by` to `region`, `client`, `node` or `window`"));
     };
     let [rows, columns] = [down, across].map(|dimension| GridAxis {
         key: dimension.name().into(),
@@ -93,16 +93,19 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     let cells: Vec<_> = grids.iter().flat_map(|grid| &grid.cells).flatten().flatten().collect();
     let finite_values = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite());
     let interval_note =
-        if cells.iter().any(|cell| !cell.detail.is_empty()) { "; below each value is its interval" } else { "" };
+        if cells.iter().any(|cell| !cell.detail.is_empty()) { "; intervals are shown below the values" } else { "" };
     let has_unbounded = cells.iter().any(|cell| cell.value.is_some_and(f64::is_infinite));
-    let hatch_note =
-        if has_unbounded { " Hatched cells have no finite value: failures reach it, or it has not ended." } else { "" };
+    let hatch_note = if has_unbounded {
+        " Hatched cells have no finite value: too many operations failed, or the duration outlasted the run."
+    } else {
+        ""
+    };
     Ok(Grids {
         scale_max: finite_values.clone().fold(0.0, f64::max),
         scale_min: finite_values.reduce(f64::min).unwrap_or(0.0),
         is_percent: unit == Unit::Fraction,
         legend: vec![LegendSymbol::None.with_label(format!("Darker is higher{interval_note}.{hatch_note}"))],
-        notes: not_drawn.map(|note| note + " --where chooses them.").into_iter().collect(),
+        notes: not_drawn.map(|note| note + " Use --where to select them.").into_iter().collect(),
         sections: vec![Section { title, margin_note: String::new(), grids }],
         ..Grids::default()
     })

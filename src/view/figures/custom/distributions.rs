@@ -63,10 +63,10 @@ pub(super) fn build_content<'a>(
 
     let mut statistic = Vec::new();
     if numbers.files.has_seeds() {
-        statistic.push("Pooled over the seeds.");
+        statistic.push("Pooled across seeds.");
     }
     if is_tail {
-        statistic.push("A line ends where ten samples are left.");
+        statistic.push("Each line ends where only ten samples remain.");
     }
     Ok(Content {
         baseline: None,
@@ -93,9 +93,12 @@ struct LineNotes {
 impl LineNotes {
     fn into_notes(self) -> Vec<String> {
         let notes = [
-            ("Failures are left out", self.failures_left_out),
-            ("Failures rank last, so a line ends where they begin", self.failures_last),
-            ("Values with only a lower bound rank last, so a line ends where they begin", self.lower_bounds),
+            ("Failed operations are excluded", self.failures_left_out),
+            ("Failed operations count as slowest, so lines end where the failures begin", self.failures_last),
+            (
+                "Values known only as lower bounds count as largest, so lines end where those values begin",
+                self.lower_bounds,
+            ),
             ("Too few samples to draw", self.too_few),
         ];
         let needed = notes.into_iter().filter(|(_, names)| !names.is_empty());

@@ -219,14 +219,14 @@ fn with_default_columns(
             .is_ok()
     });
     match (&y[..], &rejected[..]) {
-        ([], []) => Err(InputError::new("these results have no table of their own").hint("name its numbers with --y")),
+        ([], []) => Err(InputError::new("these results have no default table").hint("select metrics with --y")),
         // Every metric was rejected, so another option must be at fault. Keep the metrics, so that the caller reports
         // that error.
         ([], _) => Ok((FigureOptions { y: rejected, ..options.clone() }, None)),
         (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
         _ => Ok((
             FigureOptions { y, ..options.clone() },
-            Some(format!("The table cannot have {}.", format_list(&rejected))),
+            Some(format!("The table cannot include {}.", format_list(&rejected))),
         )),
     }
 }
@@ -252,7 +252,7 @@ fn table_or_heatmap(
     let has_unbounded = (figure.kind == FigureKind::Table || values.relative.is_none())
         && values.absolute.iter().flatten().any(is_unbounded);
     if has_unbounded {
-        notes.push("∞: the runs are too few for an upper limit.".into());
+        notes.push("∞: too few runs to compute an upper limit.".into());
     }
     let drawing = if figure.kind == FigureKind::Table {
         Drawing::Table(Table {
@@ -285,8 +285,8 @@ fn chart_or_facets(
     };
     let has_one_unit = figure.y.iter().all(|y| y.unit() == figure.y[0].unit()) || content.baseline.is_some();
     if figure.x == XAxis::Quantities && !has_one_unit {
-        let error = InputError::new("bars that stand side by side need one unit").field("--y");
-        return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
+        let error = InputError::new("side-by-side bars must all have the same unit").field("--y");
+        return Err(error.hint("set a baseline, or use a sweep axis as x to get one panel per unit").into());
     }
 
     // Users' scripts rely on the figure's file if it plots a stored column, or a metric that was measured but withheld,
@@ -328,8 +328,8 @@ fn empty_figure_error(figure: &CustomFigure, content: &Content) -> InputError {
     let notes = if figure.x == XAxis::Time { &[][..] } else { &content.notes };
     let sentences = content.warnings.iter().chain(notes);
     let reasons: Vec<_> = sentences.map(|sentence| lowercase_first(sentence.trim_end_matches('.'))).collect();
-    let hint = if reasons.is_empty() { "no run has enough data for it".into() } else { reasons.join("; ") };
-    InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
+    let hint = if reasons.is_empty() { "no run has enough data for this metric".into() } else { reasons.join("; ") };
+    InputError::new(format!("`{}` has no values to plot", figure.y[0])).hint(hint)
 }
 
 /// Returns the file name for a plot of one `summary.csv` or `windows.csv` column against an axis or another column. It

@@ -22,13 +22,15 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
         let format_value = &|value| with_unit(value, quantity.unit());
         let failure_text = cell_text(&Cell::from_failure_rate(cell.failure_rate), format_value);
         match cell.value {
-            Err(MissingReason::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
-            Err(MissingReason::NoEvent) => add(&format!("No {name}, because nothing happened that it measures"), ""),
+            Err(MissingReason::Off) => add(&format!("No value for {name}, because its mechanism is disabled"), ""),
+            Err(MissingReason::NoEvent) => {
+                add(&format!("No value for {name}, because the event that it measures never occurred"), "")
+            }
             Err(MissingReason::TooFewSamples) if cell.statistic == Statistic::Median && points.len() > 1 => {
-                add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
+                add(&format!("At least one run has too few samples for {name}; use `--show` to pool the runs"), "")
             }
             Err(MissingReason::NoData | MissingReason::TooFewSamples) => {
-                add(&format!("Too little data for {name}"), "")
+                add(&format!("Not enough data for {name}"), "")
             }
             Err(MissingReason::NeverEnded) => {
                 let has_bound = cell.lower_bound.is_some() || cell.unfinished.is_some();
@@ -37,28 +39,32 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
                     &if has_bound { cell_text(cell, format_value) } else { String::new() },
                 )
             }
-            Err(MissingReason::TooManyFailures) => add(&format!("No {name}, because failures reach it"), &failure_text),
+            Err(MissingReason::TooManyFailures) => {
+                add(&format!("No value for {name}, because too many operations failed"), &failure_text)
+            }
             Ok(_) if cell.failure_rate < MIN_REPORTED_FAILURE_RATE => {}
-            Ok(_) if !has_failures => add("Failures are left out", &failure_text),
-            Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => add("Failures rank last", &failure_text),
-            Ok(_) if is_quantile => add("Failures may make it higher", &failure_text),
-            Ok(_) => add("A failure counts with the time that it took", &failure_text),
+            Ok(_) if !has_failures => add("Failed operations are excluded", &failure_text),
+            Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => {
+                add("Failed operations count as slowest", &failure_text)
+            }
+            Ok(_) if is_quantile => add("Failed operations may inflate the value", &failure_text),
+            Ok(_) => add("Failed operations are included with their time to failure", &failure_text),
         }
         if let Some(range) = outlier_seed_range(cell, format_value) {
-            add(&format!("Seeds differ widely in {name}"), &range);
+            add(&format!("{name} varies widely across seeds"), &range);
         }
         if cell.value.is_ok() && cell.omitted_runs > 0 {
-            add(&format!("Some runs have no {name}"), &pluralize(cell.omitted_runs, "run"));
+            add(&format!("Some runs have no value for {name}"), &pluralize(cell.omitted_runs, "run"));
         }
         if cell.value.is_ok() && cell.unfinished_runs > 0 {
             let note = match quantity.metric().and_then(|metric| metric.cause_of_lower_bound()) {
-                Some(_) => format!("Some runs have only a lower bound of {name}, and rank last"),
-                None => format!("Some runs ended before {name} did, and rank last"),
+                Some(_) => format!("Some runs have only a lower bound for {name}, and are ranked highest"),
+                None => format!("Some runs ended with {name} unfinished, and are ranked highest"),
             };
             add(&note, &pluralize(cell.unfinished_runs, "run"));
         }
         if cell.value.is_ok() && has_pooled && cell.statistic == Statistic::Median {
-            add("Medians of the runs, which stored too little to pool", "");
+            add("Medians across runs, because the runs stored too little data to pool", "");
         }
     }
     let sentence = |note: String| {

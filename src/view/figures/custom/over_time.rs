@@ -15,8 +15,8 @@ const TIME_UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e
 /// A line with at most this many buckets is drawn as steps. A sloping line would start to rise before the bucket in
 /// which the value rose.
 const STEPS_MAX: usize = 100;
-const STALL_WARNING: &str =
-    "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
+const STALL_WARNING: &str = "The request rate drops sharply at times: closed-loop clients send nothing while waiting, \
+    so latency alone hides the stall.";
 
 /// One time bucket, aggregated over a setting's runs.
 pub(super) struct Bucket {
@@ -84,7 +84,7 @@ pub(super) fn content<'a>(
         notes.push(format!("The load ends at {}{at_the_latest}.", duration_ms(load_ends)));
     }
     if subjects.iter().any(|subject| faults(numbers, subject).1) {
-        notes.push("Faults that differ between the seeds are not shaded.".into());
+        notes.push("Faults that differ between seeds are not shaded.".into());
     }
     if is_last_bucket_short {
         notes.push("The last bucket is shorter, so its counts are lower.".into());
@@ -116,7 +116,7 @@ pub(super) fn content<'a>(
         // buckets would hide the stall.
         let reason =
             if has_stall { Some("some buckets have too few samples".into()) } else { sparse_buckets_note(&series) };
-        content.warnings.extend(reason.map(|reason| format!("There are gaps, because {reason}.")));
+        content.warnings.extend(reason.map(|reason| format!("The lines have gaps because {reason}.")));
     }
     Ok(content)
 }
@@ -194,9 +194,9 @@ fn bucketing_note(series: &SeriesByQuery) -> &'static str {
         client_metrics.clone().any(|metric| matches!(metric, Metric::Throughput(_) | Metric::Goodput(_)) == at_end)
     };
     match (has_metric(false), has_metric(true)) {
-        (true, true) => "; operations count at their arrival, but for throughput at their end",
-        (true, false) => "; operations count at their arrival",
-        (false, true) => "; operations count at their end",
+        (true, true) => "; operations are bucketed by arrival time, or by completion time for throughput",
+        (true, false) => "; operations are bucketed by arrival time",
+        (false, true) => "; operations are bucketed by completion time",
         (false, false) => "",
     }
 }
@@ -210,7 +210,7 @@ fn statistic_note(lines: &[Line], figure: &CustomFigure) -> String {
         [name] => name.clone(),
         _ => format_list(&names.iter().map(|(name, quantity)| format!("{name} for {quantity}")).collect::<Vec<_>>()),
     };
-    format!(" Lines are {text}, and bands span the seeds.")
+    format!(" Lines are {text}, and bands show the range across seeds.")
 }
 
 fn statistic_name(lines: &[Line], y: usize) -> Option<&'static str> {
@@ -241,11 +241,14 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &MetricReader, lines: &[L
             }
         }
         if !periods.is_empty() {
-            content.warnings.push(format!("No {quantity}, because failures reach it: {}.", format_list(&periods)));
+            content.warnings.push(format!(
+                "No value for {quantity}, because too many operations failed: {}.",
+                format_list(&periods)
+            ));
         }
         if !numbers.series_have_failures() && numbers.files.has_failures() {
             content.warnings.push(format!(
-                "These results do not say where operations failed, so {quantity} may show an outage as fast."
+                "These results do not record when operations failed, so {quantity} may look low during an outage."
             ));
         }
 

@@ -283,7 +283,7 @@ fn baseline_series(content: &Content) -> Option<Series> {
 
 /// Returns the faults common to all `traces`. Adds a note if some have other faults.
 fn common_shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut Vec<String>) -> Vec<Shade> {
-    const NOTE: &str = "Faults that differ between the settings are not shaded.";
+    const NOTE: &str = "Faults that differ between settings are not shaded.";
     let mut common = traces.clone().next().map_or(Vec::new(), |first| first.shades.clone());
     for trace in traces.clone() {
         if trace.shades != common {
@@ -339,7 +339,7 @@ pub(super) fn arrange(
     let max_panels = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
     notes.extend(
         not_drawn_note(&cells.iter().map(PanelData::title).collect::<Vec<_>>(), max_panels)
-            .map(|note| note + " --where chooses them."),
+            .map(|note| note + " Use --where to select them."),
     );
     cells.truncate(max_panels);
     if !is_grid {

@@ -150,7 +150,8 @@ fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredCo
     let lines = if numbers.has_mean_intervals {
         "Thin lines are confidence intervals."
     } else if has_seeds {
-        "Thin lines: the range of the seeds for \"per run\" and \"mean of the runs\", else confidence intervals."
+        "Thin lines show the range across seeds for \"per run\" and \"mean of the runs\", and confidence intervals \
+         otherwise."
     } else {
         ""
     };
@@ -158,12 +159,12 @@ fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredCo
     notes.extend(settings.into_iter().flat_map(Settings::warnings));
     let zeros = hidden_zero_labels(stored);
     if !zeros.is_empty() {
-        notes.push(format!("Zero, so not drawn: {}.", format_list(&zeros)));
+        notes.push(format!("Not drawn because always zero: {}.", format_list(&zeros)));
     }
     for column in stored {
         if let (Some(query), Some(settle_value)) = (column.query(), column.in_settle) {
             notes.push(format!(
-                "After the load, and not counted: up to {} more {}.",
+                "Not counted: up to {} more {} after the load ended.",
                 compact_number(settle_value),
                 query.metric.label()
             ));
@@ -173,7 +174,7 @@ fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredCo
         && settings.list.len() > ROWS_MAX
     {
         notes.push(format!(
-            "Not drawn: {}; --where chooses them.",
+            "Not drawn: {}; use --where to select them.",
             pluralize(settings.list.len() - ROWS_MAX, "more setting")
         ));
     }

@@ -82,8 +82,9 @@ impl Values {
         if let Some((metric, _)) =
             cells_by_metric.iter().find(|(metric, values)| metric.is_pooled() && values.iter().any(is_median))
         {
-            let error = InputError::new(format!("`{metric}` is asked for, but its numbers are medians of the runs"));
-            return Err(error.hint("leave out `pooled.`").into());
+            let error =
+                InputError::new(format!("cannot plot `{metric}`, because only medians across runs are available"));
+            return Err(error.hint("omit the `pooled.` prefix").into());
         }
 
         let mut statistic = settings

@@ -25,14 +25,15 @@ pub(super) fn notes(
     let limit = unseen_zeros_note(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
     // A marker or bar at zero looks the same whether the zero is guaranteed or only observed. If both occur, list the
     // guaranteed ones.
-    let guaranteed_note = if limit.is_some()
-        && !guaranteed.is_empty()
-        && matches!(figure.kind, FigureKind::Markers | FigureKind::Bars)
-    {
-        Some(format!("The zero is guaranteed with {}.", format_list(&distinct(guaranteed.iter().map(String::as_str)))))
-    } else {
-        None
-    };
+    let guaranteed_note =
+        if limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, FigureKind::Markers | FigureKind::Bars) {
+            Some(format!(
+                "The value is guaranteed to be zero with {}.",
+                format_list(&distinct(guaranteed.iter().map(String::as_str)))
+            ))
+        } else {
+            None
+        };
     let kinds: Vec<_> = cells_by_metric.iter().filter_map(|(metric, _)| harm_kind_for_column(&metric.column)).collect();
     let assumptions_note = guaranteed.first().map(|_| guarantee_assumptions(&Vec::from_iter(&settings.list), &kinds));
     [limit, guaranteed_note, assumptions_note].into_iter().flatten().collect()

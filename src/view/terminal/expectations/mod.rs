@@ -180,12 +180,12 @@ fn write_legend(out: &mut String, visible: &[&SweepExpectation], seeds: usize, o
     let has_ranges = visible.iter().any(|verdict| verdict.seeds_range.first() != verdict.seeds_range.last());
     let mut notes = Vec::new();
     if has_ranges {
-        notes.push("min–max of the seeds".into());
+        notes.push("min–max across seeds".into());
     } else if seeds > 1 && visible.iter().any(|verdict| shows_median(verdict)) {
-        notes.push("median of the seeds".into());
+        notes.push("median across seeds".into());
     }
     if omitted_count > 0 {
-        notes.push(format!("{} with --details", pluralize(omitted_count, "more row")));
+        notes.push(format!("--details shows {}", pluralize(omitted_count, "more row")));
     }
     if !notes.is_empty() {
         write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
@@ -256,7 +256,7 @@ fn write_reasons(
             (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
                 format!("met when pooled, but violated in {violated} of {runs} runs")
             }
-            (Verdict::Held, Some((Fit::Fails, ..))) => "passes, but is violated when pooled".into(),
+            (Verdict::Held, Some((Fit::Fails, ..))) => "passed, but violated when pooled".into(),
             // The recommendation has already given the reason.
             (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => continue,
             _ => reason_with_seed(verdict, sweep),

@@ -79,7 +79,7 @@ pub(super) fn run_row(expectation: &RunExpectation, run: &SingleRunSummary) -> (
         (Verdict::Broken, ExpectationKind::Breaks(name)) => format!("{name}: expected a violation"),
         (Verdict::Held, ExpectationKind::ALL_HOLD) => {
             format!(
-                "all properties hold that the configuration guarantees ({})",
+                "all properties guaranteed by the configuration hold ({})",
                 properties.iter().filter(|property| property.asserted).count()
             )
         }
@@ -222,7 +222,7 @@ fn summarize_verdicts(verdicts: &[SweepExpectation], sweep: &SweepSummary) -> St
         [first, ..] if untested == total => first.because.clone(),
         [only] if settings == 1 => verdict_label(only.held).into(),
         [only] => format!("{} with {}", verdict_label(only.held), sweep.setting_name(only.setting)),
-        _ if counts.is_empty() && total < settings => format!("{passed} in {quantifier} settings that it applies to"),
+        _ if counts.is_empty() && total < settings => format!("{passed} in {quantifier} applicable settings"),
         _ if counts.is_empty() => format!("{passed} in {quantifier} settings"),
         _ => format!("{} of {total} settings", counts.join(" and ")),
     }

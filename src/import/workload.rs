@@ -145,8 +145,8 @@ impl<'a> WorkloadImporter<'a> {
             self.report_not_simulated("new records", text, &["insertproportion"]);
         }
         if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
-            let text = "YCSB updates the newest keys, but each simulated write overwrites the oldest key, which becomes \
-                 the newest";
+            let text = "YCSB updates the newest keys, but each simulated write overwrites the oldest key, which \
+                becomes the newest";
             self.report_not_simulated("updated keys", text, &["requestdistribution"]);
         }
         if self.value_equals("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
@@ -258,8 +258,8 @@ impl<'a> WorkloadImporter<'a> {
         } else if let Some(target) = target {
             self.writer.set("clients.0.arrival.open.rate", json!(format!("{target}/s")));
             self.report_taken("load", format!("{target}/s in total"), &["target"]);
-            let text = "YCSB's threads slow down when the store is slow, but simulated clients keep the rate, with random \
-                 arrival times";
+            let text = "YCSB's threads slow down when the store is slow, but simulated clients keep the rate, with \
+                random arrival times";
             self.report_not_simulated("pacing", text, &["target"]);
         } else {
             self.writer.set("clients.0.arrival", json!("closed"));

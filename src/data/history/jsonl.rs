@@ -21,8 +21,8 @@ pub const VERSION: u64 = 2;
 /// The pseudo-client that writes the initial value of a key.
 pub const INITIAL_VALUE_CLIENT: &str = "first value";
 
-const RENUMBERING_NOTICE: &str = "this version 1 file numbers sessions from 0, but the output numbers them from 1, as traces do (`NAME/0` is \
-     shown as `NAME/1`)";
+const RENUMBERING_NOTICE: &str = "this version 1 file numbers sessions from 0, but the output numbers them from 1, as \
+    traces do (`NAME/0` is shown as `NAME/1`)";
 
 const TIMEOUT: &str = "timeout";
 const FAILURES: [&str; 4] = [TIMEOUT, "too_few_replicas", "no_coordinator", "refused"];

@@ -20,8 +20,9 @@ use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that the importer recognises.
-pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool status, ring, \
-     tablehistograms and proxyhistograms; K8ssandra and Scylla Operator manifests; YCSB workload files";
+pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of \
+    nodetool status, ring, tablehistograms and proxyhistograms; K8ssandra and Scylla Operator manifests; YCSB \
+    workload files";
 
 const MAX_CONFIGURATIONS: usize = 256;
 

@@ -35,9 +35,9 @@ use crate::scenario::text::{ascii_lowercase, excerpt, normalize_text};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
-pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, latte, k6, hey, wrk, \
-     wrk2 and vegeta; JMeter and Locust CSV files; HdrHistogram logs; and tables of samples (such as `get_ms`) or \
-     quantiles (such as `quantile,get_ms,put_ms`)";
+pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, \
+    latte, k6, hey, wrk, wrk2 and vegeta; JMeter and Locust CSV files; HdrHistogram logs; and tables of samples (such \
+    as `get_ms`) or quantiles (such as `quantile,get_ms,put_ms`)";
 
 /// The quantiles computed from samples. A table with more quantiles than these is reduced to them.
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];

@@ -127,8 +127,8 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
         for (name, series) in &mut report.operations {
             centre_in_buckets(series, min_latency.get(name).copied());
         }
-        let note = "the reported percentiles are the lower bounds of 1 ms buckets, so the bucket midpoints are used; run \
-             YCSB with `measurementtype=hdrhistogram` for exact percentiles";
+        let note = "the reported percentiles are the lower bounds of 1 ms buckets, so the bucket midpoints are used; \
+            run YCSB with `measurementtype=hdrhistogram` for exact percentiles";
         report.notes.push(note.into());
     }
     errors.into_result(Some(report))

@@ -51,8 +51,8 @@ struct Mention<'a> {
 
 /// Returns whether the store or its vendor's tools create this keyspace.
 fn is_internal(keyspace: &str) -> bool {
-    const SYSTEM_SUFFIXES: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema \
-        backups replicated_keys cluster_metadata metrics accord";
+    const SYSTEM_SUFFIXES: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
+                             replicated_keys cluster_metadata metrics accord";
     let is_system =
         keyspace.strip_prefix("system_").is_some_and(|rest| SYSTEM_SUFFIXES.split(' ').any(|name| name == rest));
     keyspace == "system" || is_system || keyspace.starts_with("dse_")

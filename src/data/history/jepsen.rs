@@ -369,9 +369,8 @@ mod tests {
     }
 
     /// A write, a read of it, and a compare-and-set, as rows of `history.txt`.
-    const ROWS: &str = "0\t:invoke\t:write\t[a 1]\n1\t:invoke\t:write\t[b \
-        2]\n:nemesis\t:info\t:start\tnil\n0\t:ok\t:write\t[a 1]\n1\t:ok\t:write\t[b 2]\n0\t:invoke\t:read\t[a \
-        nil]\n0\t:ok\t:read\t[a 1]\n1\t:invoke\t:cas\t[b [2 3]]\n1\t:info\t:cas\t[b [2 3]]\t:timeout\n";
+    const ROWS: &str = "0\t:invoke\t:write\t[a 1]\n1\t:invoke\t:write\t[b 2]\n:nemesis\t:info\t:start\tnil\n0\t:ok\t:write\t[a 1]\n\
+        1\t:ok\t:write\t[b 2]\n0\t:invoke\t:read\t[a nil]\n0\t:ok\t:read\t[a 1]\n1\t:invoke\t:cas\t[b [2 3]]\n1\t:info\t:cas\t[b [2 3]]\t:timeout\n";
 
     #[test]
     fn parses_rows_and_extracts_keys() {
@@ -391,10 +390,9 @@ mod tests {
 
     #[test]
     fn values_may_be_texts_and_keywords() {
-        let text = "{:process 0, :type :invoke, :f :write, :value \"x y\"}\n{:process 0, :type :ok, :f :write, :value \
-            \"x y\"}\n{:process 0, :type :invoke, :f :cas, :value [\"x y\" :b]}\n{:process 0, :type :ok, :f :cas, \
-            :value [\"x y\" :b]}\n{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f \
-            :read, :value 7}\n";
+        let text = "{:process 0, :type :invoke, :f :write, :value \"x y\"}\n{:process 0, :type :ok, :f :write, :value \"x y\"}\n\
+            {:process 0, :type :invoke, :f :cas, :value [\"x y\" :b]}\n{:process 0, :type :ok, :f :cas, :value [\"x y\" :b]}\n\
+            {:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value 7}\n";
         let (history, reports) = parse_and_check(text);
         let output = show::text("h", &history, &reports);
         assert!(

@@ -28,20 +28,20 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     let changes_membership = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
     let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {
-        return Some(("window", format!("no case has the window \"{window}\"")));
+        return Some(("window", format!("no case defines the window \"{window}\"")));
     }
     if let Some(step) = expectation.step.as_ref().filter(|name| !has_step(case, |step| step.action.disturbs(), name)) {
-        return Some(("step", format!("no case has the fault \"{step}\"")));
+        return Some(("step", format!("no case contains the fault \"{step}\"")));
     }
     let path = metric.to_string();
     let reason = if path.starts_with("movement.") && !changes_membership && !is_random {
-        "changes the members"
+        "changes the cluster membership"
     } else if is_fault_metric && !has_faults && !(changes_membership && path == "recovered.after") {
-        "has a fault"
+        "contains a fault"
     } else {
         return None;
     };
-    Some(("metric", format!("`{path}` has no value: no case {reason}")))
+    Some(("metric", format!("`{path}` cannot be measured because no case {reason}")))
 }
 
 fn has_step(case: &Spec, predicate: fn(&Step) -> bool, name: &str) -> bool {
@@ -57,7 +57,7 @@ pub(crate) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[S
     };
     let has_sibling = |case: &&Skipped| settings.iter().any(|setting| is_same_choice(&setting.values, &case.values));
     if let Some(case) = skipped.iter().find(has_sibling) {
-        let message = format!("every case must run, but {} is invalid: {}", describe(&case.values), case.because);
+        let message = format!("every case must be valid, but {} is not: {}", describe(&case.values), case.because);
         cx.error_in(tree, &format!("sweep.axes.{}", axis.name), message);
     }
     for (index, expectation) in numbered(tree, &base.expect) {

@@ -12,12 +12,12 @@ macro_rules! by_purpose {
 }
 
 const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
-    "To begin with":
+    "Getting started":
         "tour" "quickstart" "smallest" "curves" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
-    "Questions of the cookbook":
+    "Cookbook examples":
         "three-zones" "zone-down" "lost-updates" "without-anti-entropy" "one-write" "three-regions"
         "tokens-and-repair" "racks-and-regions" "riak-allow-mult" "fan-out" "anti-entropy-periods";
-    "A real cluster, beside its measurements":
+    "A real cluster and its measurements":
         "garage";
     "Faults under load":
         "black-friday" "rack-loss" "rack-cut" "join-under-load" "replace-under-load" "join-waits-for-the-disk"
@@ -26,12 +26,12 @@ const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
         "ce-1-new-old-inversion" "ce-2-failed-write-visible" "ce-3-sloppy-stale-after-ack"
         "ce-4-quorum-member-loses-disk" "ce-5-skewed-clock" "ce-6-same-coordinator" "ce-7-read-one-write-all"
         "ce-8-truncated-clock";
-    "Other exact scripts":
+    "Other scripted scenarios":
         "hint-exercise" "hints-for-the-dead" "ring-example" "tombstone-forgotten" "tombstone-grace" "clock-divergence"
         "quorum-choice" "clock-set-back" "equal-stamps" "buffer-lost" "figure-3";
-    "Settings compared":
+    "Comparing settings":
         "presets" "ablations" "slowest-replica" "e1-set-under-partition" "e4-sibling-explosion";
-    "The switches of one mechanism":
+    "Options of individual mechanisms":
         "failure-detectors" "hint-limits" "hints-of-a-leaver" "hints-wake-up" "not-found-at-first"
         "unavailable-at-once" "waits-for-hints" "read-repair-modes" "write-buffer" "flushes-in-turn" "fast-reads"
         "background-work" "mixed-capacity" "stale-ring";
@@ -39,10 +39,10 @@ const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
         "replica-selection" "retry-storm";
     "Clients and network":
         "ycsb" "retries" "trace-replay" "thin-pipe";
-    "Curves with known values":
+    "Curves with reference values":
         "pbs-lnkd-ssd" "pbs-lnkd-disk" "pbs-ymmr" "pbs-wan" "order-statistics" "phi-accrual" "figure-6"
         "figure-4" "gossip-rounds";
-    "The evaluation of the Dynamo paper": "paper-figure-4" "paper-figure-5" "paper-figure-6" "figure-8" "table-2" "paper-versions";
+    "Experiments from the Dynamo paper": "paper-figure-4" "paper-figure-5" "paper-figure-6" "figure-8" "table-2" "paper-versions";
     "One trial per seed":
         "lww-skew" "check";
 };

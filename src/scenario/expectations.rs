@@ -74,7 +74,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
             Comparison::Difference
                 if versus_metric.as_ref().is_some_and(|versus_metric| versus_metric.unit() != unit) =>
             {
-                errors.push(("versus.metric".into(), "a difference needs two metrics with the same unit".into()));
+                errors.push(("versus.metric".into(), "a difference requires two metrics with the same unit".into()));
             }
             Comparison::Difference => {}
         }
@@ -95,20 +95,21 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
     }
     if bounds.is_empty() && errors.is_empty() {
         let names = bound_fields(expectation).map(|(name, ..)| name).join(", ");
-        errors.push((String::new(), format!("an expectation about a metric needs a bound: one of {names}")));
+        errors.push((String::new(), format!("a metric expectation requires a bound; add one of {names}")));
     }
     let within = expectation.within.as_ref().and_then(|within| {
         parse_within(within, unit).map_err(|error| errors.push(("within".into(), error.into()))).ok()
     });
     match (&expectation.close_to, &expectation.within) {
-        (Some(_), None) => {
-            errors.push(("close_to".into(), "needs `within`: \"2%\", a value in the metric's unit, or \"4se\"".into()))
-        }
+        (Some(_), None) => errors.push((
+            "close_to".into(),
+            "requires a tolerance in `within`, such as \"2%\", \"4se\" or a value in the metric's unit".into(),
+        )),
         (None, Some(_)) => errors.push(("within".into(), "requires `close_to`".into())),
         _ => {}
     }
     if matches!(within, Some(Within::StandardErrors(_))) && expectation.over != Some(Over::Mean) {
-        errors.push(("within".into(), "standard errors need `over`: \"mean\"".into()));
+        errors.push(("within".into(), "a tolerance in standard errors requires `over` to be \"mean\"".into()));
     }
     if errors.is_empty() { Ok(Some(Resolved { metric, versus: versus_metric, bounds, within })) } else { Err(errors) }
 }
@@ -236,7 +237,8 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let digits = format!("{digits:0<2}");
     let intended = Metric::from_path(&format!("{family}.p{}.{:0<1}", &digits[..2], &digits[2..]));
     let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
-    let text = format!("expect.{}: percentiles go from 0 to 100, so `{name}` is near the minimum{hint}", checker.index);
+    let text =
+        format!("expect.{}: percentiles range from 0 to 100, so `{name}` is close to the minimum{hint}", checker.index);
     checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
 }
 
@@ -249,8 +251,10 @@ fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Reso
             let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
             let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };
             let path = format!("expect.{}.{}", checker.index, bound.kind.word());
-            let text =
-                format!("{path}: a share is at most 1, so this bound cannot {outcome}; did you mean \"{value}%\"?");
+            let text = format!(
+                "{path}: this metric is a fraction between 0 and 1, so the bound can never {outcome}; did you \
+                     mean \"{value}%\"?"
+            );
             checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
         }
     }
@@ -280,7 +284,7 @@ fn check_checker_not_required(checker: &mut ExpectationValidator<'_>, expectatio
     ];
     for (field, is_required) in fields {
         if is_required {
-            checker.fail(field, "needs the judge (checker), but `measure.judge` is false".into());
+            checker.fail(field, "requires the checker, but `measure.judge` is false".into());
         }
     }
 }
@@ -296,7 +300,7 @@ fn check_failure_rates(checker: &mut ExpectationValidator<'_>, expectation: &Exp
         };
         if !settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref())).all(has_cause) {
             let what = if risk.is_loss() { "failures that destroy disks" } else { "failure rates" };
-            checker.fail(field, format!("`{}` needs {what}, such as {}", risk.word(), Failures::EXAMPLE));
+            checker.fail(field, format!("`{}` requires {what}, such as {}", risk.word(), Failures::EXAMPLE));
         }
     }
 }
@@ -312,9 +316,19 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
     }
     let Some(metric) = expectation.metric.as_deref().and_then(Metric::from_path) else { return };
     let filters = [
-        ("client", expectation.client.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
-        ("region", expectation.region.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
-        ("node", expectation.node.is_some(), Narrowing::Node, "load, hints, queues, repairs and moves"),
+        (
+            "client",
+            expectation.client.is_some(),
+            Narrowing::Client,
+            "operation, staleness, session and sibling metrics",
+        ),
+        (
+            "region",
+            expectation.region.is_some(),
+            Narrowing::Client,
+            "operation, staleness, session and sibling metrics",
+        ),
+        ("node", expectation.node.is_some(), Narrowing::Node, "load, hint, queue, repair and data movement metrics"),
         (
             "step",
             expectation.step.is_some(),
@@ -326,7 +340,10 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
         // Each metric supports at most one kind of filter. Metrics of background work, such as repairs, are filtered by
         // node.
         if is_set && metric.narrowing() != scope {
-            checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {allowed_metrics})"));
+            checker.fail(
+                field,
+                format!("`{metric}` is not measured per {field}; this filter applies only to {allowed_metrics}"),
+            );
         }
     }
     let versus = expectation.versus.as_ref();
@@ -338,18 +355,20 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
     for (field, window, metric) in windows {
         if let Some(window) = window.as_ref().filter(|window| is_window_ignored(window, metric)) {
             let path = format!("expect.{}.{field}", checker.index);
-            checker.cx.notice(format!("{path}: \"{window}\" is ignored: `{metric}` is measured over the whole run"));
+            checker
+                .cx
+                .notice(format!("{path}: \"{window}\" is ignored because `{metric}` is measured over the whole run"));
         }
     }
     if metric.needs_node() && expectation.node.is_none() {
-        checker.fail("metric", format!("`{metric}` needs `node`"));
+        checker.fail("metric", format!("`{metric}` requires `node`"));
     }
 }
 
 fn check_property(checker: &mut ExpectationValidator<'_>, name: &str, expectation: &Expectation, settings: &[Setting]) {
     for (field, _, bound) in bound_fields(expectation) {
         if bound.is_some() {
-            checker.fail(field, "a property has no bounds".into());
+            checker.fail(field, "a bound applies only to a metric, not to a property".into());
         }
     }
     let metric_only_fields = [
@@ -367,7 +386,7 @@ fn check_property(checker: &mut ExpectationValidator<'_>, name: &str, expectatio
     }
     if name == "all" {
         if expectation.must == Some(Must::Break) {
-            checker.fail("must", "\"all\" cannot be expected to break – name a property".into());
+            checker.fail("must", "cannot expect a violation of \"all\"; name a specific property".into());
         }
         return;
     }
@@ -375,7 +394,8 @@ fn check_property(checker: &mut ExpectationValidator<'_>, name: &str, expectatio
         let known = || Property::ALL.iter().map(|property| property.name()).chain(["all"]);
         let hint = match nearest_by_words(name, known()).or_else(|| nearest(name, known())) {
 Some(similar) => format!("; did you mean `{similar}`?"),
-None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_writes, read_your_writes, regular (no stale reads) and convergence".into(),
+None => "; see docs/reference/properties.md for all properties, such as no_lost_acknowledged_writes, read_your_writes, \
+     regular (no stale reads) and convergence".into(),
 };
         checker.fail("property", format!("unknown property {name:?}{hint}"));
         return;
@@ -407,7 +427,10 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     if let Some(reason) = reasons.first()
         && reasons.len() == matching.len()
     {
-        checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
+        checker.fail(
+            "property",
+            format!("`{name}` cannot hold: {reason}; remove the expectation, or set `must` to \"break\""),
+        );
     } else if let Some(reason) = reasons.first() {
         let text =
             format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
@@ -427,13 +450,13 @@ fn check_along(checker: &mut ExpectationValidator<'_>, base: &Spec, expectation:
     for (field, _, bound) in bound_fields(expectation) {
         let Some(OneOrMany::Many(values)) = bound else { continue };
         match axis {
-            None => checker.fail(field, "a list of bounds needs `along`".into()),
+            None => checker.fail(field, "a list of bounds requires `along`".into()),
             Some(axis) if points_of(axis).len() != values.len() => {
                 let points = points_of(axis).len();
                 checker.fail(
                     field,
                     format!(
-                        "{} for {} of axis \"{}\"",
+                        "expected one bound per point, got {} for the {} of axis \"{}\"",
                         pluralize(values.len(), "bound"),
                         pluralize(points, "point"),
                         axis.name
@@ -484,7 +507,7 @@ fn check_settings(
             Some(Skipped { values, because: reason }) => {
                 format!("matches only combinations that are invalid and skipped ({}): {reason}", describe(values))
             }
-            None => "matches no combination of the sweep".into(),
+            None => "does not match any combination in the sweep".into(),
         };
         checker.fail("where", message);
         return;
@@ -494,7 +517,7 @@ fn check_settings(
     {
         checker.fail(
             "versus",
-            format!("nothing to compare {} with: the other combination is skipped", describe(&matching[0].values)),
+            format!("cannot compare {}: the combination to compare it with is skipped", describe(&matching[0].values)),
         );
     }
 }

@@ -187,7 +187,7 @@ impl<'a> Draft<'a> {
         }
         let Some(mut tree) = syntax::json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
         if source::file_kind::is_result_file(&tree) {
-            let message = "this is a result file, not a scenario; results keep their scenario in scenario.json";
+            let message = "this is a result file, not a scenario; use the scenario.json in the results directory";
             cx.error(&Origin::Nowhere, message);
             return Err(cx);
         }
@@ -362,7 +362,7 @@ impl<'a> Draft<'a> {
             cx.error_in(
                 tree,
                 "extends",
-                "takes effect only where a file has it; overrides apply after files are merged",
+                "can only be set in a file, because overrides are applied after base files are merged",
             );
         }
         sweep::check_axes(&base, tree, cx);
@@ -444,7 +444,7 @@ impl<'a> Draft<'a> {
                 cx.notice_of_kind(
                     NoticeKind::Remark,
                     &format!(
-                        "{} is left out, since it does not fit the overrides",
+                        "{} is ignored because it is incompatible with the overrides",
                         path.split('.').take(3).collect::<Vec<_>>().join(".")
                     ),
                 )

@@ -47,13 +47,16 @@ impl Builder<'_> {
         let Some(chaos) = &self.spec.chaos else { return Vec::new() };
         let Some(config) = self.build_chaos_config(chaos) else { return Vec::new() };
         let Some(mut faults) = self.sample_faults(&config) else {
-            self.record_error("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
+            self.record_error(
+                "chaos",
+                format!("this run would have more than {} faults; increase `every`", to::DRAWS_MAX),
+            );
             return Vec::new();
         };
         if faults.skipped > 0 {
             self.notices.push(format!(
-                "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others; \
-                 overlapping faults are skipped unless you raise it above {}",
+                "chaos.down_at_once: skipped {} of the crashes, pauses and wipes generated with seed {} because \
+                 they overlapped other faults; raise this limit above {} to allow more overlap",
                 faults.skipped, self.seed, config.down_at_once
             ));
         }

@@ -42,7 +42,7 @@ impl Builder<'_> {
         match u16::try_from(index) {
             Ok(index) => to::QuorumSettingsId(index),
             Err(_) => {
-                self.record_error(path, "more than 65 536 different combinations of n, r and w");
+                self.record_error(path, "too many distinct combinations of n, r and w: the limit is 65,536");
                 to::QuorumSettingsId(0)
             }
         }

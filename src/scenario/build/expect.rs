@@ -58,7 +58,7 @@ impl Builder<'_> {
                 let count = count.parse::<u32>().unwrap_or_else(|_| {
                     self.record_error(
                         &path,
-                        format!("not a dot (got {dot:?}, allowed a node and a count like \"A:2\")"),
+                        format!("invalid dot: expected a node and a counter such as \"A:2\", got {dot:?}"),
                     );
                     0
                 });

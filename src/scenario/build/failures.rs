@@ -170,14 +170,14 @@ pub fn expand_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Expanded
     }
     sort::by_key(&mut failures, |failure| (failure.at, failure.node));
     if section.replaces_nodes() && failures.iter().filter(|failure| failure.loses_disk).count() > MAX_REPLACEMENTS {
-        return Err(limit_error(MAX_REPLACEMENTS, "disks to replace"));
+        return Err(limit_error(MAX_REPLACEMENTS, "disk replacements"));
     }
     Ok(script_failures(spec, &failures, end))
 }
 
 fn limit_error(max: usize, noun: &str) -> InputError {
-    let error = InputError::new(format!("more than {max} {noun} in this run")).field("failures");
-    error.hint("shorten `duration`, or use `nines`")
+    let error = InputError::new(format!("this run would have more than {max} {noun}")).field("failures");
+    error.hint("shorten `duration`, or use the `nines` command")
 }
 
 /// Returns the scenario with `failures` appended as script steps. They must be sorted by time. Failures that would last

@@ -31,7 +31,10 @@ impl Builder<'_> {
                 let node = self.node_id(first);
                 let (layout, ring) = self.first_ring();
                 if layout.position_owned_by(ring, node).is_none() {
-                    self.record_error(&format!("{path}.first"), format!("{first} has no range of its own"));
+                    self.record_error(
+                        &format!("{path}.first"),
+                        format!("node {first} does not own any range of the ring"),
+                    );
                 }
                 self.keys.put(id, Place::First(node));
             } else if let Some(position) = key.at {
@@ -82,7 +85,7 @@ impl Builder<'_> {
             if let Some(other) = clash {
                 self.record_error(
                     "clients",
-                    format!("the prefixes {other:?} and {prefix:?} give two keys the same name"),
+                    format!("the key prefixes {other:?} and {prefix:?} produce duplicate key names"),
                 );
             }
         }

@@ -44,8 +44,8 @@ use crate::protocol::disk::DiskFate;
 use crate::ring::{Layout, Ring};
 use crate::scenario::input_error::InputError;
 
-const NO_FAILURES_WITHOUT_DURATION: &str =
-    "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one";
+const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated because `duration` is not set; `dynamo-sim nines` computes their risks \
+     without a duration";
 
 /// Converts an entry of [`Built::notices`] to a `Notice`, restoring its subject from the text. That field is released
 /// API and holds only strings, so it cannot store the subject.
@@ -343,11 +343,12 @@ impl<'a> Builder<'a> {
                 let losses = *losses;
                 let name = &self.name_table.nodes[node.index()].name;
                 let reason = if crashes >= u64::from(INCARNATIONS_MAX) {
-                    format!("{name} crashes {crashes} times (allowed fewer than {INCARNATIONS_MAX})")
+                    format!("a node must crash fewer than {INCARNATIONS_MAX} times, but {name} crashes {crashes} times")
                 } else if losses >= u64::from(ActorId::EPOCHS_MAX) {
                     let max = ActorId::EPOCHS_MAX;
                     format!(
-                        "{name} loses data {losses} times, and each time takes a new identity (allowed fewer than {max})"
+                        "a node must lose data fewer than {max} times because each loss gives it a new identity, \
+                         but {name} loses data {losses} times"
                     )
                 } else {
                     continue;
@@ -387,7 +388,7 @@ impl<'a> Builder<'a> {
     /// Narrows `value` to `u8`. On overflow, records an error and saturates.
     fn checked_u8(&mut self, path: &str, field: &str, value: u32) -> u8 {
         u8::try_from(value).unwrap_or_else(|_| {
-            self.record_error(&format!("{path}.{field}"), format!("too large (got {value}, allowed at most 255)"));
+            self.record_error(&format!("{path}.{field}"), format!("must be at most 255, got {value}"));
             u8::MAX
         })
     }
@@ -395,7 +396,7 @@ impl<'a> Builder<'a> {
     /// Narrows `value` to `u32`. On overflow, records an error and saturates.
     fn checked_u32(&mut self, path: &str, value: u64) -> u32 {
         u32::try_from(value).unwrap_or_else(|_| {
-            self.record_error(path, format!("too large (got {value}, allowed below 2^32)"));
+            self.record_error(path, format!("must be less than 2^32, got {value}"));
             u32::MAX
         })
     }

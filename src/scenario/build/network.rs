@@ -36,7 +36,7 @@ impl Builder<'_> {
         if groups.len() > usize::from(u16::MAX) {
             self.record_error(
                 "clients",
-                format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()),
+                format!("too many client groups and scripted clients: the limit is 65,535, got {}", groups.len()),
             );
         }
         groups
@@ -119,9 +119,14 @@ impl Builder<'_> {
         if let Some(best @ &[from, via, to]) = detours.iter().max_by_key(|detour| gain(detour)) {
             let direct = topology.mean_ns(from, to);
             notices.push(format!(
-                "network: a detour through a third region would be faster for {} of the links between regions, most of all \
-                 {} to {} ({}; through {} {}); messages still take the direct link",
-                detours.len(), name(from), name(to), format_ns(direct), name(via), format_ns(direct - gain(best)),
+                "network: {} of the links between regions would be faster via a third region, especially {} to {} \
+                 ({} direct, but via {} only {}); messages still use the direct link",
+                detours.len(),
+                name(from),
+                name(to),
+                format_ns(direct),
+                name(via),
+                format_ns(direct - gain(best)),
             ));
         }
         let regions: BTreeSet<u32> = network.nodes.iter().map(|place| place.region).collect();
@@ -130,8 +135,9 @@ impl Builder<'_> {
         let longest = round_trips.filter(|rtt| rtt.0 < LONGEST).max();
         if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= MIN_REMOTE_RTT_NS && self.forwards_writes_needlessly()) {
             notices.push(format!(
-                "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (up to {}), \
-                 although W needs none; \"contacted\" does not, but more reads may be stale",
+                "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region \
+                 (round trip up to {}) even though W can be met locally; \"contacted\" avoids this, but more reads \
+                 may be stale",
                 format_ns(rtt)
             ));
         }
@@ -244,7 +250,7 @@ mod tests {
             let mean_ns = (entry(from, to) + entry(to, from)) as u64 * 50_000;
             assert!((one_way_ns(from, to) + one_way_ns(to, from)).abs_diff(mean_ns) < 1_000, "{from} to {to}");
         }
-        assert!(built.notices[0].contains("a detour through a third region would be faster"), "{:?}", built.notices);
+        assert!(built.notices[0].contains("would be faster via a third region"), "{:?}", built.notices);
     }
 
     #[test]

@@ -110,7 +110,13 @@ impl Builder<'_> {
             })
         });
         if parsed.is_none() {
-            self.record_error(path, format!("not an operation of a client (got {text:?}, allowed a group, a session from 1 and a number, like \"users/2#17\", or a session counted over all groups, like \"session 7#17\")"));
+            self.record_error(
+                path,
+                format!(
+                    "invalid operation reference {text:?}: expected a group, a session (from 1) and an operation \
+                 number, such as \"users/2#17\", or a session numbered across all groups, such as \"session 7#17\""
+                ),
+            );
         }
         parsed
     }

@@ -74,7 +74,7 @@ impl Builder<'_> {
         if !keys.iter().any(|key| **key == *roles.key) {
             self.record_error(
                 "roles.key",
-                format!("no step of the script has the key {:?}; name one that it has", roles.key),
+                format!("no script step uses the key {:?}; choose a key that the script uses", roles.key),
             );
             return None;
         }
@@ -101,22 +101,26 @@ impl Builder<'_> {
 
     fn node_for_role(&self, name: &str, place: u32, preference: &[NodeId], taken: &[NodeId]) -> Result<NodeId, String> {
         let Some(&named_node) = self.node_ids_by_name.get(name) else {
-            return Err(format!("no node is called {name}; give the role the name of one, here and in the script"));
+            return Err(format!(
+                "unknown node {name}; name the role after an existing node, both here and in the script"
+            ));
         };
         let peers = self.ranking_peers(named_node, preference);
         if !(1..=peers.len()).contains(&(place as usize)) {
-            return Err(format!("there is no place {place}; take one from 1 to {}", peers.len()));
+            return Err(format!("the place in the preference list must be between 1 and {}, got {place}", peers.len()));
         }
         let node = peers[place as usize - 1];
         if taken.contains(&node) && !self.replicas_per_region().is_empty() {
             let region = &self.name_table.nodes[named_node.index()].region;
             return Err(format!(
-                "two names have place {place} in the region {region}; if the regions have changed, \
-                 rename each role and its uses in the script after a node of its former region"
+                "two roles have place {place} in the preference list of region {region}; if the regions have \
+                 changed, rename each role, here and in the script, after a node in its former region"
             ));
         }
         if taken.contains(&node) {
-            return Err(format!("two names have place {place}; give each its own"));
+            return Err(format!(
+                "two roles have place {place} in the preference list; give each role a different place"
+            ));
         }
         Ok(node)
     }
@@ -126,7 +130,7 @@ impl Builder<'_> {
         for (name, _) in &roles.places.0 {
             let actual_name = &self.name_table.nodes[mapping.get(name)?.index()].name;
             if actual_name != name {
-                changes.push(format!("{name} stands for {actual_name}"));
+                changes.push(format!("{name} maps to {actual_name}"));
             }
         }
         if changes.is_empty() {

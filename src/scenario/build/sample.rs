@@ -98,7 +98,9 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     let scaled = scale_down(spec, files);
     let keys: u64 = scaled.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
     if keys > MAX_KEYS {
-        return Err(vec![format!("sample: {keys} keys would be simulated (allowed at most {MAX_KEYS}) – raise it")]);
+        return Err(vec![format!(
+            "sample: {keys} keys would be simulated, but the limit is {MAX_KEYS}; increase `sample`"
+        )]);
     }
     let mut built = build_without_sampling(&scaled, seed, files)?;
     let config = &mut built.config;
@@ -136,7 +138,11 @@ fn too_few_writes_notice(config: &RunConfig) -> Option<String> {
     if !has_keys_with_too_few_writes(config) {
         return None;
     }
-    Some("sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
+    Some(
+        "sample: the simulated keys receive too few writes, so the counts of stale reads, read repairs and \
+         conflicts are imprecise"
+            .into(),
+    )
 }
 
 /// Replaces percentile-based client hedging by a fixed delay, because a sampled run has too few reads to estimate a
@@ -160,7 +166,11 @@ fn too_few_detector_requests_notice(config: &RunConfig) -> Option<String> {
     if !counts_requests || !has_fault || !has_no_fallback {
         return None;
     }
-    Some("sample: the failure detector counts requests and gets few, so more operations fail than at full load".into())
+    Some(
+        "sample: the failure detector relies on unanswered requests and a sampled run sends few requests, so more \
+         operations fail than at full load"
+            .into(),
+    )
 }
 
 /// Throttles streaming so that the simulated keys take as long to transfer as the real data. Simulated keys differ in
@@ -175,7 +185,11 @@ fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<S
     let bytes: f64 = (0..config.keys.count()).filter_map(size).sum();
     let weight = match spec.cluster.data {
         Some(_) if bytes == 0.0 => {
-            return Err(vec!["cluster.data: no key stands for it – give clients keys with `preload`".into()]);
+            return Err(vec![
+                "cluster.data: there are no preloaded keys to represent this data; give a client group keys with \
+                 `preload`"
+                    .into(),
+            ]);
         }
         Some(data) => (data.0 as f64 / bytes).max(f64::MIN_POSITIVE),
         None if bytes == 0.0 => config.sample.into(),
@@ -192,10 +206,12 @@ fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<S
     transfer.batch = (transfer.batch as f64 / weight).max(batch).max(1.0) as u64;
     transfer.throttle = streaming.rate.map(|rate| rate / weight);
     if streaming.rate.is_none() {
-        notices.push("cluster.transfer.throttle: without it, data of any size moves in no time".into());
+        notices.push("cluster.transfer.throttle: not set, so any amount of data is transferred instantly".into());
     }
     if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
-        notices.push("network.links: their bandwidth does not slow a stream of real size down".into());
+        notices.push(
+            "network.links: per-link bandwidth limits are ignored when estimating full-scale streaming time".into(),
+        );
     }
     config.bulk = Some(streaming);
     config.node.moves_bulk = true;

@@ -32,7 +32,7 @@ impl Builder<'_> {
     pub(super) fn resolve_nodes_and_clients(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
         let (nodes, groups) = self.resolve_selector(path, selector);
         if nodes.is_empty() {
-            self.record_error(path, "no node is selected");
+            self.record_error(path, "the selector matches no nodes");
         }
         (nodes, groups)
     }
@@ -90,7 +90,7 @@ impl Builder<'_> {
             }
         }
         if endpoints.is_empty() {
-            self.record_error(path, "nothing is selected");
+            self.record_error(path, "the selector matches no nodes or clients");
         }
         endpoints
     }
@@ -126,7 +126,7 @@ impl Builder<'_> {
                 if candidates.len() < *count as usize {
                     self.record_error(
                         path,
-                        format!("cannot pick {count} of {} (only {} available)", inner, candidates.len()),
+                        format!("cannot select {count} of {}: only {} available", inner, candidates.len()),
                     );
                 }
                 Stream::new(self.seed, Purpose::Selector, stream_id).shuffle(&mut candidates);
@@ -161,13 +161,15 @@ impl Builder<'_> {
         let position = match place {
             Place::Hash => layout.position(key.as_bytes()),
             Place::At(position) => position,
-            Place::First(node) => match layout.position_owned_by(ring, node) {
-                Some(position) => position,
-                None => {
-                    self.record_error(path, format!("the key {key:?} has no position: its first node owns no range"));
-                    return None;
+            Place::First(node) => {
+                match layout.position_owned_by(ring, node) {
+                    Some(position) => position,
+                    None => {
+                        self.record_error(path, format!("cannot place the key {key:?} because its `first` node does not own any range of the ring"));
+                        return None;
+                    }
                 }
-            },
+            }
         };
         Some(layout.segment_of(position))
     }

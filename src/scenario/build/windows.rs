@@ -26,7 +26,10 @@ impl Builder<'_> {
         if windows.len() > MAX_WINDOWS {
             self.record_error(
                 "windows",
-                format!("{} windows (allowed at most {MAX_WINDOWS}, including the built-in ones)", windows.len()),
+                format!(
+                    "too many windows: the limit is {MAX_WINDOWS}, including the built-in windows, got {}",
+                    windows.len()
+                ),
             );
         }
         for (index, step) in steps[..script_steps].iter().enumerate() {
@@ -36,7 +39,10 @@ impl Builder<'_> {
                 continue;
             }
             if windows.len() >= MAX_WINDOWS {
-                self.notices.push(format!("more than {MAX_WINDOWS} windows: step {name} and those after it have none"));
+                self.notices.push(format!(
+                    "reached the limit of {MAX_WINDOWS} windows, so step {name} and later steps are not measured in \
+                     windows of their own"
+                ));
                 break;
             }
             windows.push(window(name, WindowSpan::Step(index as u32)));

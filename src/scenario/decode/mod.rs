@@ -44,7 +44,7 @@ pub trait Decode: Sized + PartialEq {
     fn schema(defs: &mut Definitions) -> Json;
 }
 
-/// Records the error `{problem} (got X, allowed {allowed})` and returns `None`.
+/// Records the error `{problem}: expected {allowed}, got X` and returns `None`.
 pub fn wrong<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
     report_type_error(node, cx, problem, allowed);
     None
@@ -55,7 +55,7 @@ fn report_type_error(node: &Node, cx: &mut Errors, problem: &str, allowed: &str)
     cx.decode_error(
         DecodeErrorKind::Shape,
         &node.origin,
-        format!("{problem} (got {}, allowed {allowed})", node.brief()),
+        format!("{problem}: expected {allowed}, got {}", node.brief()),
     );
 }
 
@@ -80,7 +80,7 @@ pub struct Fields<'a> {
 impl<'a> Fields<'a> {
     /// Starts decoding an object, and reports unknown and duplicate fields.
     pub fn open(node: &'a Node, names: &[&str], cx: &mut Errors) -> Option<Fields<'a>> {
-        let Value::Map(entries) = &node.value else { return wrong(node, cx, "not an object", "an object in braces") };
+        let Value::Map(entries) = &node.value else { return wrong(node, cx, "invalid type", "an object") };
         let mut seen = vec![false; names.len()];
         for entry in entries {
             let Some(index) = names.iter().position(|name| *name == entry.name) else {
@@ -97,7 +97,7 @@ impl<'a> Fields<'a> {
                 continue;
             };
             if std::mem::replace(&mut seen[index], true) {
-                cx.within(&entry.name, |cx| cx.error(&entry.origin, "this field is given twice"));
+                cx.within(&entry.name, |cx| cx.error(&entry.origin, "duplicate field"));
             }
         }
         Some(Fields { entries, origin: &node.origin })
@@ -142,10 +142,10 @@ impl<'a> Fields<'a> {
             0 if at_least_one => cx.decode_error(
                 DecodeErrorKind::MissingField(names[0].into()),
                 self.origin,
-                format!("one of {} is missing", quoted(names).join(", ")),
+                format!("missing field: expected one of {}", quoted(names).join(", ")),
             ),
             0 | 1 => return Some(()),
-            _ => cx.error(self.origin, format!("only one of {} may be given", quoted(&present).join(" and "))),
+            _ => cx.error(self.origin, format!("only one of {} may be set", quoted(&present).join(" and "))),
         }
         None
     }
@@ -232,19 +232,19 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
             let names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
             let got = names.join(" and ");
             let allowed = forms.join(", ");
-            let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
+            let message = format!("expected an object with exactly one field (one of {allowed}), got {got}");
             let override_origin =
                 entries.iter().map(|entry| &entry.origin).find(|origin| matches!(origin, Origin::Command(_)));
             cx.decode_error(DecodeErrorKind::Shape, override_origin.unwrap_or(&node.origin), message);
             return None;
         }
-        _ => return wrong(node, cx, "not a choice", &format!("one of {}", forms.join(", "))),
+        _ => return wrong(node, cx, "invalid value", &format!("one of {}", forms.join(", "))),
     };
     if forms.contains(&name.as_str()) {
         return Some((name, fields));
     }
     let hint = suggestion(name, forms.iter().copied());
-    let message = unsupported_feature_message(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}"));
+    let message = unsupported_feature_message(name).unwrap_or_else(|| format!("unknown variant {name:?}{hint}"));
     cx.decode_error(DecodeErrorKind::Shape, origin, message);
     None
 }
@@ -314,9 +314,9 @@ macro_rules! declare_object {
         pub struct $name $(<$g: $bound>)? {
             $(
                 $(#[doc = $field_doc])+ pub $field: $ty,
-                $($( #[doc = concat!("What else `", stringify!($field), "` says.")] pub $extra: $extra_ty, )?)?
+                $($( #[doc = concat!("The additional information in `", stringify!($field), "`.")] pub $extra: $extra_ty, )?)?
             )*
-            $( #[doc = "Whichever form is given."] pub $form: $forms, )?
+            $( #[doc = "The selected variant."] pub $form: $forms, )?
         }
     };
 }
@@ -608,11 +608,13 @@ fn find_keyword<'a>(
     }
     let words: Vec<&str> = (0..count).map(word).collect();
     let quoted = words.iter().map(|word| format!("{word:?}"));
-    let allowed = other.map(String::from).into_iter().chain(quoted).collect::<Vec<_>>().join(", ");
-    from_text(node, cx, "not a text", &allowed, |text| {
+    let mut options: Vec<String> = other.map(String::from).into_iter().chain(quoted).collect();
+    let last = options.pop().unwrap_or_default();
+    let allowed = if options.is_empty() { last } else { format!("{} or {last}", options.join(", ")) };
+    from_text(node, cx, "invalid type", &allowed, |text| {
         let similar = nearest(text, words.iter().copied());
         let hint = similar.map_or(String::new(), |similar| format!("; did you mean {similar:?}?"));
         Err(unsupported_feature_message(text)
-            .unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}")))
+            .unwrap_or_else(|| format!("unknown value {text:?}: expected {allowed}{hint}")))
     })
 }

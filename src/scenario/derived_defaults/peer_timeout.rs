@@ -62,12 +62,12 @@ pub(crate) fn add_notice(settings: &[Setting], cx: &mut Errors) {
     let timeouts = derived.filter_map(|setting| setting.spec.cluster.coordination.peer_timeout.0);
     match timeouts.clone().min().zip(timeouts.max()) {
         Some((min, max)) if min < max => {
-            cx.notice(format!("{PATH}: its default differs between the settings, from {min} to {max}"))
+            cx.notice(format!("{PATH}: the default varies between settings, from {min} to {max}"))
         }
         Some((_, timeout)) if timeout != MIN_TIMEOUT => {
             cx.notice_of_kind(
                 NoticeKind::DerivedDefault,
-                &format!("{PATH} is {timeout}, to suit the delays between nodes"),
+                &format!("{PATH} defaults to {timeout}, based on the delays between nodes"),
             );
         }
         _ => {}
@@ -80,5 +80,7 @@ pub(crate) fn describe_change([old, new]: [&Spec; 2]) -> Option<String> {
     if !old.derives_peer_timeout && !new.derives_peer_timeout || before == after {
         return None;
     }
-    Some(format!("{PATH} went from {before} to {after}; in version 2 its default follows the delays"))
+    Some(format!(
+        "{PATH} changed from {before} to {after}; in version 2, its default is derived from the delays between nodes"
+    ))
 }

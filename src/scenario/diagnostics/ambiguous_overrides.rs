@@ -12,14 +12,15 @@ pub(crate) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnc
         return None;
     }
     let interpretation = match (list, path.rsplit('.').next()?) {
-        (Some(_), "r" | "w") => "one level, whose counts must all be met".into(),
+        (Some(_), "r" | "w") => "a single consistency level whose counts must all be met".into(),
         (Some(_), _) => return None,
         (None, _) => {
             let value = pretty_print::format_inline(&paths::get(&decoded_tree(), path)?.to_json());
-            (!value.contains(input)).then(|| format!("one value, {}", value.trim_matches('"')))?
+            (!value.contains(input)).then(|| format!("the single value {}", value.trim_matches('"')))?
         }
     };
     Some(format!(
-        "{path}: {input} is read as {interpretation}; to try several values, write each in full in `sweep --axis`"
+        "{path}: {input} is interpreted as {interpretation}; to try several values, write each value in full in \
+         `sweep --axis`"
     ))
 }

@@ -32,7 +32,7 @@ pub(crate) fn warn_null_values(tree: &Node, cx: &mut Errors) {
     for (name, _, list) in axes(tree) {
         if list_items(list).iter().any(|item| item.value == Value::Null && matches!(item.origin, Origin::File { .. })) {
             cx.notice(format!(
-                r#"sweep.axes.{name}: `null` is no value, so it has no setting; for one without the field, give the axis `points`, with {{ "label": "without", "set": {{ PATH: null }} }}"#
+                r#"sweep.axes.{name}: `null` values are ignored; to add a setting that omits the field, use `points` with {{ "label": "without", "set": {{ PATH: null }} }}"#
             ));
         }
     }
@@ -46,7 +46,7 @@ pub(crate) fn warn_unused_seed(tree: &Node, sweep: &Sweep, bases: &SourceMap, cx
         (sweep.seeds, file_at("seed"), file_at("sweep.seeds"))
         && seed_file < range_file
     {
-        cx.notice(r#"seed has no effect: a base has a range of `sweep.seeds`; "sweep": { "seeds": 1 } runs this seed"#);
+        cx.notice(r#"seed has no effect because a base file sets a range in `sweep.seeds`; add "sweep": { "seeds": 1 } to run this seed"#);
     }
 }
 
@@ -146,7 +146,7 @@ impl<'a> ShadowTracker<'a> {
             // Results must not contain file system paths.
             let base = self.bases.files[file].0.rsplit(['/', '\\']).next().unwrap_or_default();
             cx.notice(format!(
-                r#"{} {have} no effect: the axis `{axis}` of {base} sets {them} in every run; "sweep": null removes the axes of a base"#,
+                r#"{} {have} no effect because the axis `{axis}` in {base} overrides {them} in every run; add "sweep": null to remove the inherited axes"#,
                 truncated_list(paths, MAX_LISTED_PATHS)
             ));
         }

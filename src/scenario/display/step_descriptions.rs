@@ -20,7 +20,7 @@ pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
         Action::Cut(cut)
             if !spec.clients.is_empty() && cut.between.as_ref().is_some_and(|sides| are_only_nodes(sides)) =>
         {
-            (describe_action(&step.action)?, " (clients reach every side)".into())
+            (describe_action(&step.action)?, " (clients can reach all sides)".into())
         }
         other => (describe_action(other)?, String::new()),
     };
@@ -86,7 +86,7 @@ fn describe_crash(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, Stri
     }
     if crash.silent {
         details.push(if is_detected_immediately {
-            "power failure, which clients know at once"
+            "power failure, detected instantly by clients"
         } else {
             "power failure"
         });
@@ -119,7 +119,7 @@ fn describe_slowdown(slow: &Slow) -> String {
     let parts: Vec<_> =
         parts.map(|(resource, factor)| format!("{} times slower {resource}", compact_number(factor))).collect();
     let effect = match &parts[..] {
-        [] => "the usual speed".into(),
+        [] => "normal speed".into(),
         [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
         _ => parts.join(" and "),
     };
@@ -168,7 +168,7 @@ fn describe_action(action: &Action) -> Option<String> {
         }
         Action::Cut(cut) => {
             format!(
-                "the network is cut {}",
+                "the network is partitioned {}",
                 describe_endpoints(cut.between.as_ref(), cut.from.as_ref(), cut.to.as_ref())
             )
         }
@@ -179,7 +179,7 @@ fn describe_action(action: &Action) -> Option<String> {
         Action::Cleanup(step) => subject_and_verb(&step.nodes, ["is cleaned up", "are cleaned up"]),
         Action::Repair(step) => subject_and_verb(&step.nodes, ["is repaired", "are repaired"]),
         Action::Replicate(_) => "N changes".into(),
-        Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", compact_number(load.factor)),
+        Action::Load(load) if load.hot.0 == 0.0 => format!("the load is multiplied by {}", compact_number(load.factor)),
         Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", precise_percent(load.hot.0)),
         Action::Load(load) => {
             format!("one key gets {} of {} times the load", precise_percent(load.hot.0), compact_number(load.factor))
@@ -207,7 +207,7 @@ fn describe_timing(step: &Step, is_open_ended: bool) -> String {
     };
     let start = match (step.at, &step.after) {
         (Some(from), _) => format!("from {}", format_time(from)),
-        (None, Some(other)) if step.awaits_recovery => format!("{delay}after the recovery from `{other}`"),
+        (None, Some(other)) if step.awaits_recovery => format!("{delay}after recovery from `{other}`"),
         (None, other) => format!("{delay}after `{}`", other.as_deref().unwrap_or_default()),
     };
     let duration = step.for_.map_or(String::new(), |length| format!("for {} ", span(length)));

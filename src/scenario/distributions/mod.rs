@@ -89,13 +89,14 @@ pub(super) fn build_dist<T: Quantity>(
         DistSpec::Scaled(scaled) => Dist::Scaled { by: scaled.by, of: Box::new(build_dist(&scaled.of, leg, files)?) },
         DistSpec::Published(published) => match leg {
             Some(leg) => published_fit(published.fit, leg),
-            None => return Err(InputError::new("`published` is for delays only")),
+            None => return Err(InputError::new("`published` applies only to network delays")),
         },
         DistSpec::ByLeg(legs) => {
-            let Some(leg) = leg else { return Err(InputError::new("`by_leg` is for delays only")) };
+            let Some(leg) = leg else { return Err(InputError::new("`by_leg` applies only to network delays")) };
             let leg_spec = legs.get(leg.name()).or_else(|| legs.get("other"));
-            let leg_spec = leg_spec
-                .ok_or_else(|| InputError::new(format!("no delay for the leg {} – give it or `other`", leg.name())))?;
+            let leg_spec = leg_spec.ok_or_else(|| {
+                InputError::new(format!("no delay is set for the leg {}; add that leg or `other`", leg.name()))
+            })?;
             build_dist(leg_spec, Some(leg), (durations, durations))?
         }
     })
@@ -110,7 +111,7 @@ fn constant(value: impl Quantity) -> Dist {
 }
 
 fn file_not_loaded_error(file: &str) -> InputError {
-    InputError::new("the file was not read").in_file(file)
+    InputError::new("the file has not been loaded").in_file(file)
 }
 
 /// Returns a published fit. Write requests have their own distribution where the paper measured them as slower. All

@@ -74,7 +74,9 @@ impl SourceMap {
         }
         if !inherited.is_empty() {
             let points = inherited.join(", ");
-            self.notices.push(format!("{path}: inherits {points}; give each point a value, or `null` to remove it"));
+            self.notices.push(format!(
+                "{path}: inherits {points}; set each percentile explicitly, or set it to `null` to remove it"
+            ));
         }
     }
 
@@ -141,7 +143,10 @@ pub(super) fn annotate_inherited_fields(tree: &Node, source: &dyn Source, errors
             let node = objects.into_iter().find_map(|object| paths::get(tree, object?)?.get_non_null(name))?;
             let file =
                 bases.file_index(&node.origin).filter(|file| Some(*file) > bases.file_index(origin).or(Some(0)))?;
-            Some(format!("{message}; `{name}` comes from {}, and `\"{name}\": null` removes it", bases.files[file].0))
+            Some(format!(
+                "{message}; `{name}` is inherited from {} and can be removed with `\"{name}\": null`",
+                bases.files[file].0
+            ))
         };
         message.split('`').skip(1).step_by(2).find_map(inherited)
     });
@@ -189,12 +194,12 @@ fn read_chain(
         };
         // Report duplicates now, because they would not appear in the merged text.
         if let Some((path, origin)) = find_duplicate_field(tree) {
-            return Err(error_at(&path, &Node::new(Value::Null, origin.clone()), "this field is given twice".into()));
+            return Err(error_at(&path, &Node::new(Value::Null, origin.clone()), "duplicate field".into()));
         }
         let version = chain.iter().find_map(|(_, tree)| find_field(tree, "version"));
         if let Some(other) = find_field(tree, "version").filter(|other| Some(*other) != version) {
-            let reason = "differs from that of the file that extends this one, and versions have other defaults";
-            return Err(error_at("version", other, format!("{reason}; give it only here")));
+            let reason = "must match the version of the extending file, because defaults differ between versions";
+            return Err(error_at("version", other, format!("{reason}; set the version only in this file")));
         }
         let Some(base_node) = find_field(tree, FIELD) else { return Ok(chain) };
         let extends_error = |reason: String| error_at(FIELD, base_node, reason);
@@ -203,11 +208,11 @@ fn read_chain(
             .filter(|path| !path.is_empty())
             .map(|base| resolve_relative(path, &base.replace('\\', "/")));
         let path = path.ok_or_else(|| {
-            extends_error(format!("needs the path of one file, like \"base.json\", got {}", base_node.brief()))
+            extends_error(format!("expected a single file path such as \"base.json\", got {}", base_node.brief()))
         })?;
-        let bytes = source
-            .file(&path)
-            .map_err(|reason| extends_error(format!("{path}: {reason}; the path begins at this file's folder")))?;
+        let bytes = source.file(&path).map_err(|reason| {
+            extends_error(format!("{path}: {reason}; the path is relative to this file's directory"))
+        })?;
         let text = text::decode(bytes, MAX_BYTES).map_err(|error| extends_error(error.in_file(&path).into()))?.text;
         let name = resolve_relative(source.name(), &path);
         if let Some(first) = files
@@ -216,10 +221,12 @@ fn read_chain(
             .filter(|index| may_be_same_file(&files[*index].0, &name))
         {
             let cycle: Vec<_> = files[first..].iter().chain([&files[first]]).map(|(name, _)| name.as_str()).collect();
-            return Err(extends_error(format!("a cycle: {}", cycle.join(" extends "))));
+            return Err(extends_error(format!("circular inheritance: {}", cycle.join(" extends "))));
         }
         if chain.len() > MAX_BASES {
-            return Err(extends_error(format!("a scenario may have at most {MAX_BASES} bases below it")));
+            return Err(extends_error(format!(
+                "inheritance is too deep: a scenario may have at most {MAX_BASES} base files"
+            )));
         }
         let mut errors = Errors::new(&name, &text);
         let base = json::parse(&text, path.to_ascii_lowercase().ends_with(".jsonc"), &mut errors);
@@ -228,7 +235,7 @@ fn read_chain(
             _ => return Err(errors),
         };
         if !matches!(base.value, Value::Map(_)) {
-            return Err(extends_error(format!("{path} must hold an object, got {}", base.brief())));
+            return Err(extends_error(format!("{path} must contain a JSON object, got {}", base.brief())));
         }
         files.push((name, text));
         chain.push((path, base));

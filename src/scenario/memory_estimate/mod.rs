@@ -223,7 +223,7 @@ fn client_contributions(spec: &Spec, files: &Files, name_table: &NameTable) -> V
                 .min(contexts);
             let bytes = contexts * CONTEXT_BYTES
                 + replaced * (VERSION_BYTES + if spec.measure.judge { RECORD_BYTES } else { 0.0 });
-            parts.push((bytes, path("count"), format!("{contexts:.0} contexts that sessions keep")));
+            parts.push((bytes, path("count"), format!("{contexts:.0} causal contexts held by sessions")));
         }
     }
     let moved = moved_key_fraction(spec, name_table);
@@ -264,10 +264,10 @@ pub(crate) fn estimate_with_files(spec: &Spec, files: &Files) -> (u64, String, S
     let name_table = NameTable::of(spec);
     let nodes = name_table.nodes.len() as f64;
     let mut parts = client_contributions(spec, files, &name_table);
-    parts.push((PROGRAM_BYTES, String::new(), "the program".into()));
+    parts.push((PROGRAM_BYTES, String::new(), "the program itself".into()));
     let time = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0) as f64;
     let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
-    parts.push((rows * ROW_BYTES, "measure.bucket".into(), format!("{rows} rows of the timeline")));
+    parts.push((rows * ROW_BYTES, "measure.bucket".into(), format!("{rows} timeline rows")));
     let heartbeat_bytes = match spec.cluster.detector {
         Detector::Phi { window, heartbeat_every, .. } => {
             WATCHED_PEER_BYTES + INTERVAL_BYTES * f64::from(window).min(time / heartbeat_every.0.max(1) as f64)
@@ -282,7 +282,7 @@ pub(crate) fn estimate_with_files(spec: &Spec, files: &Files) -> (u64, String, S
         Ring::EqualPartitions(ring) => f64::from(ring.partitions.unwrap_or(0)),
         Ring::Tokens(_) | Ring::Owners(_) | Ring::Modulo => 0.0,
     };
-    parts.push((ranges * RANGE_BYTES, "cluster.ring".into(), format!("{ranges} ranges of the ring")));
+    parts.push((ranges * RANGE_BYTES, "cluster.ring".into(), format!("{ranges} ring ranges")));
     let total: f64 = parts.iter().map(|(bytes, ..)| bytes).sum();
     let (_, path, description) =
         parts.into_iter().max_by(|left, right| left.0.total_cmp(&right.0)).expect("there are parts");
@@ -340,6 +340,9 @@ mod tests {
         // Above the hard limit on keys, the scenario is rejected regardless of the memory limit.
         let text = text.replace("COUNT", "67108865");
         let message = load(&Memory::new("a.json", &text), &[]).expect_err("too many").to_string();
-        assert!(message.contains("clients.users.keys: 67108865 keys (allowed at most 67108864)"), "{message}");
+        assert!(
+            message.contains("clients.users.keys: too many keys: the limit is 67108864, got 67108865"),
+            "{message}"
+        );
     }
 }

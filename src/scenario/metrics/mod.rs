@@ -34,10 +34,13 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     }
     if let Some(topic) = Topic::from_name(path) {
         let numbers: Vec<_> = topic.metrics().iter().map(Metric::to_string).collect();
-        return Err(format!("{path:?} is a topic, and one number is needed here: {}", numbers.join(", ")));
+        return Err(format!(
+            "{path:?} is a group of metrics, but a single metric is required; use one of {}",
+            numbers.join(", ")
+        ));
     }
     if path == "tail" {
-        return Err("`tail` is a table, and one number is needed here, such as get.latency.p999".into());
+        return Err("`tail` is a table, but a single metric is required, such as get.latency.p999".into());
     }
     if let Some(name) = path.strip_prefix("marks.") {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));
@@ -45,7 +48,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     }
     if let Some((prefix, rest)) = path.split_once('.').filter(|(_, rest)| Metric::from_path(rest).is_some()) {
         return Err(format!(
-            "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {prefix}` for a group of clients?"
+            "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {prefix}` for a client group?"
         ));
     }
     if let Some(intended) = with_canonical_statistic(path) {
@@ -65,13 +68,13 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied().chain(["tail"]);
     let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
         Some(similar) => format!("did you mean `{similar}`?"),
-        None if !related.is_empty() => format!("related: {};", truncated_list(related, 6)),
-        None => "the usual ones are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
+        None if !related.is_empty() => format!("related metrics: {};", truncated_list(related, 6)),
+        None => "common metrics are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
     };
     if let Some(topic) = mentioned_topic(path) {
-        hint += &format!(" `--show` also takes the topic `{}`;", topic.name());
+        hint += &format!(" `--show` also accepts the topic `{}`;", topic.name());
     }
-    Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` has all"))
+    Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` lists all metrics"))
 }
 
 /// Returns the topic that `text` refers to under another name, such as `hinted_handoff` or `Gossip`.
@@ -128,7 +131,7 @@ fn error_with_hint(error: QueryError) -> InputError {
 /// # Errors
 /// Fails if the bound cannot be parsed in that unit.
 pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
-    let wrong_unit = || format!("not in the metric's unit (got {}, allowed {})", format_bound(bound), unit.allowed());
+    let wrong_unit = || format!("wrong unit for this metric: expected {}, got {}", unit.allowed(), format_bound(bound));
     // For ambiguous input, keep the parser's message, which lists both interpretations.
     let to_message = |error: InputError| if error.is_ambiguous() { error.to_string() } else { wrong_unit() };
     match (unit, bound) {

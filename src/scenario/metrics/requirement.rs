@@ -10,7 +10,7 @@ use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::Unit;
 use crate::scenario::spec::Scalar;
 
-const SYNTAX_ERROR: &str = "needs the form METRIC<VALUE, like 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
+const SYNTAX_ERROR: &str = "expected METRIC<VALUE, such as 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
 
 pub(crate) const OPERATOR_CHARS: [char; 5] = ['<', '>', '=', '≤', '≥'];
 
@@ -39,8 +39,9 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
     if Property::from_name(text).is_some() {
         return Ok(json!({ "property": text }));
     }
-    let operator_start =
-        text.find(OPERATOR_CHARS).ok_or_else(|| InputError::new(format!("{SYNTAX_ERROR}, in quotes in a shell")))?;
+    let operator_start = text
+        .find(OPERATOR_CHARS)
+        .ok_or_else(|| InputError::new(format!("{SYNTAX_ERROR}; in a shell, put the bound in quotes")))?;
     let (subject, rest) = text.split_at(operator_start);
     let (kind, value) = OPERATORS
         .iter()
@@ -60,10 +61,10 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
     };
     let limit = metrics::in_unit(metric.unit(), &scalar).map_err(InputError::new)?;
     if kind == BoundKind::Equals && limit != 0.0 && (limit, metric.unit()) != (1.0, Unit::Fraction) {
-        return Err(InputError::new("`=` goes only with 0 or 100%").hint("other values need <, <=, > or >="));
+        return Err(InputError::new("`=` can only be used with 0 or 100%").hint("use <, <=, > or >= for other values"));
     }
     if kind == BoundKind::Below && limit == 0.0 {
-        return Err(InputError::new("nothing is below 0").hint("`=0` asks for none"));
+        return Err(InputError::new("the metric can never be below 0").hint("use `=0` to require zero"));
     }
     let mut expectation = json!({ "metric": metric.to_string() });
     expectation[kind.word()] = if let Scalar::Text(text) = scalar { json!(text) } else { json!(limit) };
@@ -88,9 +89,9 @@ pub fn parse_fraction(text: &str) -> Result<f64, InputError> {
     match crate::scenario::values::numbers::parse_number(text).ok() {
         Some(fraction) if (0.0..=1.0).contains(&fraction) => Ok(fraction),
         Some(fraction) if (1.0..=100.0).contains(&fraction) && !text.contains('%') => {
-            Err(InputError::new("a share is at most 1").hint(format!("did you mean {fraction}%?")))
+            Err(InputError::new("a fraction must be at most 1").hint(format!("did you mean {fraction}%?")))
         }
-        _ => Err(InputError::new("not a share").got(format!("{text:?}")).allowed("0 to 1, or 0% to 100%")),
+        _ => Err(InputError::new("invalid fraction").got(format!("{text:?}")).allowed("0 to 1, or 0% to 100%")),
     }
 }
 
@@ -116,13 +117,13 @@ mod tests {
     fn invalid_bound_is_rejected_with_hint() {
         for (text, hint) in [
             ("get.latency.p999", "in quotes"),
-            ("get.latency.p999<", "needs the form"),
-            ("1ms<get.latency.p999<2ms", "needs the form"),
+            ("get.latency.p999<", "expected METRIC<VALUE"),
+            ("1ms<get.latency.p999<2ms", "expected METRIC<VALUE"),
             ("get.p99.9<20ms", "did you mean `get.latency.p999`"),
             ("get.latency.p999<20", "a duration"),
             ("ops.success>99.9", "did you mean 99.9%"),
-            ("stale.fraction<nan", "not a share"),
-            ("lost.writes=3", "goes only with 0"),
+            ("stale.fraction<nan", "invalid fraction"),
+            ("lost.writes=3", "can only be used with 0"),
             ("lost.writes<0", "`=0`"),
             ("stale.fraction during down<1%", "METRIC [in WINDOW]"),
         ] {

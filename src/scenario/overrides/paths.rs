@@ -55,8 +55,8 @@ pub(crate) fn set_keeping_provenance(
 pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
     let segments: Vec<&str> = path.split('.').collect();
     if segments.iter().any(|segment| segment.is_empty()) {
-        return Err(InputError::new(format!("not a path: {path:?}"))
-            .allowed("field names with dots, like cluster.replication.r"));
+        return Err(InputError::new(format!("invalid path {path:?}"))
+            .allowed("dot-separated field names, such as cluster.replication.r"));
     }
     let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
     // If the file omits a choice, `*` matches its default variant. In version 2, that default may come from the store.
@@ -96,7 +96,9 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
         node = match &mut node.value {
             Value::Map(entries) => {
                 if *segment == "*" && entries.len() != 1 {
-                    return Err(InputError::new(format!("`{parent}` has no single form for `*`")));
+                    return Err(InputError::new(format!(
+                        "cannot resolve `*` because `{parent}` does not have exactly one variant"
+                    )));
                 }
                 let position = entries.iter().position(|entry| *segment == "*" || entry.name == *segment);
                 let position = position.unwrap_or_else(|| {
@@ -114,7 +116,7 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
                     let names: Vec<String> =
                         list.iter().enumerate().map(|(index, node)| item_name(index, node)).collect();
                     let hint = suggestion(segment, names.iter().map(String::as_str));
-                    return Err(InputError::new(format!("`{parent}` has no member {segment:?}{hint}")));
+                    return Err(InputError::new(format!("`{parent}` has no entry {segment:?}{hint}")));
                 };
                 &mut list[position]
             }
@@ -151,7 +153,7 @@ fn expand_shorthand(
             Some(default) if segment == "*" => *node = Node::from_json(default, origin),
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
             _ if segment == "*" => {
-                return Err(InputError::new(format!("`{parent}` is not given, so `*` matches no form")));
+                return Err(InputError::new(format!("cannot resolve `*` because `{parent}` is not set")));
             }
             _ => *node = Node::empty_map(origin.clone()),
         }
@@ -169,7 +171,7 @@ fn expand_shorthand(
     let is_form = |name: &&str| is_field(schema, &format!("{parent}.{name}"));
     node.value = match text.as_str() {
         "off" => {
-            return Err(InputError::new(format!("`{parent}` is \"off\" – set it to \"on\" or to an object first")));
+            return Err(InputError::new(format!("`{parent}` is \"off\"; set it to \"on\" or to an object first")));
         }
         "on" => Value::Map(Vec::new()),
         _ if is_node => {
@@ -181,7 +183,7 @@ fn expand_shorthand(
         // spell out the default. Keep one that an axis has set, or the point's label would be wrong.
         form if matches!(origin, Origin::File { .. }) && [form, segment].iter().all(is_form) => Value::Map(Vec::new()),
         form if is_field(schema, &format!("{parent}.{form}.{segment}")) => {
-            let error = InputError::new(format!("`{parent}` is {form:?}, so the path needs that name"));
+            let error = InputError::new(format!("`{parent}` is {form:?}, so the path must include that name"));
             return Err(error.hint(format!("write `{parent}.{form}.{segment}`")));
         }
         form => return Err(InputError::new(format!("`{parent}` is {form:?}, which has no field {segment:?}"))),
@@ -235,7 +237,7 @@ mod tests {
     #[test]
     fn invalid_path_reports_failing_segment() {
         let off = apply_set(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
-        assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\" – set it to \"on\" or to an object first");
+        assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\"; set it to \"on\" or to an object first");
         assert!(apply_set("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
         let with_store = apply_set(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
         assert_eq!(
@@ -243,7 +245,7 @@ mod tests {
             Ok(r#"{"store":"riak-3","network":{"connections":{"close_on_crash":false}}}"#)
         );
         let missing = apply_set(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
-        assert_eq!(missing.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
+        assert_eq!(missing.unwrap_err().to_string(), "`script` has no entry \"p2\"; did you mean `p1`?");
         assert!(apply_set(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
         assert!(apply_set("{}", "a..b", "1").is_err());
     }

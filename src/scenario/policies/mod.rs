@@ -121,7 +121,7 @@ impl Policies {
             if is_valid {
                 return None;
             }
-            Some("its period must be longer than 0s, and at most 292 years")
+            Some("the policy's period must be longer than 0s and at most 292 years")
         });
         for group in &spec.clients {
             validator.check(
@@ -152,13 +152,13 @@ impl Policies {
     pub(super) fn with_hint(&self, message: &str) -> Option<String> {
         let name =
             self.names().find(|name| message.starts_with("unknown") && message.contains(&format!("{name:?}")))?;
-        Some(format!("{message}; your policy is \"policy:{name}\""))
+        Some(format!("{message}; to use your custom policy, write \"policy:{name}\""))
     }
 }
 
 impl<T: ?Sized + 'static> Registry<T> {
     fn register(&mut self, name: &str, new: Constructor<T>) {
-        let name = parse_name(name).unwrap_or_else(|reason| panic!("the name of a policy is {reason}"));
+        let name = parse_name(name).unwrap_or_else(|reason| panic!("cannot register the policy: {reason}"));
         assert!(self.0.insert(name.0.clone(), new).is_none(), "two policies of one kind have the name {name}");
     }
 
@@ -196,8 +196,8 @@ impl PolicyValidator<'_> {
         let Some(policy @ NamedPolicy { name, .. }) = policy else { return };
         let Some(new) = registry.0.get(&name.0) else {
             let hint = if registry.0.is_empty() {
-                "; this program has none for this field: run the program that registers it, or give its source \
-                         to the Python package as `policies`"
+                "; no custom policies are registered for this field: run the program that registers the policy, or \
+                 pass its source to the Python package as `policies`"
                     .into()
             } else {
                 suggestion(name, registry.names())

@@ -39,21 +39,21 @@ fn check_nodes(rules: &mut RuleChecker<'_>) {
         ),
     };
     if count == 0 {
-        rules.fail("cluster.nodes", "there are no nodes (got 0, allowed ≥ 1)");
+        rules.fail("cluster.nodes", "the cluster must have at least 1 node, got 0");
     } else if count > MAX_NODES {
-        rules.fail("cluster.nodes", format!("{count} nodes (allowed at most {MAX_NODES})"));
+        rules.fail("cluster.nodes", format!("too many nodes: the limit is {MAX_NODES}, got {count}"));
     } else if count + u64::from(spec.cluster.spares) > MAX_NODES {
         rules.fail(
             "cluster.spares",
             format!(
-                "{} and {} (allowed at most {})",
+                "{} plus {} exceed the limit of {} nodes",
                 pluralize(count, "node"),
                 pluralize(spec.cluster.spares, "spare"),
                 humanize::with_commas(MAX_NODES)
             ),
         );
     } else if !any_member {
-        rules.fail("cluster.nodes", "no node is a member");
+        rules.fail("cluster.nodes", "at least one node must be a member of the ring");
     }
     if let Nodes::List(list) = &spec.cluster.nodes {
         for NodeEntry(node) in list {
@@ -63,32 +63,32 @@ fn check_nodes(rules: &mut RuleChecker<'_>) {
     let mut names: Vec<&str> = name_table.node_names().collect();
     sort::ascending(&mut names);
     for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
-        rules.fail("cluster.nodes", format!("two nodes have the name {:?}", pair[0]));
+        rules.fail("cluster.nodes", format!("duplicate node name {:?}", pair[0]));
     }
     for name in names.iter().filter(|name| matches!(**name, "all" | "clients" | "near")) {
-        rules.fail("cluster.nodes", format!("a node cannot have the name {name:?}: it is a selector"));
+        rules.fail("cluster.nodes", format!("{name:?} cannot be a node name because it is reserved as a selector"));
     }
     let regions = &spec.cluster.regions;
     for (index, region) in regions.iter().enumerate() {
         if regions[..index].contains(region) {
-            rules.fail("cluster.regions", format!("two regions have the name \"{region}\""));
+            rules.fail("cluster.regions", format!("duplicate region name \"{region}\""));
         }
     }
     if regions.is_empty() {
-        rules.fail("cluster.regions", "there are no regions");
+        rules.fail("cluster.regions", "at least one region is required");
     }
     if let Some(racks) = spec.cluster.racks.filter(|racks| (*racks as usize) < regions.len()) {
         rules.fail(
             "cluster.racks",
             format!(
-                "{} for {} (allowed at least one for each)",
+                "each region requires at least one rack, got {} for {}",
                 pluralize(racks, "rack"),
                 pluralize(regions.len(), "region")
             ),
         );
     }
     if let Some(racks) = spec.cluster.racks.filter(|racks| u64::from(*racks) > MAX_NODES) {
-        rules.fail("cluster.racks", format!("{racks} racks (allowed at most {MAX_NODES})"));
+        rules.fail("cluster.racks", format!("too many racks: the limit is {MAX_NODES}, got {racks}"));
     }
     for (path, message) in name_table.conflicts.clone() {
         rules.fail(path, message);
@@ -116,7 +116,7 @@ fn check_ring(rules: &mut RuleChecker<'_>) {
     if let Some(partitions) = partitions.filter(|partitions| *partitions < members) {
         let partitions = pluralize(partitions, "partition");
         let members = pluralize(members, "member");
-        rules.fail(path, format!("{partitions} for {members} (allowed at least one for each)"));
+        rules.fail(path, format!("each member requires at least one partition, got {partitions} for {members}"));
     }
 }
 
@@ -144,13 +144,17 @@ fn check_explicit_tokens(rules: &mut RuleChecker<'_>, tokens: &Map<Vec<Token>>) 
     for pair in token_owners.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
         rules.fail(
             format!("cluster.ring.tokens.{}", pair[1].1),
-            format!("{:?} has a token at the same position", pair[0].1),
+            format!("node {:?} already has a token at this position", pair[0].1),
         );
     }
     if token_owners.iter().all(|(_, name)| is_spare(rules, name)) {
         rules.fail(
             "cluster.ring.tokens",
-            if token_owners.is_empty() { "there are no tokens" } else { "no member has a token" },
+            if token_owners.is_empty() {
+                "at least one token is required"
+            } else {
+                "at least one member must have a token"
+            },
         );
     }
 }
@@ -177,7 +181,7 @@ fn check_replication(rules: &mut RuleChecker<'_>) {
     if n as usize > holders && !is_regional {
         let members = rules.name_table.nodes.iter().filter(|node| node.member).count();
         let member_count = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
-        rules.fail("cluster.replication.n", format!("{n} is more than the {member_count}"));
+        rules.fail("cluster.replication.n", format!("replication factor {n} exceeds the cluster's {member_count}"));
     }
     if ReplicationFactors::new(spec, rules.name_table)
         .required_responses(QuorumOverride::default())
@@ -197,7 +201,7 @@ fn check_replication(rules: &mut RuleChecker<'_>) {
     if w > 0 && w <= n / 2 {
         rules.warn_partial_quorum(
             "cluster.replication.w",
-            format!("{w} is not a majority of n {n}: two writes may have no replica in common"),
+            format!("{w} is not a majority of the {n} replicas, so two writes may have no replica in common"),
         );
     }
 }
@@ -217,8 +221,8 @@ fn check_hints(rules: &mut RuleChecker<'_>) {
     if !has_stand_ins && hints_configured {
         rules.warn_unused_field(
             "cluster.hints",
-            "has no effect: a strict quorum has no stand-ins, so no hints are stored; the value \
-             {\"holder\":\"coordinator\"} lets coordinators store them",
+            "has no effect because a strict quorum uses no stand-ins to store hints; set it to \
+             {\"holder\":\"coordinator\"} to store hints on coordinators",
         );
     } else if has_stand_ins
         && (hints_configured || hints_needed)
@@ -228,7 +232,8 @@ fn check_hints(rules: &mut RuleChecker<'_>) {
         rules.notice(
             "cluster.hints",
             format!(
-                "no hints are stored: with N = {holders} every node is a replica of every key, so none can be a stand-in"
+                "no hints are stored: with N = {holders}, every node is a replica of every key, so no node can act \
+                 as a stand-in"
             ),
         );
     }
@@ -240,7 +245,7 @@ pub(super) fn check_quorum(rules: &mut RuleChecker<'_>, path: &str, n: u32, r: u
     for (field, value) in [("r", r), ("w", w)] {
         rules.require_positive(format!("{path}.{field}"), value);
         if n > 0 && value > n {
-            rules.fail(format!("{path}.{field}"), format!("{value} exceeds {path}.n {n}"));
+            rules.fail(format!("{path}.{field}"), format!("must be at most {path}.n ({n}), got {value}"));
         }
     }
 }
@@ -251,7 +256,7 @@ fn check_admission(rules: &mut RuleChecker<'_>) {
         Some(limit) => rules.require_positive("cluster.coordination.admission.limit", limit),
         None if admission.queue.is_some() => rules.warn_unused_field(
             "cluster.coordination.admission.queue",
-            "has no effect without a `limit`, since no request waits",
+            "has no effect without `limit`, because requests never queue",
         ),
         None => {}
     }
@@ -276,14 +281,14 @@ fn check_mechanisms(rules: &mut RuleChecker<'_>) {
     if cluster.storage.write_workers.is_some() && cluster.storage.workers_per != WorkersPer::Stage {
         rules.fail(
             "cluster.storage.write_workers",
-            "writes share the workers of reads here: set `workers_per` to \"stage\"",
+            "requires separate workers for reads and writes; set `workers_per` to \"stage\"",
         );
     }
     let expires_for_cpu = cluster.storage.queue.limit.is_none() && cluster.cpu != Span::ZERO;
     if cluster.storage.queue.can_shed() && cluster.storage.read_write_workers() == [None; 2] && !expires_for_cpu {
         rules.warn_unused_field(
             "cluster.storage.queue",
-            "has no effect with unlimited `workers`, since no request waits",
+            "has no effect with unlimited `workers`, because requests never queue",
         );
     }
     match &cluster.storage.background {
@@ -350,7 +355,7 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
         rules.warn_unused_field("network.reconnect_every", "has no effect without `connections`");
     }
     if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
-        rules.fail("cluster.anti_entropy.depth", "too deep (allowed at most 24)");
+        rules.fail("cluster.anti_entropy.depth", "must be at most 24");
     }
     for (index, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
         rules.resolve_node(&format!("cluster.membership.seeds.{index}"), seed);
@@ -389,7 +394,7 @@ fn check_detector(rules: &mut RuleChecker<'_>) {
 /// Checks that the weights have a finite sum, which sampling requires.
 pub(super) fn check_finite_weights(rules: &mut RuleChecker<'_>, path: &str, weights: impl Iterator<Item = f64>) {
     if weights.sum::<f64>().is_infinite() {
-        rules.fail(path, "the sum of the weights is too large (allowed below 1.8e308)");
+        rules.fail(path, "the sum of the weights must be less than 1.8e308");
     }
 }
 
@@ -416,15 +421,16 @@ fn check_network(rules: &mut RuleChecker<'_>) {
             link.delay.is_some() && link_endpoints(link).any(|end| selected_regions(name_table, end).is_none())
         };
         let (from, to) = (&name_table.regions[from], &name_table.regions[to]);
-        let missing = format!("there is no delay from region {from:?} to region {to:?}");
+        let missing = format!("no delay is set from region {from:?} to region {to:?}");
         match spec.network.links.iter().position(links_single_nodes) {
             Some(link) => rules.fail(
                 format!("network.links.{link}"),
                 format!(
-                    "{missing}: a link between single nodes does not connect regions (give \"region:{from}\" and \"region:{to}\")"
+                    "{missing}: a link between individual nodes does not connect their regions; use \
+                     \"region:{from}\" and \"region:{to}\""
                 ),
             ),
-            None => rules.fail("network.between_regions", format!("missing: {missing}")),
+            None => rules.fail("network.between_regions", format!("required because {missing}")),
         }
     }
 }
@@ -497,13 +503,14 @@ fn check_distributions(rules: &mut RuleChecker<'_>) {
 fn check_distribution<T: Quantity>(rules: &mut RuleChecker<'_>, path: &str, dist: &DistSpec<T>) {
     match dist {
         DistSpec::Mixture(parts) if parts.iter().all(|part| part.weight == 0.0) => {
-            rules.fail(path, "all weights are 0");
+            rules.fail(path, "at least one weight must be greater than 0");
         }
         DistSpec::Mixture(parts) => check_finite_weights(rules, path, parts.iter().map(|part| part.weight)),
         DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
             rules.notice(
                 path,
-                "this gamma distribution is so narrow that a normal one with the same mean and variance is used",
+                "this gamma distribution is so narrow that it is approximated by a normal distribution with the \
+                 same mean and variance",
             );
         }
         DistSpec::Quantiles(quantiles) => {
@@ -515,7 +522,7 @@ fn check_distribution<T: Quantity>(rules: &mut RuleChecker<'_>, path: &str, dist
             }
         }
         DistSpec::Pareto(pareto) if pareto.shape <= 1.0 => {
-            rules.notice(path, format!("shape {} ≤ 1: infinite mean", pareto.shape));
+            rules.notice(path, format!("the mean is infinite because shape {} is at most 1", pareto.shape));
         }
         _ => {}
     }
@@ -534,7 +541,10 @@ fn check_leg_forms<T: Quantity>(
         }
         DistSpec::ByLeg(_) if !is_delay => rules.fail(format!("{path}.by_leg"), "applies only to network delays"),
         DistSpec::ByLeg(_) if !is_outermost => {
-            rules.fail(format!("{path}.by_leg"), "must be outermost, or inside `shifted` and `scaled`");
+            rules.fail(
+                format!("{path}.by_leg"),
+                "must be the outermost distribution, or nested only in `shifted` or `scaled`",
+            );
         }
         DistSpec::ByLeg(by_leg) => {
             for (leg, dist) in by_leg.iter() {
@@ -549,7 +559,7 @@ fn check_leg_forms<T: Quantity>(
             if by_leg.get("other").is_none() && !missing.is_empty() {
                 rules.fail(
                     format!("{path}.by_leg"),
-                    format!("give `other`, or a delay for each of {}", missing.join(", ")),
+                    format!("some legs have no delay; add `other`, or a delay for each of {}", missing.join(", ")),
                 );
             }
         }

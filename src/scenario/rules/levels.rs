@@ -71,18 +71,18 @@ fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replic
     let has_members = |(region, copies): (&String, &u32)| *copies > 0 && name_table.data_nodes_in(region) > 0;
     let nodes = name_table.nodes.iter().filter(|node| node.capacity > 0.0).count();
     if !(1..=u8::MAX.into()).contains(&n) {
-        rules.fail(path, format!("{n} copies in all (allowed 1 to 255)"));
+        rules.fail(path, format!("the total number of replicas must be between 1 and 255, got {n}"));
     } else if change.per_region.is_none()
         && spec.cluster.replication.per_region.is_some()
         && name_table.regions.len() > 1
     {
-        rules.fail(path, format!("the cluster has copies for each region: write {{\"per_region\": {n}}}"));
+        rules.fail(path, format!("the cluster uses per-region replication factors; write {{\"per_region\": {n}}}"));
     } else if change.per_region.is_some() && spec.cluster.replication.per_region.is_none() {
-        rules.fail(path, "`cluster.replication.n` has no copies for each region: write a count");
+        rules.fail(path, "`cluster.replication.n` is not set per region; use a single replica count");
     } else if change.per_region.is_some() && !name_table.regions.iter().zip(&per_region).any(has_members) {
-        rules.fail(path, "no region with members has a copy");
+        rules.fail(path, "at least one region with members must have a replica");
     } else if change.per_region.is_none() && n as usize > nodes {
-        rules.fail(path, format!("{n} exceeds the {} that can hold data", pluralize(nodes, "node")));
+        rules.fail(path, format!("replication factor {n} exceeds the {} that can hold data", pluralize(nodes, "node")));
     } else {
         let requirements = QuorumRequirements::from_spec(spec, name_table);
         let counts = requirements
@@ -93,7 +93,8 @@ fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replic
             rules.notice(
                 path,
                 format!(
-                    "operations that wait for {count} responses fail from then on; levels such as \"quorum\" follow N"
+                    "operations that require {count} responses will fail after this step; levels such as \"quorum\" \
+                     adapt to the new N"
                 ),
             );
         }
@@ -116,20 +117,23 @@ fn check_per_region(rules: &mut RuleChecker<'_>) -> bool {
         if holders > 0
             && matches!(&replication.per_region, Some(PerRegion::Named(named)) if named.get(region).is_none())
         {
-            rules.notice(PATH, format!("region {region:?} is not named, so it has no copies"));
+            rules.notice(PATH, format!("region {region:?} is not listed, so it holds no replicas"));
         }
         if holders < copies.into() {
             let nodes = pluralize(holders, "node");
             rules.notice(
                 PATH,
-                format!("region {region:?} has {nodes} for {copies} copies, but levels count all {copies}"),
+                format!(
+                    "region {region:?} has {nodes} for a replication factor of {copies}, but consistency levels are \
+                     still computed from {copies}"
+                ),
             );
         }
     }
     if replication.n > u8::MAX.into() {
-        rules.fail(PATH, format!("{} copies in all (allowed at most 255)", replication.n));
+        rules.fail(PATH, format!("the total number of replicas must be at most 255, got {}", replication.n));
     } else if placed == 0 && rules.cx.problems().len() == errors_before {
-        rules.fail(PATH, "no region with members has a copy");
+        rules.fail(PATH, "at least one region with members must have a replica");
     }
     rules.cx.problems().len() == errors_before
 }
@@ -147,18 +151,22 @@ fn check_levels(rules: &mut RuleChecker<'_>, path: &str, overrides: QuorumOverri
             let is_sole_requirement = level == Some(Level::single(Count::Number(1), Scope::HintsToo));
             let lacks_regional_factors = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
             match (requirement.of, requirement.count) {
-                (Scope::HintsToo, _) if field == "r" => rules.fail(&path, "\"any\" is a level of writes only"),
-                (Scope::HintsToo, _) if !is_sole_requirement => {
-                    rules.fail(&path, "\"hints_too\" needs the count 1 and no other need")
+                (Scope::HintsToo, _) if field == "r" => {
+                    rules.fail(&path, "consistency level \"any\" applies only to writes")
                 }
+                (Scope::HintsToo, _) if !is_sole_requirement => rules
+                    .fail(&path, "\"hints_too\" requires a count of 1 and cannot be combined with other requirements"),
                 (Scope::EachRegion, _) if lacks_regional_factors => {
-                    rules.fail(&path, "a need of each region requires `cluster.replication.n` {\"per_region\": …}");
+                    rules.fail(
+                        &path,
+                        "a per-region consistency level requires `cluster.replication.n` to be {\"per_region\": …}",
+                    );
                 }
                 (_, Count::Number(0)) => rules.require_positive(&path, 0u32),
                 (_, Count::Number(count)) if u32::from(count) > available => {
                     rules.fail(
                         &path,
-                        format!("{count} exceeds the {} that can answer", pluralize(available, "replica")),
+                        format!("requires {count} responses, but only {} can respond", pluralize(available, "replica")),
                     );
                 }
                 _ => {}
@@ -177,13 +185,15 @@ fn check_level_choice(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
         if list.is_some() && fixed != (None, None) {
             rules.warn_unused_field(
                 &format!("clients.{}.{field}", group.name),
-                format!("has no effect beside `levels.{field}`"),
+                format!("has no effect when `levels.{field}` is set"),
             );
         }
         for &CandidateLevel(count, level) in list.iter().flatten() {
             let base = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
             match count {
-                Some(count) if count > n => rules.fail(format!("{path}.{field}"), format!("{count} exceeds n {n}")),
+                Some(count) if count > n => {
+                    rules.fail(format!("{path}.{field}"), format!("must be at most n ({n}), got {count}"))
+                }
                 Some(count) => rules.require_positive(format!("{path}.{field}"), count),
                 None if field == "r" => check_levels(rules, &path, QuorumOverride { r: (None, level), ..base }),
                 None => check_levels(rules, &path, QuorumOverride { w: (None, level), ..base }),
@@ -204,26 +214,26 @@ fn check_quorum_requirements(rules: &mut RuleChecker<'_>) {
     {
         rules.fail(
             "cluster.hints.holder",
-            "coordinators keep hints only under a strict quorum: set `quorum` to \"strict\"",
+            "coordinators store hints only with a strict quorum; set `quorum` to \"strict\"",
         );
     }
     if requirements.writes.iter().any(|write| write.has_scope(Scope::Local))
         && cluster.coordination.write_coordinator != WriteCoordinator::Contacted
     {
-        let message =
-            "must be \"contacted\" where writes have a local level, or a write may be forwarded to another region";
+        let message = "must be \"contacted\" when writes use a local consistency level, because a write could otherwise be \
+             forwarded to another region";
         rules.fail(WRITE_COORDINATOR, message);
     } else if cluster.coordination.write_coordinator == WriteCoordinator::Contacted
         && paths::get(rules.tree, WRITE_COORDINATOR).is_none()
     {
-        let text = format!("{WRITE_COORDINATOR} is \"contacted\" where writes have a local level");
+        let text = format!("{WRITE_COORDINATOR} defaults to \"contacted\" when writes use a local consistency level");
         rules.cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }
     if requirements.iter().any(|requirement| requirement.responses.level.is_some())
         && !requirements.intersect(&requirements.reads, &requirements.writes)
     {
         let is_local = requirements.iter().any(|requirement| requirement.has_scope(Scope::Local));
-        let reason = if is_local { " (local levels meet only within one region)" } else { "" };
+        let reason = if is_local { " (local quorums overlap only within a region)" } else { "" };
         let message = format!(
             "a read and a write may have no replica in common{reason}: reads may be stale, so `regular` and \
              `linearizable` are not asserted"
@@ -242,7 +252,7 @@ fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     if let Some(Backoff { base, cap, .. }) = group.retry_rule.backoff {
         rules.require_nonzero(format!("{path}.retries.backoff.base"), base);
         if cap < base {
-            rules.fail(format!("{path}.retries.backoff.cap"), format!("{cap} is less than `base` {base}"));
+            rules.fail(format!("{path}.retries.backoff.cap"), format!("must be at least `base` ({base}), got {cap}"));
         }
     }
     if let Some(budget) = group.retry_rule.budget {
@@ -251,17 +261,23 @@ fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let Routing::ClientDriven(polling) = &group.routing else { return };
     let coordinates_writes = cluster.versioning.keeps_one_version();
     if coordinates_writes && polling.among == Reach::Near {
-        rules.notice(&format!("{path}.routing"), "`among` has no effect: these clients coordinate reads and writes");
+        rules.notice(
+            &format!("{path}.routing"),
+            "`among` has no effect because these clients coordinate their own reads and writes",
+        );
     }
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
-        rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
+        rules.notice(&format!("{path}.routing"), "clients that act as coordinators do not store hints");
     }
     let replicas = ReplicationFactors::new(rules.spec, rules.name_table);
     let mut responses =
         QuorumOverride::all_from_group(group).into_iter().flat_map(|overrides| replicas.required_responses(overrides));
     let is_local = responses.any(|required| required.level.is_some_and(|level| level.has_scope(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
-        rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
+        rules.fail(
+            format!("{path}.location"),
+            "clients that act as coordinators must be located in a region to use a local consistency level",
+        );
     }
 }
 
@@ -279,13 +295,13 @@ fn check_reads(rules: &mut RuleChecker<'_>) {
         Fanout::All if reads.hedge != Hedge::Never => {
             rules.warn_unused_field(
                 "cluster.reads.hedge",
-                "has no effect while reads ask all replicas: set `ask` to \"needed\"",
+                "has no effect because reads already go to all replicas; set `ask` to \"needed\"",
             );
         }
         Fanout::All if reads.order != ReadOrder::List && !reads.digests => {
             rules.warn_unused_field(
                 "cluster.reads.order",
-                "has no effect while reads ask all replicas: set `ask` to \"needed\"",
+                "has no effect because reads already go to all replicas; set `ask` to \"needed\"",
             );
         }
         Fanout::All | Fanout::Needed => {}
@@ -307,8 +323,8 @@ fn warn_fault_before_hedge_warmup(rules: &mut RuleChecker<'_>) {
         && hedges
     {
         let message = format!(
-            "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
-             cluster that has been running"
+            "the fault starts before coordinators first compute their speculative retry delay (at {every}), so \
+             reads wait longer than in a warmed-up cluster"
         );
         rules.notice(&format!("{}.at", rules.step_paths[index]), message);
     }
@@ -319,15 +335,15 @@ fn check_hedge(rules: &mut RuleChecker<'_>, path: &str, hedge: Hedge) {
         return;
     };
     if warm && path.starts_with("clients") {
-        rules.fail(format!("{path}.warm"), "only the hedge of a coordinator can begin warm: use `warmup`");
+        rules.fail(format!("{path}.warm"), "applies only to hedging by coordinators; use `warmup` instead");
     }
     if of == HedgeSamples::Replies && path.starts_with("clients") {
-        rules.fail(format!("{path}.of"), "only a coordinator sees the replies of replicas: use `cluster.reads.hedge`");
+        rules.fail(format!("{path}.of"), "only coordinators can observe replica responses; use `cluster.reads.hedge`");
     }
     rules.require_nonzero(format!("{path}.every"), every);
     rules.require_nonzero(format!("{path}.half_life"), half_life);
     if let Some(at_most) = at_most.filter(|at_most| *at_most < at_least) {
-        rules.fail(format!("{path}.at_most"), format!("{at_most} is less than `at_least` {at_least}"));
+        rules.fail(format!("{path}.at_most"), format!("must not be less than `at_least` ({at_least}), got {at_most}"));
     }
 }
 
@@ -341,7 +357,7 @@ fn warn_unused_quorum_override(rules: &mut RuleChecker<'_>) {
             let group_path = format!("clients.{}.{field}", groups[0]);
             rules.notice(
                 &path,
-                format!("every group of clients has its own `{field}`, and keeps it; set {group_path} instead"),
+                format!("every client group overrides this with its own `{field}`; set {group_path} instead"),
             );
         }
     }

@@ -36,7 +36,7 @@ pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> b
     ];
     let too_long = lists.into_iter().find(|(_, count, _, limit)| count > limit);
     if let Some((path, count, noun, limit)) = too_long {
-        cx.error_in(tree, path, format!("{count} {noun} (allowed at most {limit})"));
+        cx.error_in(tree, path, format!("too many {noun}: the limit is {limit}, got {count}"));
     }
     too_long.is_none()
 }
@@ -60,7 +60,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         if let DistAt::Size(dist) = dist
             && let Some(bytes) = max_size_parameter(dist).filter(|bytes| *bytes > VALUE_BYTES_MAX)
         {
-            rules.fail(path, format!("{bytes} bytes (allowed at most 2 GiB, {VALUE_BYTES_MAX}, a message)"));
+            rules.fail(path, format!("a message must be at most 2 GiB ({VALUE_BYTES_MAX} bytes), got {bytes} bytes"));
         }
     }
 }
@@ -70,7 +70,7 @@ pub(in crate::scenario) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Err
     let group_sessions: u64 = spec.clients.iter().map(|group| u64::from(group.count)).sum();
     let sessions = group_sessions + spec.script.iter().filter(|step| step.client.is_some()).count() as u64;
     if sessions > MAX_SESSIONS.into() {
-        cx.error_in(tree, "clients", format!("{sessions} sessions (allowed at most {MAX_SESSIONS})"));
+        cx.error_in(tree, "clients", format!("too many sessions: the limit is {MAX_SESSIONS}, got {sessions}"));
     }
 }
 
@@ -80,7 +80,7 @@ fn check_total(rules: &mut RuleChecker<'_>, noun: &str, limit: u64, parts: Vec<(
     if let Some((path, _)) = parts.into_iter().max_by_key(|(_, count)| *count)
         && total > limit
     {
-        rules.fail(path, format!("{total} {noun} (allowed at most {limit})"));
+        rules.fail(path, format!("too many {noun}: the limit is {limit}, got {total}"));
     }
 }
 
@@ -90,11 +90,11 @@ fn check_ring_size(rules: &mut RuleChecker<'_>) {
     let form = ring.form();
     let (tokens, partitions) = ring.counts();
     if let Some(tokens) = tokens.map(|tokens| u64::from(tokens) * nodes).filter(|tokens| *tokens > MAX_PARTITIONS) {
-        let message = format!("{tokens} tokens of {nodes} nodes (allowed at most {MAX_PARTITIONS})");
+        let message = format!("too many tokens: the limit is {MAX_PARTITIONS}, got {tokens} across {nodes} nodes");
         rules.fail(format!("cluster.ring.{form}.per_node"), message);
     }
     if let Some(partitions) = partitions.filter(|partitions| u64::from(*partitions) > MAX_PARTITIONS) {
-        let message = format!("{partitions} partitions (allowed at most {MAX_PARTITIONS})");
+        let message = format!("too many partitions: the limit is {MAX_PARTITIONS}, got {partitions}");
         rules.fail(format!("cluster.ring.{form}.partitions"), message);
     }
 }

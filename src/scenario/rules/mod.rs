@@ -94,7 +94,7 @@ impl RuleChecker<'_> {
     /// Reports an error if a count is 0.
     fn require_positive(&mut self, path: impl Into<String>, count: impl Into<u64>) {
         if count.into() == 0 {
-            self.fail(path, "must be ≥ 1 (got 0)");
+            self.fail(path, "must be at least 1, got 0");
         }
     }
 
@@ -116,7 +116,7 @@ impl RuleChecker<'_> {
         if node.is_none() {
             let is_new_member = path.ends_with(".join.node") || path.ends_with(".replace.with");
             if is_new_member && name == ANY_SPARE {
-                self.fail(path, format!("no spare is left; {}", spare_hint(self.name_table)));
+                self.fail(path, format!("no spare nodes are left; {}", spare_hint(self.name_table)));
                 return None;
             }
             let hint = if is_new_member && super::errors::nearest(name, [ANY_SPARE]).is_some() {
@@ -124,7 +124,9 @@ impl RuleChecker<'_> {
             } else if is_new_member {
                 format!("; {}", spare_hint(self.name_table))
             } else if let Some(unused_name) = self.suggest_node_for_role(name) {
-                format!("; it only names a role, so write `{unused_name}` in its place, in `roles` and in the script")
+                format!(
+                    "; this name only labels a role, so replace it with `{unused_name}` in `roles` and in the script"
+                )
             } else {
                 suggestion(name, self.name_table.node_names())
             };
@@ -157,7 +159,7 @@ impl RuleChecker<'_> {
         let nodes = self.name_table.nodes_of(selector);
         let has_clients = !self.name_table.clients_of(selector).is_empty();
         if self.cx.problems().len() == errors_before && nodes.is_some_and(|nodes| nodes.is_empty()) && !has_clients {
-            self.fail(path, "selects nothing");
+            self.fail(path, "the selector matches no nodes or clients");
         }
     }
 
@@ -180,7 +182,7 @@ impl RuleChecker<'_> {
             Select::Rack(_) | Select::Region(_) => {}
             Select::Client(_) | Select::Clients if !allow_clients => {
                 let field = path.rsplit('.').find(|name| name.parse::<usize>().is_err()).unwrap_or(path);
-                self.fail(path, format!("`{field}` takes nodes here, not clients (got \"{term}\")"));
+                self.fail(path, format!("`{field}` accepts only nodes, not clients, got \"{term}\""));
             }
             Select::Client(name) => {
                 let known = || name_table.groups.iter().chain(&name_table.scripted).map(String::as_str);
@@ -194,7 +196,10 @@ impl RuleChecker<'_> {
                 self.check_selector_term(path, inner, false);
                 let available = name_table.nodes_of(&Selector(vec![(**inner).clone()])).map(|nodes| nodes.len());
                 if available.is_some_and(|available| available < *count as usize) {
-                    self.fail(path, format!("{term} selects more nodes than there are ({})", available.unwrap_or(0)));
+                    self.fail(
+                        path,
+                        format!("{term} selects more nodes than are available ({})", available.unwrap_or(0)),
+                    );
                 }
             }
         }
@@ -217,7 +222,7 @@ fn missing_prefix(names: &NameTable, name: &str, allow_clients: bool) -> Option<
 /// Formats a hint that lists the spare nodes and explains how to add another.
 fn spare_hint(names: &NameTable) -> String {
     let spares: Vec<_> = names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()).collect();
-    let how_to_add = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
+    let how_to_add = format!("set `\"spares\": {}` in `cluster` to add one", spares.len() + 1);
     let spare_list = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
-    format!("a new member must be a spare node{spare_list}, and {how_to_add}")
+    format!("a new member must be a spare node{spare_list}, so {how_to_add}")
 }

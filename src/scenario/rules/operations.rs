@@ -40,23 +40,28 @@ fn check_client_group(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
         [get, update, remove, put, delete, write_then_read].into_iter(),
     );
     if !matches!(group.arrival, Arrival::Trace(_)) && get + update + remove + put + delete + write_then_read <= 0.0 {
-        rules.fail(format!("{path}.mix"), "all weights are 0");
+        rules.fail(format!("{path}.mix"), "at least one weight must be greater than 0");
     }
     let weights = [get, update, remove, put, delete, write_then_read];
     if let [only] = weights.into_iter().filter(|weight| *weight > 0.0).collect::<Vec<_>>()[..]
         && only < 1.0
     {
-        let text =
-            format!("weights are relative, so the only one, {only}, is all operations; give the others a weight");
+        let text = format!(
+            "weights are relative, so the only non-zero weight ({only}) accounts for 100% of operations; add \
+                 weights for the other operations"
+        );
         rules.notice(&format!("{path}.mix"), &text);
     }
     if group.keys.count() == Some(0) {
-        rules.fail(format!("{path}.keys"), "there are no keys (got 0, allowed ≥ 1)");
+        rules.fail(format!("{path}.keys"), "the number of keys must be at least 1, got 0");
     }
     if let KeyChoice::Hot(HotKeys { count, hot, .. }) = group.keys
         && !(1..=count).contains(&hot)
     {
-        rules.fail(format!("{path}.keys.hot.hot"), format!("{hot} of {count} keys cannot be hot (allowed 1 to all)"));
+        rules.fail(
+            format!("{path}.keys.hot.hot"),
+            format!("must be between 1 and the number of keys ({count}), got {hot}"),
+        );
     }
     if let Arrival::Open(open) = &group.arrival {
         if open.rate.events <= 0.0 {
@@ -71,7 +76,7 @@ fn check_client_group(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     if let Some(stop) = group.stop
         && stop <= group.start
     {
-        rules.fail(format!("{path}.stop"), format!("{stop} is not after `start` {}", group.start));
+        rules.fail(format!("{path}.stop"), format!("must be after `start` ({}), got {stop}", group.start));
     }
 }
 
@@ -82,7 +87,7 @@ const MAX_FAN_OUT: u32 = 10_000;
 fn check_workload(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let path = |field: &str| format!("clients.{}.{field}", group.name);
     if let Some(keys) = group.fan_out.filter(|keys| !(1..=MAX_FAN_OUT).contains(keys)) {
-        rules.fail(path("fan_out"), format!("out of range (got {keys}, allowed 1 to {MAX_FAN_OUT})"));
+        rules.fail(path("fan_out"), format!("must be between 1 and {MAX_FAN_OUT}, got {keys}"));
     }
     if group.fan_out.is_some() && group.mix.get == 0.0 {
         rules.warn_unused_field(&path("fan_out"), "has no effect without `get` in the mix");
@@ -91,7 +96,7 @@ fn check_workload(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
         rules.warn_unused_field(&path("scrambled"), "has no effect unless `keys` is `zipf`");
     }
     if group.trace_rate.is_some_and(|rate| rate.events <= 0.0) {
-        rules.fail(path("trace_rate"), "must be greater than 0 (got 0)".to_string());
+        rules.fail(path("trace_rate"), "must be greater than 0, got 0".to_string());
     }
     for (field, is_set) in [
         ("spread_trace", group.spread_trace.is_some()),
@@ -111,8 +116,8 @@ fn warn_shared_coordinator(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let is_adaptive = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
     if is_adaptive && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
         let text = format!(
-            "the {} sessions share one coordinator, so `cluster.reads.order` knows the reads of all; \
-             independent clients know less, and need a group each",
+            "the {} sessions share one coordinator, so `cluster.reads.order` ranks replicas using the reads of all \
+             sessions; to model independent clients, which have less information, put each in its own group",
             group.count
         );
         rules.notice(&format!("clients.{}.routing", group.name), text);
@@ -149,7 +154,10 @@ fn preference_list_len(rules: &mut RuleChecker<'_>, path: &str, n: Option<u32>) 
     let holders = rules.name_table.holders();
     let list_len = n.unwrap_or(cluster_n);
     if list_len > cluster_n && list_len as usize > holders {
-        rules.fail(format!("{path}.n"), format!("{list_len} is more than the {}", pluralize(holders, "member")));
+        rules.fail(
+            format!("{path}.n"),
+            format!("replication factor {list_len} exceeds the cluster's {}", pluralize(holders, "member")),
+        );
     }
     list_len
 }
@@ -165,7 +173,7 @@ fn check_step_quorum(rules: &mut RuleChecker<'_>, index: usize) {
         let Some(value) = *value else { continue };
         rules.require_positive(format!("{path}.{field}"), value);
         if value > list_len {
-            rules.fail(format!("{path}.{field}"), format!("{value} exceeds n {list_len}"));
+            rules.fail(format!("{path}.{field}"), format!("must be at most n ({list_len}), got {value}"));
         }
     }
 }
@@ -179,18 +187,24 @@ fn check_load_step(rules: &mut RuleChecker<'_>, index: usize) {
     let path = format!("{}.load", rules.step_paths[index]);
     let is_open = |group: &&ClientGroup| matches!(group.arrival, Arrival::Open(_));
     if !(0.0..=MAX_LOAD_FACTOR).contains(&factor) {
-        rules.fail(format!("{path}.factor"), format!("out of range (got {factor}, allowed 0 to {MAX_LOAD_FACTOR})"));
+        rules.fail(format!("{path}.factor"), format!("must be between 0 and {MAX_LOAD_FACTOR}, got {factor}"));
     } else if factor == 1.0 && hot.0 == 0.0 {
-        rules.fail(path, "changes nothing – give `factor` or `hot`");
+        rules.fail(path, "this step does not change the load; set `factor` or `hot`");
     } else if factor != 1.0 && !spec.clients.iter().any(|group| is_open(&group)) {
-        rules.fail(format!("{path}.factor"), "only open clients have a rate – start a further group with `start`");
+        rules.fail(
+            format!("{path}.factor"),
+            "applies only to open-loop clients; to add load, define another client group with a later `start`",
+        );
     } else if let Some(group) = spec.clients.iter().find(|group| factor != 1.0 && !is_open(group)) {
         rules.warn_unused_field(
             &format!("{path}.factor"),
-            format!("has no effect on {}, which is not open", group.name),
+            format!("has no effect on client group {}, which is not open-loop", group.name),
         );
     } else if let Some(group) = spec.clients.iter().find(|group| hot.0 > 0.0 && group.keys == KeyChoice::New) {
-        rules.warn_unused_field(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
+        rules.warn_unused_field(
+            &format!("{path}.hot"),
+            format!("has no effect on client group {}, which uses only new keys", group.name),
+        );
     }
 }
 
@@ -199,7 +213,7 @@ fn check_chaos(rules: &mut RuleChecker<'_>, chaos: &Chaos) {
         let weights = [crash.disk.kept, crash.disk.tail_lost, crash.disk.lost];
         check_finite_weights(rules, "chaos.crash.disk", weights.into_iter());
         if weights.iter().all(|weight| *weight <= 0.0) {
-            rules.fail("chaos.crash.disk", "all weights are 0");
+            rules.fail("chaos.crash.disk", "at least one weight must be greater than 0");
         }
     }
     if let Some(cut) = chaos.cut.as_on() {
@@ -210,14 +224,14 @@ fn check_chaos(rules: &mut RuleChecker<'_>, chaos: &Chaos) {
             [halves, isolate, one_way, bridge, majorities_ring].into_iter(),
         );
         if halves + isolate + one_way + bridge + majorities_ring <= 0.0 {
-            rules.fail("chaos.cut.shapes", "all weights are 0");
+            rules.fail("chaos.cut.shapes", "at least one weight must be greater than 0");
         }
     }
     let from = chaos.from.unwrap_or(rules.spec.warmup);
     if let Some(to) = chaos.to.or(rules.spec.duration).filter(|to| *to <= from) {
         rules.fail(
             if chaos.to.is_some() { "chaos.to" } else { "chaos.from" },
-            format!("chaos ends at {to}, which is not after its start at {from}"),
+            format!("chaos must end after it starts, but it starts at {from} and ends at {to}"),
         );
     }
 }
@@ -249,7 +263,9 @@ fn check_operation_count(rules: &mut RuleChecker<'_>) {
     {
         rules.fail(
             path,
-            format!("`duration` {duration} at this rate is about {total:.3e} operations (allowed at most 2^32)"),
+            format!(
+                "a `duration` of {duration} at this rate gives about {total:.3e} operations, but the limit is 2^32"
+            ),
         );
     }
 }

@@ -31,10 +31,10 @@ fn check_clients(rules: &mut RuleChecker<'_>) {
     for (index, group) in groups.iter().enumerate() {
         let path = format!("clients.{}", group.name);
         if groups[..index].iter().any(|earlier| earlier.name == group.name) {
-            rules.fail(format!("clients.{index}.name"), format!("two groups have the name \"{}\"", group.name));
+            rules.fail(format!("clients.{index}.name"), format!("duplicate client group name \"{}\"", group.name));
         }
         if rules.name_table.scripted_client_index(&group.name).is_some() {
-            rules.fail(format!("{path}.name"), format!("\"{}\" is also a scripted client", group.name));
+            rules.fail(format!("{path}.name"), format!("\"{}\" is already the name of a scripted client", group.name));
         }
         let location = match &group.location {
             Location::Region(name) => Some(Select::Region(name.clone())),
@@ -50,7 +50,10 @@ fn check_clients(rules: &mut RuleChecker<'_>) {
                 .map(|(_, region)| region.as_str())
                 .collect();
             if regions.len() > 1 {
-                let message = format!("the regions {} each have a rack \"{name}\" (give a region)", regions.join(", "));
+                let message = format!(
+                    "rack \"{name}\" is ambiguous because it exists in the regions {}; specify a region instead",
+                    regions.join(", ")
+                );
                 rules.fail(format!("{path}.location"), message);
             }
         }
@@ -63,7 +66,7 @@ fn check_clients(rules: &mut RuleChecker<'_>) {
         if let KeyChoice::Only(keys) = &group.keys
             && keys.is_empty()
         {
-            rules.fail(format!("{path}.keys.only"), "there are no keys");
+            rules.fail(format!("{path}.keys.only"), "at least one key is required");
         }
     }
 }
@@ -169,8 +172,11 @@ fn check_operation(rules: &mut RuleChecker<'_>, action_path: &str, index: usize)
     {
         rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
     } else if let Some(other) = rules.spec.foreign_context_key(&rules.spec.script[index]) {
-        let risk = "so it may replace writes that nobody has seen";
-        rules.notice(&path, format!("this write of {key:?} carries the context of the key {other:?}, {risk}"));
+        let risk = "so it may overwrite versions that no client has read";
+        rules.notice(
+            &path,
+            format!("this write to {key:?} uses the causal context of a different key, {other:?}, {risk}"),
+        );
     }
 }
 
@@ -182,7 +188,7 @@ fn resolve_earlier_step(rules: &mut RuleChecker<'_>, path: &str, name: &str, ind
         // Computing a suggestion compares all names, which is wasted work once errors are only being counted.
         _ if rules.cx.is_full() => String::new(),
         Some(&found) if found == index => format!("step {name:?} cannot wait for itself"),
-        Some(_) => format!("step {name:?} comes later in the list (allowed an earlier one)"),
+        Some(_) => format!("must refer to an earlier step, but {name:?} comes later in the script"),
         None => {
             let known: Vec<&str> = script[..index].iter().filter_map(|step| step.name.as_deref()).collect();
             format!("unknown step {name:?}{}", suggestion(name, known))
@@ -216,7 +222,13 @@ fn check_fault_groups(rules: &mut RuleChecker<'_>, action_path: &str, between: &
         if !ungrouped.is_empty() {
             let names = ungrouped.iter().take(8).copied().collect::<Vec<_>>().join(", ");
             let ellipsis = if ungrouped.len() > 8 { " …" } else { "" };
-            rules.notice(action_path, format!("in no group, so not cut off from any node: {names}{ellipsis}"));
+            rules.notice(
+                action_path,
+                format!(
+                    "these nodes are not on any side of the partition, so they can still reach every node: \
+                 {names}{ellipsis}"
+                ),
+            );
         }
     }
 }
@@ -258,12 +270,12 @@ fn check_step_names(rules: &mut RuleChecker<'_>) {
     for (index, step) in rules.spec.script.iter().enumerate() {
         let Some(name) = step.name.as_deref() else { continue };
         if let Some(first) = seen.insert(name, index) {
-            rules.fail(rules.step_paths[index].clone(), format!("steps {first} and {index} have the name {name:?}"));
+            rules.fail(rules.step_paths[index].clone(), format!("steps {first} and {index} are both named {name:?}"));
         }
         if RESERVED_WINDOWS.contains(&name) && step.action.may_last() {
             rules.fail(
                 format!("{}.name", rules.step_paths[index]),
-                format!("{name:?} is the name of a built-in window"),
+                format!("the name {name:?} is reserved for a built-in window"),
             );
         }
     }
@@ -288,7 +300,7 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
             rules.fail(path.clone(), message);
         }
         if RESERVED_WINDOWS.contains(&name) {
-            rules.fail(path.clone(), "this is the name of a built-in window");
+            rules.fail(path.clone(), "this name is reserved for a built-in window");
         }
         let has_same_window =
             |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && defines_window(step);
@@ -296,7 +308,13 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
             rules.fail(path.clone(), "a step with this name already defines a window");
         }
         if window.from >= window.to {
-            rules.fail(path, format!("ends at {}, which is not after its start at {}", window.to, window.from));
+            rules.fail(
+                path,
+                format!(
+                    "the window must end after it starts, but it ends at {} and starts at {}",
+                    window.to, window.from
+                ),
+            );
         }
     }
 }
@@ -360,7 +378,7 @@ fn check_window_exists(rules: &mut RuleChecker<'_>, path: &str, name: &str) {
     }
     let is_step = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
     let message = if is_step {
-        format!("step {name:?} has no end, so it is not a window – give it `for`")
+        format!("step {name:?} has no end time, so it cannot be used as a window; add `for` to the step")
     } else {
         format!("unknown window {name:?}{}", suggestion(name, known))
     };

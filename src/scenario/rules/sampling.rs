@@ -9,8 +9,10 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         |step: &Step| matches!(step.action, Action::Join(_) | Action::Leave(_) | Action::Replace(_));
     let Some(sample) = spec.sample else {
         if spec.cluster.data.is_some() && spec.script.iter().any(changes_membership) {
-            rules
-                .notice("cluster.data", "without `sample`, a change of the members moves only the keys of the clients");
+            rules.notice(
+                "cluster.data",
+                "without `sample`, a membership change moves only the clients' keys, not this amount of data",
+            );
         }
         return;
     };
@@ -26,15 +28,20 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
         && spec.script.iter().any(|step| step.action.is_fault())
     {
-        rules.notice("cluster.hints.throttle", "without it, a sample of hints is delivered sooner than all would be");
+        rules.notice(
+            "cluster.hints.throttle",
+            "not set, so a sampled run delivers its hints sooner than a full-scale run would",
+        );
     }
 }
 
 /// Returns the field that prevents a group from being sampled, and the reason.
 fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
     match &group.arrival {
-        Arrival::Closed(_) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
-        Arrival::Trace(_) => Some(("arrival", "a trace has no rate to divide")),
+        Arrival::Closed(_) => {
+            Some(("arrival", "closed-loop clients have no fixed rate to scale down; use `open` arrivals"))
+        }
+        Arrival::Trace(_) => Some(("arrival", "a trace has no fixed rate to scale down")),
         Arrival::Open(_) => key_sampling_error(&group.keys).map(|reason| ("keys", reason)),
     }
 }
@@ -42,8 +49,8 @@ fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static s
 /// Returns the reason why `keys` cannot be sampled, if any.
 pub(in crate::scenario) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
-        KeyChoice::Latest(_) => Some("the newest keys have no fixed ranks – use `zipf`"),
-        KeyChoice::Only(_) => Some("named keys cannot stand for others"),
+        KeyChoice::Latest(_) => Some("`latest` keys have no fixed popularity ranking; use `zipf`"),
+        KeyChoice::Only(_) => Some("explicitly named keys cannot represent other keys"),
         _ => None,
     }
 }

@@ -21,10 +21,7 @@ fn check_durations(rules: &mut RuleChecker<'_>) {
     let Some(duration) = spec.duration else {
         if !spec.clients.is_empty() || spec.chaos.is_some() {
             let section = if spec.clients.is_empty() { "chaos" } else { "clients" };
-            rules.fail(
-                "",
-                format!("field `duration` is missing: it is required with `{section}`; add `\"duration\": \"10s\"`"),
-            );
+            rules.fail("", format!("field `duration` is required with `{section}`; add `\"duration\": \"10s\"`"));
         }
         return;
     };
@@ -33,29 +30,29 @@ fn check_durations(rules: &mut RuleChecker<'_>) {
         return;
     }
     if spec.warmup >= duration {
-        rules.fail("warmup", format!("{} is not before the end of `duration` {duration}", spec.warmup));
+        rules.fail("warmup", format!("must be less than `duration` ({duration}), got {}", spec.warmup));
     }
     if duration.0.checked_add(spec.settle.0).is_none_or(|end| end > Span::MAX.0) {
-        rules.fail("settle", "`duration` + `settle` is too long (allowed at most 292 years)");
+        rules.fail("settle", "`duration` + `settle` must be at most 292 years");
     }
     for group in spec.clients.iter().filter(|group| group.start >= duration) {
         rules.fail(
             format!("clients.{}.start", group.name),
-            format!("{} is not before the end of `duration` {duration}", group.start),
+            format!("must be less than `duration` ({duration}), got {}", group.start),
         );
     }
     for group in &spec.clients {
         if let Some(stop) = group.stop.filter(|stop| *stop > duration) {
             rules.fail(
                 format!("clients.{}.stop", group.name),
-                format!("{stop} is after the end of `duration` {duration}"),
+                format!("must be at most `duration` ({duration}), got {stop}"),
             );
         }
     }
     if let Some(chaos) = &spec.chaos
         && let Some(to) = chaos.to.filter(|to| *to > duration)
     {
-        rules.fail("chaos.to", format!("{to} is after the end of `duration` {duration}"));
+        rules.fail("chaos.to", format!("must be at most `duration` ({duration}), got {to}"));
     }
     for (name, window) in spec.windows.iter() {
         if window.to.0 > duration.0.saturating_add(spec.settle.0) {
@@ -82,7 +79,8 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
             && let Some([old, new]) = rules.name_table.nodes_if_racks_differ(&replace.node, &replace.with)
         {
             let message = format!(
-                "{} is in rack {} and {} in {}, so more data may move than {} held; give it that rack in `cluster.nodes`",
+                "{} is in rack {} but {} is in rack {}, so more data may move than {} held; put both in the same \
+                 rack in `cluster.nodes`",
                 new.name, new.rack, old.name, old.rack, old.name
             );
             rules.notice(&format!("{path}.replace.with"), message);
@@ -92,13 +90,16 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
             rules.require_positive(format!("{path}.repeat.times"), repeat.times);
             rules.require_nonzero(format!("{path}.repeat.every"), repeat.every);
             if repeat.times > 1 && step.for_.is_some_and(|length| length > repeat.every) {
-                rules.fail(format!("{path}.repeat.every"), "the fault begins again before it has ended");
+                rules.fail(
+                    format!("{path}.repeat.every"),
+                    "is shorter than the fault, so the fault would repeat before it has ended",
+                );
             }
             let length = repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1)));
             if spec.duration.is_none() && has_background_work(spec) && length > MAX_REPEAT_SPAN.0 {
                 let reason = format!(
-                    "without `duration` the run lasts until the last repetition, and that is more than {MAX_REPEAT_SPAN} after the \
-                     first; shorten it, or set `duration` if you mean it"
+                    "without `duration`, the run lasts until the last repetition, which is more than \
+                     {MAX_REPEAT_SPAN} after the first; shorten the interval, or set `duration` if this is intended"
                 );
                 rules.fail(format!("{path}.repeat.every"), reason);
             }
@@ -107,9 +108,9 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
         let is_inspect = matches!(step.action, Action::Inspect(_));
         let run_end = Span(duration.0.saturating_add(spec.settle.0));
         if is_inspect && start > run_end {
-            rules.fail(format!("{path}.at"), format!("{start} is after the end of the run, {run_end}"));
+            rules.fail(format!("{path}.at"), format!("{start} is after the end of the run ({run_end})"));
         } else if !is_inspect && start >= duration {
-            rules.fail(format!("{path}.at"), format!("{start} is not before the end of `duration` {duration}"));
+            rules.fail(format!("{path}.at"), format!("must be less than `duration` ({duration}), got {start}"));
         }
         let last_start = step.repeat.as_ref().map(|repeat| {
             start.0.saturating_add(repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1))))
@@ -117,7 +118,7 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
         if last_start.is_some_and(|last_start| last_start >= duration.0 && start < duration) {
             rules.fail(
                 format!("{path}.repeat"),
-                format!("the last repetition is not before the end of `duration` {duration}"),
+                format!("the last repetition must start before the end of `duration` ({duration})"),
             );
         }
     }
@@ -181,7 +182,7 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
                     if let (Some((earlier, _)), false) = (states[node].down, states[node].uncertain) {
                         let name = &name_table.nodes[node].name;
                         let earlier = rules.step_name(earlier);
-                        let message = format!("node {name:?} is already down, since step {earlier}");
+                        let message = format!("node {name:?} is already down after step {earlier}");
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
                     states[node].down = Some((index, until));
@@ -190,7 +191,10 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
             Action::Restart(NodesOnly { nodes }) => {
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
                     if states[node].down.is_none() && !states[node].uncertain && spec.chaos.is_none() {
-                        let message = format!("node {:?} is running", name_table.nodes[node].name);
+                        let message = format!(
+                            "cannot restart node {:?} because it is already running",
+                            name_table.nodes[node].name
+                        );
                         rules.fail(format!("{path}.restart.nodes"), message);
                     }
                     states[node].down = None;
@@ -288,7 +292,7 @@ fn set_membership(
     let may_be_refused =
         state.changed_by.is_some() && rules.spec.cluster.membership.commands != AdminCommandPolicy::Forced;
     if state.member == member && !state.uncertain && !may_be_refused {
-        let since = state.changed_by.map(|earlier| format!(", since step {}", rules.step_name(earlier)));
+        let since = state.changed_by.map(|earlier| format!(" after step {}", rules.step_name(earlier)));
         let problem = if member { "is already a member" } else { "is not a member" };
         rules.fail(path, format!("node {name:?} {problem}{}", since.unwrap_or_default()));
     }
@@ -301,7 +305,7 @@ fn check_remaining_members(rules: &mut RuleChecker<'_>, path: &str, leaves: &[us
         || states.iter().zip(&rules.name_table.nodes).filter(|(state, node)| state.member && node.capacity > 0.0);
     if let Some(per_region) = &rules.spec.cluster.replication.per_region {
         if remaining().all(|(_, node)| per_region.counts_for(std::slice::from_ref(&node.region)) == [0]) {
-            rules.fail(path, "this would leave no member in a region that has copies");
+            rules.fail(path, "this would leave no members in any region that holds replicas");
         }
         return;
     }
@@ -314,6 +318,6 @@ fn check_remaining_members(rules: &mut RuleChecker<'_>, path: &str, leaves: &[us
     let names: Vec<&str> = leaves.iter().map(|index| rules.step_name(*index)).collect();
     let steps = if names.len() == 1 { format!("step {}", names[0]) } else { format!("steps {}", names.join(", ")) };
     let message =
-        format!("{steps} would leave {}, fewer than cluster.replication.n {n}", pluralize(remaining, "member"));
+        format!("{steps} would leave {}, fewer than cluster.replication.n ({n})", pluralize(remaining, "member"));
     rules.fail(path, message);
 }

@@ -331,16 +331,16 @@ pub(crate) fn add_to_schema(defs: &mut Json) {
     }
     let classes = [&Chaos::DEFAULT_CLASSES[..], &Chaos::OPT_IN_CLASSES].concat();
     let listed =
-        json!({ "type": "array", "items": { "enum": classes }, "description": "Only these classes of faults." });
+        json!({ "type": "array", "items": { "enum": classes }, "description": "Enables only these fault classes." });
     defs["Chaos"]["properties"]["faults"] = listed.clone();
     also_allow(&mut defs["Chaos"]["properties"]["faults"], listed["items"].clone());
     also_allow(&mut defs["Chaos"], listed);
     also_allow(
         &mut defs["Chaos"],
-        json!({ "enum": ["on", "off"], "description": "The usual classes of faults, or none." }),
+        json!({ "enum": ["on", "off"], "description": "Enables the default fault classes, or disables all faults." }),
     );
     let by_region = json!({
-        "type": "object", "description": "The copies by the name of the region.", "minProperties": 1,
+        "type": "object", "description": "The number of replicas, keyed by region name.", "minProperties": 1,
         "propertyNames": { "not": { "pattern": "^per_" } }, "additionalProperties": { "type": "integer", "minimum": 0 },
     });
     also_allow(&mut defs["RegionalCopies"], by_region);
@@ -353,7 +353,7 @@ pub(crate) fn add_to_schema(defs: &mut Json) {
         .map(str::to_uppercase)
         .collect();
     also_allow(&mut defs["Level"], json!({ "enum": uppercase_levels }));
-    let keys = json!({ "type": "integer", "minimum": 1, "description": "So many keys, chosen uniformly." });
+    let keys = json!({ "type": "integer", "minimum": 1, "description": "The number of keys, chosen uniformly." });
     also_allow(&mut defs["KeyChoice"], keys);
     for definition in ["Expectation", "Versus"] {
         let names = defs[definition]["properties"]["metric"]["anyOf"].as_array_mut().expect("metrics are listed");
@@ -370,7 +370,7 @@ pub(crate) fn add_to_schema(defs: &mut Json) {
     also_allow(&mut defs["Sweep"]["properties"]["axes"], by_path);
     let group = &mut defs["ClientGroup"];
     group["properties"]["rate"] =
-        json!({ "$ref": "#/$defs/Rate", "description": "Open arrivals at this rate, in place of `arrival`." });
+        json!({ "$ref": "#/$defs/Rate", "description": "Shorthand for an open-loop `arrival` at this rate." });
     group["required"] = json!([]);
     group["allOf"] = json!([{ "oneOf": [{ "required": ["arrival"] }, { "required": ["rate"] }] }]);
     let clients = &mut defs["Spec"]["properties"]["clients"];

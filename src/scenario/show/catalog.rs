@@ -139,9 +139,10 @@ impl NameCatalog {
         })?;
         narrow.step.iter().try_for_each(|name| check_known("fault", name, &self.faults))?;
         match metric {
-            Metric::Nines(_) => Err(InputError::new(format!("no run measures `{metric}`")).hint("`nines` computes it")),
+            Metric::Nines(_) => Err(InputError::new(format!("`{metric}` is not measured by simulation runs"))
+                .hint("use the `nines` command to compute it")),
             _ if metric.needs_judge() && self.is_checker_disabled => {
-                Err(InputError::new(format!("`{metric}` needs the judge (checker), but `measure.judge` is false")))
+                Err(InputError::new(format!("`{metric}` requires the checker, but `measure.judge` is false")))
             }
             _ => Ok(()),
         }

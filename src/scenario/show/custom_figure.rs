@@ -149,7 +149,7 @@ impl PlottedQuantity {
                 let pooled = text.trim().strip_prefix(POOLED_PREFIX);
                 let Query { metric, narrow } = crate::scenario::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
                 if pooled.is_some() && !matches!(metric.kind(), metrics::Kind::Share | metrics::Kind::Distribution) {
-                    return Err(InputError::new("only shares, rates and distributions are pooled"));
+                    return Err(InputError::new("only fractions, rates and distributions can be pooled"));
                 }
                 let column = pooled.map_or("", |_| POOLED_PREFIX).to_string() + &metric.column();
                 return Ok(PlottedQuantity { source: DataSource::Metric(metric), narrow, column });
@@ -172,10 +172,7 @@ impl PlottedQuantity {
     }
 
     fn unsplittable_column_error(&self) -> InputError {
-        InputError::new(format!(
-            "`{}` is a column of summary.csv, and has only one value for each setting",
-            self.column
-        ))
+        InputError::new(format!("`{}` is a summary.csv column, so it has only one value per setting", self.column))
     }
 
     pub fn metric(&self) -> Option<&Metric> {
@@ -323,7 +320,10 @@ impl CustomFigure {
         }
         if figure.x == XAxis::Time {
             if figure.y.iter().any(|y| y.is_pooled()) {
-                return Err(("y", InputError::new("a series is not pooled over runs").hint("leave out `pooled.`")));
+                return Err((
+                    "y",
+                    InputError::new("a time series cannot be pooled across runs").hint("omit `pooled.`"),
+                ));
             }
             figure.queries().iter().try_for_each(check_series).map_err(|error| ("y", error))?;
         }
@@ -337,24 +337,29 @@ impl CustomFigure {
         let axes = std::collections::BTreeSet::from_iter(self.baseline.iter().map(|(axis, _)| axis));
         match &self.x {
             _ if self.kind == FigureKind::Markers && self.baseline.is_empty() => Ok(()),
-            _ if axes.len() < self.baseline.len() => invalid("baseline", "has two values on one axis", "give one"),
-            XAxis::Time => invalid(option, "does not go with a figure over time", "compare windows with `window` as x"),
+            _ if axes.len() < self.baseline.len() => {
+                invalid("baseline", "specifies two values for the same axis", "specify one value per axis")
+            }
+            XAxis::Time => {
+                invalid(option, "cannot be used in a time series figure", "to compare windows, use `window` as x")
+            }
             XAxis::Values { .. } => {
-                let hint = format!("name a statistic, such as `{}.p99`", self.y[0].column);
-                invalid(option, "needs numbers, and not a distribution", &hint)
+                let hint = format!("specify a statistic, such as `{}.p99`", self.y[0].column);
+                invalid(option, "requires a single-valued metric, not a distribution", &hint)
             }
             XAxis::Quantity(_) if self.kind != FigureKind::Markers => invalid(
                 "x",
-                "bars, heat maps and tables need an axis here",
-                "one number against another is drawn without a kind",
+                "must be a sweep axis for bar charts, heat maps and tables",
+                "to plot one metric against another, omit the figure kind",
             ),
             _ if self.kind == FigureKind::Heatmap && self.y.len() > 1 => {
-                invalid("y", "a heat map has one number", "make two figures")
+                invalid("y", "a heat map can show only one metric", "use separate figures")
             }
             _ => match self.y.iter().find(|y| y.source == DataSource::Column && !self.baseline.is_empty()) {
-                Some(column) => {
-                    Err(("baseline", column.unsplittable_column_error().hint("a ratio needs the value of each run")))
-                }
+                Some(column) => Err((
+                    "baseline",
+                    column.unsplittable_column_error().hint("a ratio to the baseline requires per-run values"),
+                )),
                 None => Ok(()),
             },
         }
@@ -364,19 +369,19 @@ impl CustomFigure {
         let (values, noun) = match dimension {
             Dimension::Axis(_) => return Ok(()),
             Dimension::Region => (catalog.regions.clone(), "regions"),
-            Dimension::Client => (catalog.groups.clone(), "groups of clients"),
+            Dimension::Client => (catalog.groups.clone(), "client groups"),
             Dimension::Node if catalog.nodes.len() > MAX_SPLIT_NODES => {
                 let error = InputError::new(format!(
-                    "a figure has room for {MAX_SPLIT_NODES} nodes, and the cluster has {}",
+                    "a figure can show at most {MAX_SPLIT_NODES} nodes, but the cluster has {}",
                     catalog.nodes.len()
                 ));
-                return Err(error.hint(format!("name some, as in `{} at {}`", self.y[0], catalog.nodes[0])));
+                return Err(error.hint(format!("select specific nodes, as in `{} at {}`", self.y[0], catalog.nodes[0])));
             }
             Dimension::Node
                 if self.queries().iter().any(|query| query.metric.is_of_balance() && !query.metric.needs_node()) =>
             {
-                return Err(InputError::new("a balance compares nodes, so one node has none")
-                    .hint("draw their `load.share` or `stored.share`"));
+                return Err(InputError::new("cannot split a cluster-wide balance metric by node")
+                    .hint("plot `load.share` or `stored.share` instead"));
             }
             Dimension::Node => (catalog.nodes.clone(), "nodes"),
             Dimension::Window => (catalog.compared_windows(), "faults and no `windows`"),
@@ -414,7 +419,8 @@ fn is_filtered_by(dimension: &Dimension, query: &Query) -> bool {
 }
 
 fn missing_axis_error() -> InputError {
-    InputError::new("no axis is left to draw against").hint("give `time`, `region`, `client`, `node` or `window`")
+    InputError::new("no sweep axis is available for the x-axis")
+        .hint("use `time`, `region`, `client`, `node` or `window`")
 }
 
 /// Parses an entry of `y` as a topic. In `y`, `siblings` means the distribution rather than the topic.
@@ -441,23 +447,25 @@ fn plots_distributions(y: &[PlottedQuantity], options: &FigureOptions) -> Result
     match y.iter().chain(&x).find(|quantity| unit(quantity).is_some()) {
         None if options.tail => invalid(
             "tail",
-            "only a distribution has a tail",
-            "name one without a statistic, such as `get.latency`".into(),
+            "applies only to distributions",
+            "specify a metric without a statistic, such as `get.latency`".into(),
         ),
         None => Ok(false),
         Some(distribution) if options.x.is_some() => invalid(
             "x",
-            "a distribution is drawn against its own values",
+            "cannot be set for a distribution, which is plotted against its own values",
             format!("use `by`, or a statistic such as `{}.p99`", distribution.column),
         ),
         Some(distribution) if options.medians => invalid(
             "medians",
-            "a distribution is of all runs together",
-            format!("name a statistic such as `{}.p99`", distribution.column),
+            "does not apply to a distribution, which combines all runs",
+            format!("specify a statistic, such as `{}.p99`", distribution.column),
         ),
-        Some(distribution) if y.iter().any(|other| unit(other) != unit(distribution)) => {
-            invalid("y", "a distribution shares its figure only with others of its unit", "make two figures".into())
-        }
+        Some(distribution) if y.iter().any(|other| unit(other) != unit(distribution)) => invalid(
+            "y",
+            "a distribution can share a figure only with distributions in the same unit",
+            "use separate figures".into(),
+        ),
         Some(_) => Ok(true),
     }
 }
@@ -475,10 +483,12 @@ fn check_filters(query: Query) -> Result<(), InputError> {
 pub(crate) fn check_series(Query { metric, narrow }: &Query) -> Result<(), InputError> {
     match &narrow.window {
         _ if !metric.has_windows() => Err(InputError::new(format!(
-            "`{metric}` is measured only over the whole run, so it has no series: {}",
+            "`{metric}` is measured only over the whole run, so it has no time series: {}",
             metric.why_not_per("window")
         ))),
-        Some(window) => Err(InputError::new(format!("a series covers the whole run, and not the window {window:?}"))),
+        Some(window) => Err(InputError::new(format!(
+            "a time series covers the whole run and cannot be restricted to the window {window:?}"
+        ))),
         None => Ok(()),
     }
 }

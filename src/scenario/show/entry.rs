@@ -41,7 +41,9 @@ impl ShowEntry {
 
     pub fn queries_split_by(&self, split: TopicSplit, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
         let names = match self {
-            ShowEntry::Tail { .. } => return Err(InputError::new("`tail` is a table, and a number is needed here")),
+            ShowEntry::Tail { .. } => {
+                return Err(InputError::new("`tail` is a table, but a single metric is required"));
+            }
             ShowEntry::Metric(query) => {
                 catalog.check_query(query)?;
                 return Ok(vec![query.clone()]);

@@ -59,12 +59,12 @@ impl Layout {
             let min = to_mm(WIDTH_RANGE.start()).ceil();
             let max = to_mm(WIDTH_RANGE.end()).floor();
             return Err(
-                InputError::new(format!("with this size of text it must be from {min}mm to {max}mm")).field("--width")
+                InputError::new(format!("must be between {min}mm and {max}mm at this font size")).field("--width")
             );
         }
         if height.is_some_and(|height| height / sheet.scale() > *WIDTH_RANGE.end()) {
             return Err(InputError::new(format!(
-                "with this size of text it must be at most {}mm",
+                "must be at most {}mm at this font size",
                 to_mm(WIDTH_RANGE.end()).floor()
             ))
             .field("--height"));
@@ -84,9 +84,9 @@ pub(crate) fn parse_length(text: &str) -> Result<f64, InputError> {
         Some(length @ 1.0..=10_000.0) => Ok(length),
         Some(10_000.0..) => {
             let widest = (WIDTH_RANGE.end() * PRINT_FONT_SIZE / Sheet::default().text * 25.4 / 96.0).floor();
-            Err(InputError::new(format!("too large: at most {widest}mm, or with larger text 10000px")))
+            Err(InputError::new(format!("must be at most {widest}mm, or 10000px with a larger font size")))
         }
-        Some(_) => Err(InputError::new("too small: at least 1px")),
-        None => Err(InputError::new("a length is a number with mm, cm, in, pt or px, like 84mm")),
+        Some(_) => Err(InputError::new("must be at least 1px")),
+        None => Err(InputError::new("expected a length in mm, cm, in, pt or px, such as 84mm")),
     }
 }

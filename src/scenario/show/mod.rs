@@ -184,18 +184,21 @@ impl ShowConfig {
         };
         let series = queries.len().max(if queries.iter().any(is_per_node) { catalog.nodes.len() } else { 0 }) as u64;
         for Setting { spec, .. } in settings {
-            let duration = spec.duration.ok_or_else(|| InputError::new("a series needs `duration`"))?;
+            let duration = spec.duration.ok_or_else(|| InputError::new("a time series requires `duration`"))?;
             let buckets = duration.0.saturating_add(spec.settle.0).div_ceil(spec.measure.bucket.0);
             if buckets.saturating_mul(series) > MAX_SERIES_VALUES {
                 let detail = if series > queries.len() as u64 {
-                    ", with one for each node in a series of balance or of a level"
+                    ", counting one series per node for balance metrics and per-node gauges"
                 } else {
                     ""
                 };
-                let error = InputError::new(format!("{} buckets × {series} series{detail}", with_commas(buckets)));
+                let error = InputError::new(format!(
+                    "too many values: {} buckets × {series} series{detail}",
+                    with_commas(buckets)
+                ));
                 return Err(error
                     .allowed(format!("at most {} values", with_commas(MAX_SERIES_VALUES)))
-                    .hint("raise `measure.bucket`"));
+                    .hint("increase `measure.bucket`"));
             }
         }
         self.series = queries;
@@ -211,7 +214,7 @@ impl ShowConfig {
     ) -> Result<(), OptionError> {
         check_options(&options)?;
         if self.figures.iter().any(|other| other.name.eq_ignore_ascii_case(&options.name)) {
-            return Err(("name", InputError::new(format!("two figures have the name {:?}", options.name))));
+            return Err(("name", InputError::new(format!("duplicate figure name {:?}", options.name))));
         }
         for (field, pairs) in [("where", &options.only), ("baseline", &options.baseline)] {
             pairs
@@ -273,8 +276,8 @@ fn check_defaults(show: &Show) -> Result<(), OptionError> {
     let blank: ShowFigure = super::decode::defaults();
     let with_defaults = show.apply_defaults(&blank, false);
     if show.figures.is_empty() && with_defaults != blank {
-        let error = InputError::new("has no figure for this size or format");
-        return Err(("figures", error.hint("list a built-in one as `{\"figure\": \"trade-off\"}`")));
+        let error = InputError::new("a size or format is set, but no figures are listed");
+        return Err(("figures", error.hint("list a built-in figure, such as `{\"figure\": \"trade-off\"}`")));
     }
     check_options(&FigureOptions { y: vec![String::new()], ..FigureOptions::from_spec(&with_defaults, 0) })
 }
@@ -289,24 +292,24 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
             Err(("figure", InputError::unknown("figure", name, built_in())))
         }
         Some(_) if !options.y.is_empty() || options.x.is_some() || options.by.is_some() || options.tail => {
-            invalid("figure", "a built-in figure takes no `y`, `x`, `by` or `tail`")
+            invalid("figure", "a built-in figure does not accept `y`, `x`, `by` or `tail`")
         }
         Some(_) if options.kind.is_some() || !options.baseline.is_empty() => {
-            invalid("figure", "a built-in figure takes no `kind` or `baseline`; name a number in `y`")
+            invalid("figure", "a built-in figure does not accept `kind` or `baseline`; specify a metric in `y` instead")
         }
         Some(name) if options.window.is_some() && !WINDOWED_FIGURES.contains(&name) => {
             Err(("window", no_window_error(name)))
         }
         None if options.y.is_empty() && !is_table => {
-            invalid("y", "a figure needs `y`, or `figure` with the name of a built-in one")
+            invalid("y", "a figure requires either `y` or the name of a built-in figure in `figure`")
         }
         None if options.percentile.is_some() => {
-            invalid("percentile", "requires `figure`; `y` names its own percentile")
+            invalid("percentile", "requires `figure`; with `y`, the percentile is part of the metric name")
         }
         other if built_in().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != other) => {
-            invalid("name", "a built-in figure has this name, and would lose its file")
+            invalid("name", "this name belongs to a built-in figure, whose file would be overwritten")
         }
-        _ if options.rename.iter().any(|rule| !rule.contains('=')) => invalid("rename", "needs the form OLD=NEW"),
+        _ if options.rename.iter().any(|rule| !rule.contains('=')) => invalid("rename", "expected OLD=NEW"),
         _ => Ok(()),
     }?;
     options.layout()?;
@@ -323,7 +326,7 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
     for (field, text) in [("x_axis", &options.x_axis), ("y_axis", &options.y_axis)] {
         let change = text.as_deref().map(AxisOverride::parse).transpose().map_err(|error| (field, error))?;
         if change.is_some_and(|change| change.is_log == Some(true) && change.min == Some(0.0)) {
-            return invalid(field, "a logarithmic axis cannot reach 0");
+            return invalid(field, "a logarithmic axis cannot include 0");
         }
     }
     Ok(())

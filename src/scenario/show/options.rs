@@ -193,7 +193,7 @@ impl StyleOverride {
     /// Parses a rule such as `LABEL=green,square,dashed`.
     pub fn parse(text: &str) -> Result<StyleOverride, InputError> {
         let syntax_error =
-            || InputError::new("needs the form LABEL=STYLE, like hedged=green,square,dashed").got(format!("{text:?}"));
+            || InputError::new("expected LABEL=STYLE, such as hedged=green,square,dashed").got(format!("{text:?}"));
         let (label, words) =
             text.rsplit_once('=').filter(|(label, _)| !label.trim().is_empty()).ok_or_else(syntax_error)?;
         let mut parts = [None; 3];
@@ -202,13 +202,12 @@ impl StyleOverride {
                 (0..3).find_map(|part| Some((part, STYLE_NAMES[part].iter().position(|known| *known == word)?)));
             let (part, index) = found.ok_or_else(|| {
                 let [colours, marks, dashes] = STYLE_NAMES.map(|words| words.join(", "));
-                InputError::new(format!("no colour, mark or dashes are called {word:?}"))
-                    .allowed(format!("the colours {colours}; the marks {marks}; the dashes {dashes}"))
+                InputError::new(format!("unknown colour, marker or line style {word:?}"))
+                    .allowed(format!("colours: {colours}; markers: {marks}; line styles: {dashes}"))
             })?;
             if parts[part].replace(index).is_some() {
-                return Err(
-                    InputError::new("takes one colour, one mark and one kind of dashes").got(format!("{text:?}"))
-                );
+                return Err(InputError::new("expected at most one colour, one marker and one line style")
+                    .got(format!("{text:?}")));
             }
         }
         (parts != [None; 3]).then(|| StyleOverride { label: label.trim().into(), parts }).ok_or_else(syntax_error)
@@ -230,8 +229,8 @@ pub(crate) fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
         Ok(99.9 | 999.0) => Ok("p999"),
         Ok(99.0) => Ok("p99"),
         Ok(50.0) => Ok("p50"),
-        _ => Err(InputError::new("named figures have 50, 99 and 99.9")
-            .hint("draw any other by its name, such as `get.latency.p95`")
+        _ => Err(InputError::new("built-in figures support only the percentiles 50, 99 and 99.9")
+            .hint("plot other percentiles by metric name, such as `get.latency.p95`")
             .got(format!("{text:?}"))),
     }
 }
@@ -260,7 +259,7 @@ impl AxisOverride {
         };
         match (limit(min.trim())?, limit(max.trim())?) {
             (min, Some(max)) if min.unwrap_or(0.0) >= max => {
-                Err(InputError::new("the limits must rise").got(format!("{text:?}")))
+                Err(InputError::new("the upper limit must be greater than the lower limit").got(format!("{text:?}")))
             }
             (min, max) => Ok(AxisOverride { is_log, min, max }),
         }
@@ -268,14 +267,14 @@ impl AxisOverride {
 }
 
 fn axis_syntax_error(text: &str) -> InputError {
-    InputError::new("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100%")
+    InputError::new("expected a scale (`log` or `linear`), limits in the axis unit, or both, such as log,0.01%..100%")
         .got(format!("{text:?}"))
 }
 
 /// Returns the error for a built-in figure that cannot be restricted to a window.
 pub(crate) fn no_window_error(figure: &str) -> InputError {
-    InputError::new(format!("`{figure}` cannot be narrowed to a window"))
-        .allowed(WINDOWED_FIGURES.join(", ") + ", and the figures of latency")
+    InputError::new(format!("`{figure}` cannot be restricted to a window"))
+        .allowed(WINDOWED_FIGURES.join(", ") + " and the latency figures")
 }
 
 fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {

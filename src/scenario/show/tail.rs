@@ -16,7 +16,7 @@ pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
     }
     let window = narrow.window.take().unwrap_or_else(|| "all".into());
     if narrow != Narrow::default() {
-        return Err(InputError::new("`tail` can be narrowed only to a window, like `tail in during`"));
+        return Err(InputError::new("`tail` can be filtered only by window, as in `tail in during`"));
     }
     Ok(Some(window))
 }
@@ -34,7 +34,7 @@ pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, O
     }
     let Some(window) = windows.pop() else { return Ok(None) };
     if options.y.len() > 1 {
-        return Err(("y", InputError::new("`tail` cannot share a figure with other numbers")));
+        return Err(("y", InputError::new("`tail` cannot share a figure with other metrics")));
     }
 
     let unsupported = [
@@ -47,11 +47,11 @@ pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, O
     ];
     if let Some((field, _)) = unsupported.into_iter().find(|(_, is_given)| *is_given) {
         let error = InputError::new("does not apply to the stacked bars of `tail`");
-        return Err((field, error.hint("`where` selects settings, and tail.csv has all numbers")));
+        return Err((field, error.hint("use `where` to select settings, or see tail.csv for all values")));
     }
     match &options.window {
         None => Ok(Some(window)),
         Some(other) if window == "all" || window == *other => Ok(Some(other.clone())),
-        Some(_) => Err(("window", InputError::new(format!("contradicts `{}`", format_name(&window))))),
+        Some(_) => Err(("window", InputError::new(format!("conflicts with `{}`", format_name(&window))))),
     }
 }

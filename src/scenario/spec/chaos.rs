@@ -71,7 +71,7 @@ impl Chaos {
             .iter()
             .any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));
         let (field, rates_hint) = if has_fields {
-            ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`")
+            ("faults", ". To model real failure rates, use `failures` and `dynamo-sim nines`")
         } else {
             ("chaos", "")
         };
@@ -79,7 +79,8 @@ impl Chaos {
             return None;
         }
         Some(format!(
-            "also on by default: {}; \"{field}\": [{explicit}] draws no others{rates_hint}",
+            "these fault classes are also enabled by default: {}; use \"{field}\": [{explicit}] to disable \
+             them{rates_hint}",
             implicit.join(", ")
         ))
     }

@@ -124,7 +124,7 @@ fn check_client(client: &ClientGroup, node: &Node, cx: &mut Errors) {
     for name in ["keys", "mix", "fan_out"] {
         if let Some(field) = node.get(name).filter(|field| field.value != super::Value::Null) {
             cx.within(name, |cx| {
-                cx.error(&field.origin, "cannot be used with a trace, which names the keys and operations")
+                cx.error(&field.origin, "cannot be used with a trace, which already defines the keys and operations")
             });
         }
     }
@@ -150,7 +150,7 @@ impl Decode for Location {
             Some(("nowhere", _)) => Some(Location::Nowhere),
             Some((_, Ok(Select::Region(name)))) => Some(Location::Region(name)),
             Some((_, Ok(Select::Rack(name)))) => Some(Location::Rack(name)),
-            _ => wrong(node, cx, "not a location", "\"spread\", \"nowhere\", region:…, rack:…"),
+            _ => wrong(node, cx, "invalid location", "\"spread\", \"nowhere\", \"region:…\" or \"rack:…\""),
         }
     }
     fn encode(&self) -> Json {
@@ -196,7 +196,7 @@ object! {
 fn check_trace(trace: &TraceArrival, node: &Node, cx: &mut Errors) {
     if trace.speed <= 0.0 {
         let origin = node.get("speed").map_or(&node.origin, |speed| &speed.origin);
-        cx.within("speed", |cx| cx.error(origin, "must be greater than 0 (got 0)"));
+        cx.within("speed", |cx| cx.error(origin, "must be greater than 0, got 0"));
     }
 }
 

@@ -90,7 +90,7 @@ impl Decode for Nodes {
         match &node.value {
             Value::Number(_) => u32::decode(node, cx).map(Nodes::Count),
             Value::List(_) => Vec::decode(node, cx).map(Nodes::List),
-            _ => wrong(node, cx, "not nodes", "a count ≥ 1, or a list of names and objects"),
+            _ => wrong(node, cx, "invalid type", "a node count of at least 1 or a list of node names and objects"),
         }
     }
     fn encode(&self) -> serde_json::Value {

@@ -83,7 +83,7 @@ choice! {
         /// A distribution for each leg (message type); `other` covers the rest. Only for delays.
         by_leg => ByLeg(Map<DistSpec<Span>>),
     }
-    also "Lognormal between given percentiles, such as `p50` and `p99.9`." percentiles(Percentiles<T>);
+    also "Interpolates lognormally between the given percentiles, such as `p50` and `p99.9`." percentiles(Percentiles<T>);
 }
 
 object! {
@@ -99,7 +99,7 @@ object! {
 
 fn check_uniform<T: Quantity>(value: &Uniform<T>, node: &Node, cx: &mut Errors) {
     if value.min > value.max {
-        cx.error(&node.origin, "`min` is greater than `max`");
+        cx.error(&node.origin, "`min` must not be greater than `max`");
     } else if value.max.amount() == 0 {
         cx.error(&node.origin, "`max` must be greater than 0");
     }
@@ -119,7 +119,7 @@ object! {
 
 fn check_exponential<T: Quantity>(value: &Exponential<T>, node: &Node, cx: &mut Errors) {
     if value.rate.is_some() && T::TITLE == Size::TITLE {
-        cx.error(&node.origin, "a size has no rate – give its `mean`");
+        cx.error(&node.origin, "a size distribution cannot have a rate; set `mean` instead");
     }
     if value.rate.is_some_and(|rate| rate.events <= 0.0) {
         cx.error(&node.origin, "`rate` must be greater than 0");
@@ -155,7 +155,7 @@ fn check_lognormal<T: Quantity>(value: &Lognormal<T>, node: &Node, cx: &mut Erro
         cx.error(&node.origin, "`median` must be greater than 0");
     }
     if value.p99.is_some_and(|p99| p99 < value.median) {
-        cx.error(&node.origin, "`p99` is less than `median`");
+        cx.error(&node.origin, "`p99` must not be less than `median`");
     }
 }
 
@@ -180,7 +180,7 @@ fn check_scale_shape<T: Quantity>(value: &ScaleShape<T>, node: &Node, cx: &mut E
 fn check_positive_shape(shape: f64, node: &Node, cx: &mut Errors) {
     if shape <= 0.0 {
         let origin = node.get("shape").map_or(&node.origin, |shape| &shape.origin);
-        cx.within("shape", |cx| cx.error(origin, "must be greater than 0 (got 0)"));
+        cx.within("shape", |cx| cx.error(origin, "must be greater than 0, got 0"));
     }
 }
 
@@ -240,13 +240,13 @@ fn check_quantiles<T: Quantity>(value: &Quantiles<T>, node: &Node, cx: &mut Erro
 /// Checks that `points` form a quantile function: fractions increase from 0 to 1, and values never decrease.
 pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), String> {
     let (Some(first), Some(last)) = (points.first(), points.last()) else {
-        return Err("no points".into());
+        return Err("the list of points is empty".into());
     };
     if first.at.0 != 0.0 || last.at.0 != 1.0 || points.len() < 2 {
-        return Err(format!("the points must go from 0 to 1 (got {} to {})", first.at.0, last.at.0));
+        return Err(format!("the quantiles must range from 0 to 1, got {} to {}", first.at.0, last.at.0));
     }
     match points.windows(2).position(|pair| pair[0].at >= pair[1].at || pair[0].value > pair[1].value) {
-        Some(index) => Err(format!("the points must be increasing (point {} is not)", index + 1)),
+        Some(index) => Err(format!("the points must be in increasing order, but point {} is out of order", index + 1)),
         None => Ok(()),
     }
 }
@@ -268,7 +268,7 @@ impl<T: Quantity> Decode for QuantilePoint<T> {
                 let value = cx.within("1", |cx| T::decode(&pair[1], cx));
                 at.zip(value).map(|(at, value)| QuantilePoint { at, value })
             }
-            _ => wrong(node, cx, "not a point", "[fraction, value]"),
+            _ => wrong(node, cx, "invalid point", "[fraction, value]"),
         }
     }
     fn encode(&self) -> serde_json::Value {

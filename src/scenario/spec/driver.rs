@@ -75,7 +75,7 @@ impl Retries {
 fn check_retries(retries: &Retries, node: &Node, cx: &mut Errors) {
     if retries.on.contains(&Outcome::Ok) {
         let origin = node.get("on").map_or(&node.origin, |on| &on.origin);
-        cx.within("on", |cx| cx.error(origin, "\"ok\" is not a failure"));
+        cx.within("on", |cx| cx.error(origin, "cannot retry on \"ok\" because it is not a failure"));
     }
 }
 

@@ -139,7 +139,7 @@ impl Decode for Scalar {
             Value::Number(text) => Some(Scalar::Number(text.clone())),
             Value::Text(text) => Some(Scalar::Text(text.clone())),
             Value::Bool(value) => Some(Scalar::Bool(*value)),
-            _ => wrong(node, cx, "not a value", "a number, a string, true or false"),
+            _ => wrong(node, cx, "invalid type", "a number, a string or a boolean"),
         }
     }
     fn encode(&self) -> Json {
@@ -241,11 +241,11 @@ object! {
 
 fn check_axis(axis: &Axis, node: &Node, cx: &mut Errors) {
     if axis.path.is_some() != axis.values.is_some() {
-        cx.error(&node.origin, "`path` and `values` must be given together");
+        cx.error(&node.origin, "`path` and `values` must be set together");
     }
     let points = axis.values.as_ref().map(Vec::len).or(axis.points.as_ref().map(Vec::len));
     if points == Some(0) {
-        cx.error(&node.origin, "an axis needs at least one point");
+        cx.error(&node.origin, "an axis must have at least one point");
     }
 }
 

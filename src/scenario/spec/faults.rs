@@ -33,7 +33,7 @@ fn check_crash(crash: &Crash, node: &Node, cx: &mut Errors) {
     if crash.announced && crash.silent {
         let origin = node.get("silent").map_or(&node.origin, |silent| &silent.origin);
         cx.within("silent", |cx| {
-            cx.error(origin, "a shutdown that is `announced` is not silent – remove one of the two")
+            cx.error(origin, "a crash cannot be both `announced` and silent; remove one of the two")
         });
     }
 }
@@ -123,11 +123,11 @@ fn check_cut(cut: &Cut, node: &Node, cx: &mut Errors) {
 
 fn check_endpoints(between: Option<&[Selector]>, ends_are_paired: bool, node: &Node, cx: &mut Errors) {
     if !ends_are_paired {
-        cx.error(&node.origin, "`from` and `to` must be given together");
+        cx.error(&node.origin, "`from` and `to` must be set together");
     }
     if between.is_some_and(|groups| groups.len() < 2) {
         let origin = node.get("between").map_or(&node.origin, |between| &between.origin);
-        cx.within("between", |cx| cx.error(origin, "at least two groups are needed"));
+        cx.within("between", |cx| cx.error(origin, "expected at least two groups"));
     }
 }
 
@@ -156,7 +156,7 @@ object! {
 fn check_link_fault(link: &LinkFault, node: &Node, cx: &mut Errors) {
     check_endpoints(link.between.as_deref(), link.from.is_some() == link.to.is_some(), node, cx);
     if link.loss.is_none() && link.duplicate.is_none() && link.slower.is_none() && link.extra.is_none() {
-        cx.error(&node.origin, "this fault does nothing (allowed any of loss, duplicate, slower, extra)");
+        cx.error(&node.origin, "this link fault has no effect; set at least one of loss, duplicate, slower or extra");
     }
 }
 

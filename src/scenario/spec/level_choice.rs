@@ -25,8 +25,8 @@ object! {
 fn check_level_lists(choice: &LevelChoice, node: &Node, cx: &mut Errors) {
     for (field, list) in [("r", &choice.r), ("w", &choice.w)] {
         let problem = match list.as_deref() {
-            Some([]) => "needs at least one level",
-            Some(levels) if levels.len() > 255 => "has more than 255 levels",
+            Some([]) => "must list at least one consistency level",
+            Some(levels) if levels.len() > 255 => "must list at most 255 consistency levels",
             _ => continue,
         };
         cx.within(field, |cx| cx.error(&node.get(field).unwrap_or(node).origin, problem));
@@ -54,8 +54,9 @@ impl Decode for CandidateLevel {
         let QuorumSizeRepr(count, level) = QuorumSizeRepr::decode(node, cx)?;
         let candidate =
             Some(CandidateLevel(count, level)).filter(|candidate| candidate.consistency_level() != UNNAMED_LEVEL);
-        candidate
-            .or_else(|| wrong(node, cx, "not a level that a policy can name", "a count, or a name like \"quorum\""))
+        candidate.or_else(|| {
+            wrong(node, cx, "unsupported consistency level for a policy", "a count or a name such as \"quorum\"")
+        })
     }
     fn encode(&self) -> Json {
         QuorumSizeRepr(self.0, self.1).encode()

@@ -140,7 +140,14 @@ impl Decode for NeedRepr {
             Value::Number(_) => Need { count: Count::Number(u8::decode(node, cx)?), of: Scope::Any },
             Value::Text(text) => find_named(text).or_else(|| decode_word_or(node, &NAMED_LEVELS, "a count", cx))?,
             Value::Map(_) => Need::decode(node, cx)?,
-            _ => return wrong(node, cx, "not a level", "a count, a name like \"quorum\", or {\"count\", \"of\"}"),
+            _ => {
+                return wrong(
+                    node,
+                    cx,
+                    "invalid consistency level",
+                    "a count, a name such as \"quorum\" or a {\"count\", \"of\"} object",
+                );
+            }
         };
         Some(NeedRepr(need))
     }
@@ -159,7 +166,14 @@ impl Decode for Level {
             _ => vec![NeedRepr::decode(node, cx)?],
         };
         let level = Level::new(&needs.iter().map(|need| need.0).collect::<Vec<_>>());
-        level.or_else(|| wrong(node, cx, "not a level", &format!("a list of 1 to {} needs", Level::MAX_REQUIREMENTS)))
+        level.or_else(|| {
+            wrong(
+                node,
+                cx,
+                "invalid consistency level",
+                &format!("a list of 1 to {} requirements", Level::MAX_REQUIREMENTS),
+            )
+        })
     }
     fn encode(&self) -> Json {
         match self.requirements().map(NeedRepr).collect::<Vec<_>>() {
@@ -172,8 +186,10 @@ impl Decode for Level {
             let mut cases = NeedRepr::schema(defs);
             let list = json!({ "type": "array", "items": cases, "minItems": 1, "maxItems": Level::MAX_REQUIREMENTS });
             cases["oneOf"].as_array_mut().expect("a need has several spellings").push(list);
-            cases["description"] =
-                json!("A count, the name of a consistency level, a need, or a list of needs that must all be met.");
+            cases["description"] = json!(
+                "A count, the name of a consistency level, a requirement, or a list of requirements that must \
+                     all be met."
+            );
             cases
         })
     }

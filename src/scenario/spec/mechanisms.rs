@@ -432,8 +432,8 @@ impl Decode for Flush {
         match node.as_text() {
             Some("before_ack") => Some(Flush::BeforeAck),
             Some(text) if text.starts_with(|c: char| c.is_ascii_alphabetic()) => {
-                let allowed = "\"before_ack\" or a period like \"1s\"";
-                cx.refuse(&node.origin, format!("unknown value (got {text:?}, allowed {allowed})"))
+                let allowed = "\"before_ack\" or a period such as \"1s\"";
+                cx.refuse(&node.origin, format!("unknown value {text:?}: expected {allowed}"))
             }
             _ => Span::decode(node, cx).map(Flush::Every),
         }

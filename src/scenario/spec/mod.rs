@@ -189,8 +189,13 @@ impl Decode for Version {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
             Value::Number(text) if text == "1" => Some(Version),
-            Value::Number(text) if text == "2" => cx.refuse(&node.origin, "version 2 needs `scenario::load`"),
-            _ => cx.refuse(&node.origin, format!("scenario version {}, this build supports 1 and 2", node.brief())),
+            Value::Number(text) if text == "2" => {
+                cx.refuse(&node.origin, "a version 2 scenario must be loaded with `scenario::load`")
+            }
+            _ => cx.refuse(
+                &node.origin,
+                format!("unsupported scenario version {}; this build supports versions 1 and 2", node.brief()),
+            ),
         }
     }
     fn encode(&self) -> serde_json::Value {
@@ -242,11 +247,11 @@ impl std::fmt::Display for Digest {
 
 impl Decode for Digest {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        const ALLOWED: &str = "32 hexadecimal digits in quotes";
-        from_text(node, cx, "not a digest", ALLOWED, |text| {
+        const ALLOWED: &str = "a string of 32 hexadecimal digits";
+        from_text(node, cx, "invalid digest", ALLOWED, |text| {
             let is_valid = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
             let digest = if is_valid { u128::from_str_radix(text, 16).ok() } else { None };
-            digest.map(Digest).ok_or_else(|| format!("not a digest (got {}, allowed {ALLOWED})", node.brief()))
+            digest.map(Digest).ok_or_else(|| format!("invalid digest: expected {ALLOWED}, got {}", node.brief()))
         })
     }
     fn encode(&self) -> serde_json::Value {

@@ -89,11 +89,11 @@ object! {
 
 fn check_link(link: &Link, node: &crate::scenario::syntax::json::Node, cx: &mut super::super::errors::Errors) {
     if link.from.is_some() != link.to.is_some() {
-        cx.error(&node.origin, "`from` and `to` must be given together");
+        cx.error(&node.origin, "`from` and `to` must be set together");
     }
     if link.between.as_ref().is_some_and(|ends| ends.len() != 2) {
         let origin = node.get("between").map_or(&node.origin, |between| &between.origin);
-        cx.within("between", |cx| cx.error(origin, "two selectors are needed"));
+        cx.within("between", |cx| cx.error(origin, "expected exactly two selectors"));
     }
     let is_empty = link.delay.is_none()
         && link.loss.is_none()
@@ -101,6 +101,9 @@ fn check_link(link: &Link, node: &crate::scenario::syntax::json::Node, cx: &mut 
         && link.bandwidth.is_none()
         && link.fifo.is_none();
     if is_empty {
-        cx.error(&node.origin, "this link changes nothing (allowed any of delay, loss, duplicate, bandwidth, fifo)");
+        cx.error(
+            &node.origin,
+            "this link has no effect; set at least one of delay, loss, duplicate, bandwidth or fifo",
+        );
     }
 }

@@ -100,7 +100,7 @@ pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Er
     for entry in entries.iter().filter(|entry| origins.get(&entry.name).is_some()) {
         if path_lookup::get(tree, &entry.name).is_none() && !path_lookup::is_field(&schema, &entry.name) {
             let hint = suggestion(&entry.name, path_lookup::fields(&schema).iter().map(String::as_str));
-            cx.error_at("origins".into(), &entry.origin, format!("no field has the path {:?}{hint}", entry.name));
+            cx.error_at("origins".into(), &entry.origin, format!("unknown field path {:?}{hint}", entry.name));
         }
     }
 }

@@ -62,7 +62,7 @@ fn check_version(version: &VersionSpec, node: &Node, cx: &mut Errors) {
     let parts = dot.split_once(':');
     if parts.is_none_or(|(name, count)| parse_name(name).is_err() || count.parse::<u64>().is_err()) {
         let field = node.get("dot").unwrap_or(node);
-        cx.within("dot", |cx| wrong::<()>(field, cx, "not a dot", "a node and a count like \"A:2\""));
+        cx.within("dot", |cx| wrong::<()>(field, cx, "invalid dot", "a node and a counter such as \"A:2\""));
     }
 }
 
@@ -137,7 +137,10 @@ pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx
             let field = node.get("expect").and_then(|expect| expect.get(name)).unwrap_or(node);
             cx.within("expect", |cx| {
                 cx.within(name, |cx| {
-                    cx.error(&field.origin, format!("applies only to {applies_to} (the action is `{}`)", action.name()))
+                    cx.error(
+                        &field.origin,
+                        format!("applies only to {applies_to}, but this step's action is `{}`", action.name()),
+                    )
                 })
             });
         }

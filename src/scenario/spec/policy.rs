@@ -44,7 +44,7 @@ impl NamedPolicy {
 impl Decode for NamedPolicy {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let Some((name, parameters)) = NamedPolicy::split_reference(node) else {
-            return wrong(node, cx, "not a policy", r#""policy:NAME" or {"policy:NAME": {parameters}}"#);
+            return wrong(node, cx, "invalid policy", r#""policy:NAME" or {"policy:NAME": {parameters}}"#);
         };
         let name = parse_name(name).map_err(|message| cx.error(&node.origin, message)).ok()?;
         let decode = |parameters| cx.within(&format!("{PREFIX}{name}"), |cx| Map::decode(parameters, cx));
@@ -59,7 +59,7 @@ impl Decode for NamedPolicy {
         let parameters = json!({ "type": ["object", "null"], "additionalProperties": { "type": ["number", "string", "boolean", "null"] } });
         defs.define("Policy", &|_| {
             json!({
-                "description": "A policy of your own program: policy:NAME, alone or with its parameters.",
+                "description": "A custom policy registered by your program: policy:NAME, with optional parameters.",
                 "oneOf": [
                     { "type": "string", "pattern": pattern },
                     { "type": "object", "minProperties": 1, "maxProperties": 1, "additionalProperties": false,

@@ -109,7 +109,7 @@ impl Decode for TurnWait {
         match node.as_text() {
             Some("recovered") => Some(TurnWait(None)),
             Some(text) if !text.contains(|c: char| c.is_ascii_digit()) && parse_duration(text).is_err() => {
-                super::super::decode::wrong(node, cx, "not a wait", "\"recovered\" or a duration")
+                super::super::decode::wrong(node, cx, "invalid wait", "\"recovered\" or a duration")
             }
             _ => Span::decode(node, cx).map(|wait| TurnWait(Some(wait))),
         }

@@ -286,30 +286,43 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     let origin = |name: &str| node.get(name).map_or(&node.origin, |field| &field.origin);
     let mut reject_if = |name: &str, is_invalid: bool, reason: &str| {
         if is_invalid {
-            cx.within(name, |cx| cx.error(origin(name), format!("{reason} (the action is `{}`)", action.name())));
+            cx.within(name, |cx| {
+                cx.error(origin(name), format!("{reason} (this step's action is `{}`)", action.name()))
+            });
         }
     };
-    reject_if("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
+    reject_if(
+        "for",
+        step.for_.is_some() && !action.may_last(),
+        "`for` applies only to faults that can have a duration",
+    );
     let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
-    reject_if("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
+    reject_if("repeat", step.repeat.is_some() && !may_repeat, "only faults and repairs can be repeated");
     let is_node_fault = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
     let is_rolling = step.in_turn.is_some();
     let is_wipe = matches!(action, Action::Wipe(_));
-    let unsupported = "only a crash, pause, slow, disk_error or wipe can take turns";
+    let unsupported = "applies only to crash, pause, slow, disk_error and wipe steps";
     reject_if("in_turn", is_rolling && !is_node_fault && !is_wipe, unsupported);
-    reject_if("in_turn", is_rolling && is_node_fault && step.for_.is_none(), "requires `for`, the length of a turn");
-    reject_if("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
-    reject_if("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
-    reject_if("picks", step.picks.is_some() && !action.is_operation(), "only an operation has a coordinator");
+    reject_if(
+        "in_turn",
+        is_rolling && is_node_fault && step.for_.is_none(),
+        "requires `for`, the duration of each turn",
+    );
+    reject_if("client", step.client.is_some() && !action.is_operation(), "applies only to client operations");
+    reject_if("draws", step.draws.is_some() && !action.is_operation(), "applies only to client operations");
+    reject_if("picks", step.picks.is_some() && !action.is_operation(), "applies only to client operations");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
-    reject_if("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has a result to expect");
+    reject_if("expect", step.expect.is_some() && !may_expect, "applies only to client operations and inspect steps");
     if step.plus.is_some() && step.after.is_none() {
         cx.within("plus", |cx| cx.error(origin("plus"), "requires `after`"));
     }
     if action.is_operation() && step.client.is_none() {
         cx.error(
             &node.origin,
-            format!("field `client` is missing: `{}` is an operation; add `\"client\": \"ann\"`", action.name()),
+            format!(
+                "field `client` is required because `{}` is a client operation; add `\"client\": \"ann\"`",
+                action.name()
+            ),
         );
     }
     if let Some(expect) = &step.expect {
@@ -507,7 +520,7 @@ pub enum PutContext {
 impl Decode for PutContext {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         const ALLOWED: &str = "\"last_seen\", \"last_read\", \"none\" or the name of a step";
-        from_text(node, cx, "not a context", ALLOWED, |text| match decoded(&json!(text)) {
+        from_text(node, cx, "invalid context", ALLOWED, |text| match decoded(&json!(text)) {
             Some(rule) => Ok(PutContext::Rule(rule)),
             None => parse_name(text).map(PutContext::Step),
         })

@@ -23,7 +23,7 @@ pub const MAX_SETTINGS: u64 = 10_000;
 const MAX_TOTAL_VALUES: u64 = 1 << 25;
 
 const DUPLICATE_NAME_HINT: &str =
-    r#"in a list, each has its own: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
+    r#"to name each axis explicitly, use a list: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
 
 /// The value or label of one axis in a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -113,7 +113,7 @@ pub(super) fn rename_clashing_axes(
         }
         let new = disambiguate_name(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
         cx.notice(format!(
-            "sweep.axes.{old}: results already have a column {old:?}, so this axis is called {new:?} there"
+            "sweep.axes.{old}: {old:?} is already a result column, so this axis is renamed to {new:?} in the results"
         ));
         base.sweep.axes[index].name.0.clone_from(&new);
         let values = settings.iter_mut().map(|setting| &mut setting.values);
@@ -166,48 +166,58 @@ pub fn size(sweep: &Sweep) -> u64 {
 pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let axes = &spec.sweep.axes;
     if axes.len() > MAX_AXES {
-        return cx.error_in(tree, "sweep.axes", format!("{} axes (allowed at most {MAX_AXES})", axes.len()));
+        return cx.error_in(tree, "sweep.axes", format!("too many axes: the limit is {MAX_AXES}, got {}", axes.len()));
     }
     let size = size(&spec.sweep);
     if size > MAX_SETTINGS {
-        return cx.error_in(tree, "sweep.axes", format!("{size} combinations (allowed at most {MAX_SETTINGS})"));
+        return cx.error_in(
+            tree,
+            "sweep.axes",
+            format!("too many combinations: the limit is {MAX_SETTINGS}, got {size}"),
+        );
     }
     let values = tree.value_count();
     if size * values > MAX_TOTAL_VALUES {
-        let message = format!("{size} combinations of a scenario with {values} values (allowed at most 2^25 in all)");
+        let message = format!(
+            "the sweep is too large: {size} combinations of {values} JSON values each exceed the limit of 2^25 values"
+        );
         return cx.error_in(tree, "sweep.axes", message);
     }
     for (axis_index, axis) in axes.iter().enumerate() {
         let path = format!("sweep.axes.{}", axis.name);
         if axes[..axis_index].iter().any(|earlier| earlier.name == axis.name) {
-            cx.error_in(tree, &path, format!("two axes have the name {:?}; {DUPLICATE_NAME_HINT}", axis.name.0));
+            cx.error_in(tree, &path, format!("duplicate axis name {:?}; {DUPLICATE_NAME_HINT}", axis.name.0));
         }
         let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.names());
         for field in point_paths.chain(axis.path.as_deref()).filter_map(|path| path.split('.').next()) {
             let hint = match field {
-                "seed" | "sweep" => "`sweep.seeds` or --seeds gives each setting several seeds",
-                "expect" => "`where` limits an expectation to some settings",
+                "seed" | "sweep" => "use `sweep.seeds` or --seeds to run each setting with several seeds",
+                "expect" => "use `where` to restrict an expectation to specific settings",
                 _ => continue,
             };
-            let text = format!("{path}: an axis cannot vary `{field}`, which all settings have in common; {hint}");
+            let text = format!("{path}: an axis cannot vary `{field}` because it is shared by all settings; {hint}");
             cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
         }
         let points = points_of(axis);
         for (point_index, point) in points.iter().enumerate() {
             if points[..point_index].iter().any(|earlier| earlier.same_as(point)) {
-                cx.error_in(tree, &path, format!("two points are called {:?}", point.label()));
+                cx.error_in(tree, &path, format!("duplicate point {:?}", point.label()));
             }
         }
     }
     let runs = size.saturating_mul(spec.sweep.seeds.count());
     if runs > 1 << 32 {
-        cx.error_in(tree, "sweep.seeds", format!("{runs} runs (allowed at most 2^32)"));
+        cx.error_in(tree, "sweep.seeds", format!("too many runs: the limit is 2^32, got {runs}"));
     }
     let base = spec.seed.0;
     if let super::spec::Seeds::Count(count) = spec.sweep.seeds
         && base.checked_add(count - 1).is_none()
     {
-        cx.error_in(tree, "sweep.seeds", format!("{count} seeds starting at {base} go beyond 2^64−1"));
+        cx.error_in(
+            tree,
+            "sweep.seeds",
+            format!("{count} seeds starting at {base} would exceed the maximum seed, 2^64−1"),
+        );
     }
 }
 
@@ -265,8 +275,8 @@ pub(super) fn combination_with_rules(
             if field != path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
                     cx.notice(format!(
-                        "sweep.axes.{}: in version 1, a short form replaces all of {path}, whose other fields then have \
-                         their defaults; the path {field} keeps them, and so does version 2",
+                        "sweep.axes.{}: in version 1, a shorthand value replaces all of {path} and resets its other \
+                         fields to their defaults; to keep them, use the path {field} or version 2",
                         axis.name
                     ));
                 }
@@ -277,7 +287,7 @@ pub(super) fn combination_with_rules(
                 && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
             {
                 let reason =
-                    format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);
+                    format!("--set would have no effect because the sweep axis {:?} overrides this field", axis.name.0);
                 cx.error_at(path.to_string(), &override_origin, reason);
                 is_valid = false;
             }

@@ -184,7 +184,7 @@ impl Node {
         const LENGTH: usize = 60;
         let text = match &self.value {
             Value::List(list) if list.is_empty() => "[]".into(),
-            Value::List(list) => format!("a list of {}", list.len()),
+            Value::List(list) => format!("a list of length {}", list.len()),
             Value::Map(entries) if entries.is_empty() => "{}".into(),
             Value::Map(_) => "an object".into(),
             _ => self.to_json().to_string(),
@@ -290,10 +290,13 @@ pub(crate) fn find_item(list: &[Node], segment: &str) -> Option<usize> {
 pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
     if text.len() > MAX_BYTES {
         let mb = text.len() / 1_000_000;
-        return errors.refuse(&Origin::Nowhere, format!("the file is {mb} MB, the limit is {} MiB", MAX_BYTES >> 20));
+        return errors.refuse(
+            &Origin::Nowhere,
+            format!("the file is too large: {mb} MB exceeds the limit of {} MiB", MAX_BYTES >> 20),
+        );
     }
     if has_too_many_values(text) {
-        return errors.refuse(&Origin::Nowhere, format!("more than the limit of {MAX_VALUES} values"));
+        return errors.refuse(&Origin::Nowhere, format!("too many JSON values: the limit is {MAX_VALUES}"));
     }
     let text = &*lone_cr_to_lf(text);
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -341,9 +344,9 @@ fn other_format_message(text: &str) -> Option<String> {
     let is_followed_by = |separator: char| first.split_once(separator).is_some_and(|(key, _)| is_key(key.trim_end()));
     let is_section = first.starts_with('[') && is_key(first.trim_matches(['[', ']'])) && text.contains('=');
     let format = match first {
-        _ if first.starts_with("```") => return Some("not JSON: remove the lines with ``` around the scenario".into()),
+        _ if first.starts_with("```") => return Some("invalid JSON: remove the ``` lines around the scenario".into()),
         _ if is_followed_by('=') && ycsb_workload::is_workload(text.lines()) => {
-            return Some("this looks like a YCSB workload; `dynamo-sim import` makes a scenario of it".into());
+            return Some("this looks like a YCSB workload; convert it to a scenario with `dynamo-sim import`".into());
         }
         _ if first == "---" || is_followed_by(':') => "YAML",
         _ if is_section || is_followed_by('=') => "TOML",
@@ -357,26 +360,28 @@ fn syntax_error_message(kind: &ParseErrorKind, body: &str, start: usize) -> Stri
     let word: String = body.get(start..).unwrap_or("").chars().take_while(is_word).take(20).collect();
     match kind {
         _ if body.get(start..).is_some_and(|rest| rest.starts_with(['“', '”', '„', '‘', '\''])) => {
-            "not JSON: texts need straight double quotes (\")".into()
+            "invalid JSON: strings must use straight double quotes (\")".into()
         }
         _ if body.get(start..).is_some_and(|rest| rest.starts_with('#')) => {
-            "not JSON: a comment begins with //, and the file's name ends in .jsonc".into()
+            "invalid JSON: comments must start with // and are allowed only in .jsonc files".into()
         }
-        ParseErrorKind::CommentsNotAllowed => "comments are not allowed in .json – name the file .jsonc".into(),
+        ParseErrorKind::CommentsNotAllowed => {
+            "comments are not allowed in .json files; change the extension to .jsonc".into()
+        }
         ParseErrorKind::TrailingCommasNotAllowed => {
-            "a trailing comma is not allowed in .json – name the file .jsonc, or take the comma out".into()
+            "a trailing comma is not allowed in .json files; remove the comma, or change the extension to .jsonc".into()
         }
-        ParseErrorKind::NestingDepthExceeded => format!("nested deeper than {MAX_DEPTH} levels"),
+        ParseErrorKind::NestingDepthExceeded => format!("JSON is nested deeper than {MAX_DEPTH} levels"),
         ParseErrorKind::UnexpectedWord | ParseErrorKind::UnexpectedToken if !word.is_empty() => {
-            format!("not JSON: unknown word `{word}` (allowed: a text in quotes, a number, true, false, null)")
+            format!("invalid JSON: expected a quoted string, a number, true, false or null, got `{word}`")
         }
-        ParseErrorKind::UnterminatedObject => "not JSON: this object never ends".into(),
-        ParseErrorKind::UnterminatedArray => "not JSON: this list never ends".into(),
+        ParseErrorKind::UnterminatedObject => "invalid JSON: unterminated object".into(),
+        ParseErrorKind::UnterminatedArray => "invalid JSON: unterminated list".into(),
         other => {
             let text = other.to_string();
             let mut chars = text.chars();
             let first = chars.next().map(|c| c.to_lowercase().to_string()).unwrap_or_default();
-            format!("not JSON: {first}{}", chars.as_str().trim_end_matches('.'))
+            format!("invalid JSON: {first}{}", chars.as_str().trim_end_matches('.'))
         }
     }
 }
@@ -422,7 +427,7 @@ impl TreeBuilder<'_> {
     fn build_node(&mut self, value: ast::Value<'_>, depth: usize) -> Option<Node> {
         let origin = self.line_index.origin(value.range());
         if depth >= MAX_DEPTH {
-            return self.errors.refuse(&origin, format!("nested deeper than {MAX_DEPTH} levels"));
+            return self.errors.refuse(&origin, format!("JSON is nested deeper than {MAX_DEPTH} levels"));
         }
         let value = match value {
             ast::Value::StringLit(lit) => Value::Text(lit.value.into_owned()),
@@ -479,13 +484,13 @@ mod tests {
     fn syntax_error_reports_location() {
         assert_eq!(
             parse_error("{ // x\n}", false),
-            "f:1:3: comments are not allowed in .json – name the file .jsonc\n"
+            "f:1:3: comments are not allowed in .json files; change the extension to .jsonc\n"
         );
         assert!(parse_error("{\"a\": 1,}", false).contains("f:1:8: a trailing comma is not allowed"));
-        assert_eq!(parse_error("[{} {}]", false), "f:1:4: not JSON: expected comma\n");
-        assert!(parse_error("{\"a\": yes}", false).contains("unknown word `yes`"));
+        assert_eq!(parse_error("[{} {}]", false), "f:1:4: invalid JSON: expected comma\n");
+        assert!(parse_error("{\"a\": yes}", false).contains("false or null, got `yes`"));
         assert!(parse_error("{\"a\": NaN}", false).contains("f:1:7"));
-        assert!(parse_error("{\"a\": 1", false).contains("this object never ends"));
+        assert!(parse_error("{\"a\": 1", false).contains("unterminated object"));
         assert!(parse_error("{} {}", false).contains("f:1:4"));
     }
 

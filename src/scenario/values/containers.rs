@@ -68,7 +68,7 @@ pub fn member_name(index: usize, node: &Node) -> String {
 
 impl<T: Decode> Decode for Vec<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let Value::List(list) = &node.value else { return wrong(node, cx, "not a list", "a list in brackets") };
+        let Value::List(list) = &node.value else { return wrong(node, cx, "invalid type", "a list") };
         // A `null` item counts as omitted, even a step of the script.
         let items = list.iter().enumerate().filter(|(_, item)| T::KEEPS_NULL || item.value != Value::Null);
         let decode = |(index, item)| cx.within(&member_name(index, item), |cx| T::decode(item, cx));
@@ -111,7 +111,7 @@ impl<T> Map<T> {
 
 impl<T: Decode> Decode for Map<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let Value::Map(entries) = &node.value else { return wrong(node, cx, "not an object", "an object in braces") };
+        let Value::Map(entries) = &node.value else { return wrong(node, cx, "invalid type", "an object") };
         let mut is_valid = true;
         let mut values: Vec<(String, T)> = Vec::with_capacity(entries.len());
         let mut seen = std::collections::BTreeSet::new();
@@ -120,7 +120,7 @@ impl<T: Decode> Decode for Map<T> {
                 continue;
             }
             if !seen.insert(entry.name.as_str()) {
-                cx.within(&entry.name, |cx| cx.error(&entry.origin, "this field is given twice"));
+                cx.within(&entry.name, |cx| cx.error(&entry.origin, "duplicate field"));
                 is_valid = false;
             }
             match cx.within(&entry.name, |cx| T::decode(&entry.node, cx)) {
@@ -204,7 +204,7 @@ impl<T: Decode> Decode for Mechanism<T> {
             Value::Text(text) if text == "on" => {
                 T::decode(&Node::empty_map(node.origin.clone()), cx).map(Mechanism::On)
             }
-            _ => wrong(node, cx, "not a mechanism", "\"on\", \"off\" or an object of its fields"),
+            _ => wrong(node, cx, "invalid value", "\"on\", \"off\" or an object"),
         }
     }
 
@@ -237,7 +237,7 @@ macro_rules! or_word {
                 match node.as_text() {
                     Some($word) => Some($name(None)),
                     Some(text) if nearest(text, [$word]).is_some() => {
-                        cx.refuse(&node.origin, format!("unknown value (got {text:?}){}", suggestion(text, [$word])))
+                        cx.refuse(&node.origin, format!("unknown value {text:?}{}", suggestion(text, [$word])))
                     }
                     _ => <$inner as Decode>::decode(node, cx).map(|value| $name(Some(value))),
                 }

@@ -42,12 +42,15 @@ pub fn parse_name(text: &str) -> Result<Name, String> {
         return Ok(Name(text.to_string()));
     }
     let truncated: String = text.chars().take(80).collect();
-    Err(format!("not a name (got {truncated:?}, allowed a letter, then letters, digits, _ and -, at most 64)"))
+    Err(format!(
+        "invalid name {truncated:?}: expected a letter followed by letters, digits, _ or -, at most 64 characters \
+         in total"
+    ))
 }
 
 impl Decode for Name {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a name", "a string in quotes", parse_name)
+        from_text(node, cx, "invalid name", "a string", parse_name)
     }
     fn encode(&self) -> Json {
         json!(self.0)
@@ -87,15 +90,15 @@ const MAX_SELECTOR_DEPTH: usize = 16;
 
 /// Parses one term of a selector, or returns why it is invalid.
 pub fn parse_select(text: &str) -> Result<Select, String> {
-    let to_name = |rest: &str| parse_name(rest).map_err(|message| format!("{message} in the selector {text:?}"));
+    let to_name = |rest: &str| parse_name(rest).map_err(|message| format!("{message} (in the selector {text:?})"));
     if text.matches(" of ").nth(MAX_SELECTOR_DEPTH).is_some() {
-        return Err(format!("a selector has `of` at most {MAX_SELECTOR_DEPTH} times"));
+        return Err(format!("a selector may contain `of` at most {MAX_SELECTOR_DEPTH} times"));
     }
     if let Some((count, inner)) = text.split_once(" of ") {
         let count = count.trim().parse::<u32>().ok().filter(|count| *count > 0);
         let Some(count) = count else {
             return Err(format!(
-                "not a selector (got {text:?}, allowed a count ≥ 1 before `of`, like \"2 of rack:r1\")"
+                "invalid selector {text:?}: expected a count of at least 1 before `of`, as in \"2 of rack:r1\""
             ));
         };
         return Ok(Select::Some(count, Box::new(parse_select(inner.trim())?)));
@@ -108,7 +111,7 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         Some(("replicas", rest)) if !rest.is_empty() => Select::Replicas(rest.to_string()),
         Some((kind, _)) => {
             let hint = crate::scenario::errors::suggestion(kind, ["rack", "region", "replicas", "client"]);
-            return Err(format!("not a selector (got {text:?}){hint}"));
+            return Err(format!("invalid selector {text:?}{hint}"));
         }
         None => match text {
             "all" => Select::All,
@@ -138,9 +141,17 @@ impl Decode for Selector {
         let items = match &node.value {
             Value::Text(_) => std::slice::from_ref(node),
             Value::List(list) => list.as_slice(),
-            _ => return wrong(node, cx, "not a selector", "a string like \"n3\" or \"rack:r1\", or a list of them"),
+            _ => {
+                return wrong(
+                    node,
+                    cx,
+                    "invalid selector",
+                    "a string such as \"n3\" or \"rack:r1\", or a list of such strings",
+                );
+            }
         };
-        let part = |item| from_text(item, cx, "not a selector", "a string like \"n3\" or \"rack:r1\"", parse_select);
+        let part =
+            |item| from_text(item, cx, "invalid selector", "a string such as \"n3\" or \"rack:r1\"", parse_select);
         // All parts are parsed first, so that every error is reported.
         let parts: Vec<Option<Select>> = items.iter().map(part).collect();
         parts.into_iter().collect::<Option<_>>().map(Selector)

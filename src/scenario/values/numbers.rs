@@ -13,13 +13,13 @@ const PERCENTAGE_PATTERN: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 /// Parses a non-negative number in any supported notation, or a percentage.
 pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
     let number = quantity::parse_number(text, ParseContext::default());
-    number.map(|number| number.to_f64()).map_err(|error| error.to_input_error(text, "number", "a number ≥ 0"))
+    number.map(|number| number.to_f64()).map_err(|error| error.to_input_error(text, "number", "a non-negative number"))
 }
 
 /// Parses an integer in any supported notation: `1000000`, `1e6`, `1_000_000`, `20.0`.
 pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
     let count = quantity::parse_count(text, quantity::DecimalMark::Unknown);
-    count.map_err(|error| error.to_input_error(text, "count", "a whole number 0 … 2^64−1"))
+    count.map_err(|error| error.to_input_error(text, "count", "an integer from 0 to 2^64−1"))
 }
 
 /// Records an error for a value that should be a JSON number.
@@ -28,7 +28,7 @@ fn reject_non_number<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &s
         Some((text, Err(QuantityError::Ambiguous([left, right])))) => {
             cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {left} or {right}"))
         }
-        Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, problem, &format!("{allowed}, without quotes")),
+        Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, problem, &format!("{allowed} without quotes")),
         _ => wrong(node, cx, problem, allowed),
     }
 }
@@ -37,21 +37,21 @@ fn reject_non_number<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &s
 fn decode_number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
     let Value::Number(text) = &node.value else {
         let percentage = node.as_text().filter(|text| text.contains('%')).and_then(|text| parse_number(text).ok());
-        return percentage.or_else(|| reject_non_number(node, cx, "not a number", allowed));
+        return percentage.or_else(|| reject_non_number(node, cx, "invalid number", allowed));
     };
-    let mut reject = |problem: &str| cx.refuse(&node.origin, format!("{problem} (got {text}, allowed {allowed})"));
+    let mut reject = |problem: &str| cx.refuse(&node.origin, format!("{problem}: expected {allowed}, got {text}"));
     match text.parse::<f64>() {
-        Ok(value) if !value.is_finite() => reject("too large"),
-        Ok(value) if value.is_sign_negative() => reject("no sign is allowed"),
+        Ok(value) if !value.is_finite() => reject("number too large"),
+        Ok(value) if value.is_sign_negative() => reject("negative number"),
         Ok(value) => Some(value),
-        Err(_) => wrong(node, cx, "not a number", allowed),
+        Err(_) => wrong(node, cx, "invalid number", allowed),
     }
 }
 
 /// A non-negative number, such as a factor or a weight.
 impl Decode for f64 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        decode_number(node, cx, "a number ≥ 0")
+        decode_number(node, cx, "a non-negative number")
     }
     fn encode(&self) -> Json {
         // Write integers without a decimal point.
@@ -68,14 +68,14 @@ pub struct Fraction(pub f64);
 
 impl Decode for Fraction {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let value = decode_number(node, cx, "0 to 1")?;
+        let value = decode_number(node, cx, "a fraction from 0 to 1")?;
         if value > 1.0 {
             let hint = if (2.0..=100.0).contains(&value) && node.as_text().is_none() {
-                format!(" – did you mean {}?", value / 100.0)
+                format!("; did you mean {}?", value / 100.0)
             } else {
                 String::new()
             };
-            return cx.refuse(&node.origin, format!("not a fraction (got {}, allowed 0 to 1){hint}", node.brief()));
+            return cx.refuse(&node.origin, format!("must be a fraction between 0 and 1, got {}{hint}", node.brief()));
         }
         Some(Fraction(value))
     }
@@ -89,15 +89,15 @@ impl Decode for Fraction {
 
 fn decode_integer(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
     let allowed = if max == u64::MAX {
-        "a whole number 0 … 2^64−1".to_string()
+        "an integer from 0 to 2^64−1".to_string()
     } else {
-        format!("a whole number 0 … {max}")
+        format!("an integer from 0 to {max}")
     };
-    let Value::Number(text) = &node.value else { return reject_non_number(node, cx, "not a count", &allowed) };
+    let Value::Number(text) = &node.value else { return reject_non_number(node, cx, "invalid count", &allowed) };
     match quantity::parse_number(text, ParseContext::default()).map(|number| number.times(1)) {
         Ok(Ok(value)) if value <= u128::from(max) => Some(value as u64),
-        Ok(Ok(_)) => wrong(node, cx, "too large", &allowed),
-        _ => wrong(node, cx, "not a count", &allowed),
+        Ok(Ok(_)) => wrong(node, cx, "number too large", &allowed),
+        _ => wrong(node, cx, "invalid count", &allowed),
     }
 }
 
@@ -154,13 +154,13 @@ pub fn parse_seed(text: &str) -> Result<u64, String> {
             _ => parse_count(text).ok(),
         },
     };
-    value.ok_or_else(|| format!("not a seed (got {text:?}, allowed a whole number 0 … 2^64−1)"))
+    value.ok_or_else(|| format!("invalid seed: expected an integer from 0 to 2^64−1, got {text:?}"))
 }
 
 impl Decode for Seed {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let (Value::Number(text) | Value::Text(text)) = &node.value else {
-            return wrong(node, cx, "not a seed", "a whole number 0 … 2^64−1");
+            return wrong(node, cx, "invalid seed", "an integer from 0 to 2^64−1");
         };
         parse_seed(text).map(Seed).map_err(|message| cx.error(&node.origin, message)).ok()
     }
@@ -205,7 +205,7 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let hyphenated = text.split_once('-').filter(|(first, _)| parse_seed(first).is_ok());
     let Some((first, last)) = text.split_once("..").or(hyphenated) else {
         return match parse_seed(text)? {
-            0 => Err("at least one seed is needed (got 0)".into()),
+            0 => Err("the number of seeds must be at least 1, got 0".into()),
             count => Ok(Seeds::Count(count)),
         };
     };
@@ -213,7 +213,7 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let first = parse_seed(first)?;
     let last = parse_seed(last.trim_start_matches(['.', '=']))?;
     if first > last {
-        return Err(format!("the range is reversed (got {text:?}) – did you mean \"{last}..{first}\"?"));
+        return Err(format!("the range {text:?} is reversed; did you mean \"{last}..{first}\"?"));
     }
     Ok(Seeds::Range(first, last))
 }
@@ -221,7 +221,7 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
 impl Decode for Seeds {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let (Value::Number(text) | Value::Text(text)) = &node.value else {
-            return wrong(node, cx, "not seeds", "a count, or a range like \"1..20\"");
+            return wrong(node, cx, "invalid seeds", "a count or a range such as \"1..20\"");
         };
         parse_seeds(text).map_err(|message| cx.error(&node.origin, message)).ok()
     }

@@ -31,9 +31,9 @@ pub(crate) fn try_parse_duration(text: &str) -> Result<Span, InputError> {
     match parsed.map_err(|error| Dimension::Time.to_input_error(&error, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
         Ok(_) | Err(Inexact::TooMany) => {
-            Err(InputError::new("too long").got(excerpt(text)).allowed("at most 292 years"))
+            Err(InputError::new("duration too long").got(excerpt(text)).allowed("at most 292 years"))
         }
-        Err(Inexact::Fraction) => Err(InputError::new("not a whole number of nanoseconds").got(excerpt(text))),
+        Err(Inexact::Fraction) => Err(InputError::new("must be a whole number of nanoseconds").got(excerpt(text))),
     }
 }
 
@@ -67,8 +67,8 @@ fn format_size(bytes: u64) -> String {
 fn whole_bytes(bytes: Decimal, text: &str) -> Result<u64, InputError> {
     match bytes.times(1).map(u64::try_from) {
         Ok(Ok(bytes)) => Ok(bytes),
-        Err(Inexact::Fraction) => Err(InputError::new("not a whole number of bytes").got(excerpt(text))),
-        _ => Err(InputError::new("too large").got(excerpt(text)).allowed("below 2^64 B")),
+        Err(Inexact::Fraction) => Err(InputError::new("must be a whole number of bytes").got(excerpt(text))),
+        _ => Err(InputError::new("value too large").got(excerpt(text)).allowed("below 2^64 B")),
     }
 }
 
@@ -76,9 +76,9 @@ impl Decode for Span {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         if let Value::Number(text) = &node.value {
             // Zero needs no unit.
-            return parse_duration(text).ok().or_else(|| wrong(node, cx, "a duration needs a unit", DURATION_SYNTAX));
+            return parse_duration(text).ok().or_else(|| wrong(node, cx, "missing unit", DURATION_SYNTAX));
         }
-        from_text(node, cx, "not a duration", DURATION_SYNTAX, parse_duration)
+        from_text(node, cx, "invalid duration", DURATION_SYNTAX, parse_duration)
     }
     fn encode(&self) -> Json {
         json!(duration_text(*self))
@@ -142,14 +142,14 @@ pub fn parse_rate(text: &str) -> Result<Rate, String> {
 pub(crate) fn try_parse_rate(text: &str) -> Result<Rate, InputError> {
     let (events, per) = quantity::parse_rate(text).map_err(|error| error.to_input_error(text, "rate", RATE_SYNTAX))?;
     if events.digits == u128::MAX {
-        return Err(InputError::new("too large").got(excerpt(text)));
+        return Err(InputError::new("value too large").got(excerpt(text)));
     }
     Ok(Rate { events: events.to_f64(), per: Span(per as u64) })
 }
 
 impl Decode for Rate {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a rate", RATE_SYNTAX, parse_rate)
+        from_text(node, cx, "invalid rate", RATE_SYNTAX, parse_rate)
     }
     fn encode(&self) -> Json {
         let unit = TIME_UNITS.iter().find(|(ns, _)| *ns == u128::from(self.per.0)).expect("a rate is per unit");
@@ -159,7 +159,7 @@ impl Decode for Rate {
         defs.text(
             "Rate",
             &format!("^{NUMBER_PATTERN}/(us|ms|s|min|h|d|µs|sec)$"),
-            "A rate: decimal, slash and unit of time.",
+            "A rate: a number, a slash and a time unit.",
         )
     }
 }
@@ -180,13 +180,13 @@ pub(crate) fn try_parse_size(text: &str) -> Result<Size, InputError> {
 
 impl Decode for Size {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a size", SIZE_SYNTAX, parse_size)
+        from_text(node, cx, "invalid size", SIZE_SYNTAX, parse_size)
     }
     fn encode(&self) -> Json {
         json!(format_size(self.0))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Size", &format!("^{NUMBER_PATTERN}({SIZE_UNIT_PATTERN})$"), "A size: number and unit.")
+        defs.text("Size", &format!("^{NUMBER_PATTERN}({SIZE_UNIT_PATTERN})$"), "A size: a number and a unit.")
     }
 }
 
@@ -206,7 +206,7 @@ pub(crate) fn parse_throughput(text: &str) -> Result<Throughput, InputError> {
 
 impl Decode for Throughput {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a throughput", THROUGHPUT_SYNTAX, |text| Ok(parse_throughput(text)?))
+        from_text(node, cx, "invalid throughput", THROUGHPUT_SYNTAX, |text| Ok(parse_throughput(text)?))
     }
     fn encode(&self) -> Json {
         json!(format!("{}/s", format_size(self.0)))
@@ -242,8 +242,12 @@ pub struct Position(pub u128);
 
 /// Parses a ring position from degrees (rounded down) or from 32 hexadecimal digits.
 pub fn parse_position(text: &str) -> Result<Position, String> {
-    let invalid =
-        || format!("not a position (got {text:?}, allowed a decimal in [0, 360) and deg, or 0x and 32 hex digits)");
+    let invalid = || {
+        format!(
+            "invalid ring position: expected degrees in [0, 360) followed by deg, or 0x followed by 32 hex digits, \
+             got {text:?}"
+        )
+    };
     if let Some(hex) = text.strip_prefix("0x") {
         let exact = hex.len() == 32 && hex.bytes().all(|byte| byte.is_ascii_hexdigit());
         return if exact { u128::from_str_radix(hex, 16).map(Position).map_err(|_| invalid()) } else { Err(invalid()) };
@@ -273,13 +277,19 @@ pub fn parse_position(text: &str) -> Result<Position, String> {
 
 impl Decode for Position {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a position", "degrees like \"95deg\", or 0x and 32 hex digits", parse_position)
+        from_text(
+            node,
+            cx,
+            "invalid ring position",
+            "degrees such as \"95deg\", or 0x followed by 32 hex digits",
+            parse_position,
+        )
     }
     fn encode(&self) -> Json {
         json!(format!("{:#034x}", self.0))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Position", "^([0-9]+(\\.[0-9]+)?deg|0x[0-9a-fA-F]{32})$", "A place on the ring.")
+        defs.text("Position", "^([0-9]+(\\.[0-9]+)?deg|0x[0-9a-fA-F]{32})$", "A position on the ring.")
     }
 }
 
@@ -291,7 +301,7 @@ impl Decode for Token {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let Value::Number(text) = &node.value else { return Position::decode(node, cx).map(Token) };
         let Ok(token) = text.parse::<i64>() else {
-            return wrong(node, cx, "not a token", "a whole number −2^63 … 2^63−1");
+            return wrong(node, cx, "invalid token", "an integer from −2^63 to 2^63−1");
         };
         // A token has 64 bits and a position 128. Put the token in the high half and set all low bits, so that it owns
         // every key whose hash begins with it.
@@ -309,7 +319,7 @@ impl Decode for bool {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Bool(value) => Some(value),
-            _ => wrong(node, cx, "not a bool", "true or false, without quotes"),
+            _ => wrong(node, cx, "invalid type", "true or false without quotes"),
         }
     }
     fn encode(&self) -> Json {
@@ -322,7 +332,7 @@ impl Decode for bool {
 
 impl Decode for String {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a text", "a text in quotes", |text| Ok(text.to_string()))
+        from_text(node, cx, "invalid type", "a string", |text| Ok(text.to_string()))
     }
     fn encode(&self) -> Json {
         json!(self)

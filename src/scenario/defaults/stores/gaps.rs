@@ -48,7 +48,7 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
-        "a killed node loses the hints of its last 10 s; here they survive",
+        "a killed node loses the hints that it stored in the last 10 s; the model keeps them",
     ),
     gap(
         CASSANDRA,
@@ -56,53 +56,60 @@ const GAPS: &[Gap] = &[
             run.stats(&Scope::default()).hints_created > 0
                 && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
         }),
-        "a node that leaves hands the hints that it holds to a member; here they stay with it",
+        "a leaving node transfers its stored hints to another member; in the model, they stay on the leaving node",
     ),
     gap(
         CASSANDRA,
         Trigger::Scenario(restarts_without_disk),
-        "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
+        "a member that has lost its disk cannot restart and must be replaced; in the model, it restarts empty and \
+         serves requests",
     ),
     gap(
         CASSANDRA,
         Trigger::Scenario(seed_joins),
-        "a seed joins without data; here it streams, unless `transfer.joins` is `empty`",
+        "a seed node joins without streaming any data; in the model, it streams data unless `transfer.joins` is \
+         `empty`",
     ),
     gap(
         CASSANDRA,
         Trigger::Scenario(allocates_in_two_racks),
-        "tokens for three copies cannot be allocated in two racks, so a new node does not start; here it joins",
+        "token allocation fails with three replicas in two racks, so a new node does not start; in the model, the \
+         node joins",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Run(membership_change_survives_crash),
-        "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
+        "a membership change fails if the sender or receiver of any of its streams crashes; in the model, only a \
+         join fails, and only if a sender crashes",
     ),
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| !run.end().failed_joins.is_empty()),
-        "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
+        "a node whose join fails remains a pending replica until it is resumed or stopped; in the model, the join \
+         is cancelled",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Scenario(|spec| tombstones_expire(spec) && has_repairs(spec)),
-        "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
-         immediately, which is the worst case",
+        "an expired tombstone is still streamed until it is compacted, so a repair may still delete the data that \
+         it shadows; the model purges it immediately, which is the worst case",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Scenario(has_repairs),
-        "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
+        "a repair reads all data in its ranges, and Cassandra streams whole Merkle tree leaves; in the model, only \
+         the data that differs has a cost",
     ),
     gap(
         &Store::ALL,
         Trigger::None,
-        "a write that too many replicas have failed has an error of its own; here it ends as early, but counts as a `timeout`",
+        "a write that fails on too many replicas returns a distinct error; in the model, it fails just as early but \
+         counts as a `timeout`",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Run(reads_time_out_at_coordinators),
-        "drivers retry some reads that time out at their coordinator; here they do not",
+        "drivers retry some reads that time out at the coordinator; the model's drivers do not",
     ),
     gap(
         CASSANDRA,
@@ -110,44 +117,47 @@ const GAPS: &[Gap] = &[
             config.groups.iter().any(|group| group.driver.resends_gets)
                 && metric_value(run, Metric::Failures(MetricOp::Ops, FailureReason::NoCoordinator)) > 0.0
         }),
-        "the Python driver sends a request that a node refuses to the next one, as Java's do if it is idempotent; here only `retries` does",
+        "when a node refuses a request, the Python driver tries the next node, as do the Java drivers for \
+         idempotent requests; the model does so only with `retries`",
     ),
     gap(
         CASSANDRA,
         Trigger::Run(relays_through_queues),
-        "a node relays a write to its data centre only once the write has passed its own queue; here immediately",
+        "a node relays a write within its data centre only after the write has passed through the node's own queue; \
+         the model relays it immediately",
     ),
     gap(
         CASSANDRA,
         Trigger::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
-        "a replica reads a deadline on its own clock, so it drops all requests of a node that is a timeout behind; here \
-         deadlines ignore `skew`",
+        "a replica checks deadlines against its own clock, so it drops all requests from a node whose clock lags by \
+         a full timeout; in the model, deadlines ignore `skew`",
     ),
     gap(
         SCYLLADB,
         Trigger::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
-        "the time that a request has left counts from when a replica receives it; here also while the replica is paused or cut off",
+        "a request's remaining time counts down only once a replica receives it; in the model, it also counts down \
+         while the replica is paused or partitioned",
     ),
     gap(
         SCYLLADB,
         Trigger::Run(|_, run| timeout_count(run, MetricOp::Put) > 0.0),
-        "a write that times out leaves no hints for silent replicas; here it does",
+        "a write that times out stores no hints for unresponsive replicas; the model stores hints for them",
     ),
     gap(
         RIAK,
         Trigger::Run(|_, run| {
             metric_value(run, Metric::AdmissionRefused) > 0.0 || metric_value(run, Metric::QueueLengthMax) > 1e4
         }),
-        "gets and puts have 50,000 places each, and a vnode refuses requests beyond 10,000; here they share the places, and \
-         vnodes have no limit",
+        "gets and puts are each limited to 50,000 concurrent requests, and a vnode refuses requests beyond 10,000; \
+         in the model, gets and puts share one limit and vnodes have no limit",
     ),
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| {
             timeout_count(run, MetricOp::Put) > 0.0 && metric_value(run, Metric::StorageUtilization) >= 0.95
         }),
-        "a coordinator's own expired write goes to the end of its queue, and hints arrive a page at a time; here neither, and \
-         fewer writes fail under overload: 36 against 48 % at 110 % load",
+        "a coordinator requeues its own expired write, and hints arrive one page at a time; the model does neither, \
+         and fewer writes fail under overload (36 % instead of 48 % at 110 % load)",
     ),
     gap(
         CASSANDRA,
@@ -156,14 +166,14 @@ const GAPS: &[Gap] = &[
                 && metric_value(run, Metric::Count(MetricOp::Get)) > 0.0
                 && metric_value(run, Metric::StorageUtilization) >= 0.75
         }),
-        "with storage 80 % busy, speculative retries make queues unstable: latencies differ widely between seeds, \
-         and the P99 was about half the real one",
+        "at 80 % storage utilisation, speculative retries make queues unstable: simulated latencies vary widely \
+         between seeds, and the simulated P99 was about half the real P99",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Run(saturates_connections),
-        "a Java driver has at most 1,024 requests in flight to a node, and version 3 queues 256 more for up to 5 s; here only \
-         `java-3` has that limit, for a silent replica and without the queue",
+        "a Java driver allows at most 1,024 requests in flight per node, and version 3 queues 256 more for up to 5 \
+         s; in the model, only `java-3` has this limit, only for an unresponsive replica, and without the queue",
     ),
     gap(
         SCYLLADB,
@@ -173,19 +183,20 @@ const GAPS: &[Gap] = &[
                 .iter()
                 .any(|read| read.has_scope(LevelScope::EachRegion))
         }),
-        "reads at `each_quorum` are refused; here they are served",
+        "reads at `each_quorum` are rejected; the model serves them",
     ),
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
-        "without dots, a put that overlaps another brings back the siblings that the other replaced; here they stay replaced, so \
-         a contended key has up to five times too few",
+        "without dotted version vectors, a put that overlaps another put restores the siblings that the other put \
+         replaced; the model does not restore them, so a contended key has up to five times fewer siblings",
     ),
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
-        "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer value; \
-         here the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: false`, use `newest_sibling`",
+        "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer \
+         value; in the model, the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: \
+         false`, use `newest_sibling`",
     ),
     gap(
         RIAK,
@@ -193,23 +204,25 @@ const GAPS: &[Gap] = &[
             let stats = run.stats(&Scope::default());
             stats.puts_closed > 0 && stats.forwarded > 0
         }),
-        "a put that was forwarded to a coordinator that is then killed waits for its timeout; here it ends with the crash",
+        "a forwarded put waits for its timeout if its coordinator is killed; in the model, it ends as soon as the \
+         coordinator crashes",
     ),
     gap(
         RIAK,
         Trigger::Run(late_replicas_fill_slots),
-        "a get holds its place until all replicas have answered, so a slow one makes nodes refuse requests; here the place is \
-         free after the reply",
+        "a get counts against the concurrency limit until all replicas have responded, so a slow replica makes \
+         nodes refuse requests; in the model, it stops counting once the client has a response",
     ),
     gap(
         RIAK,
         Trigger::Run(|config, _| has_disk_error(config)),
-        "the error of a vnode counts against its request; here a fallback is asked in its place",
+        "a vnode error counts as a failed response to the request; the model asks a fallback node instead",
     ),
     gap(
         RIAK,
         Trigger::Scenario(has_blind_deletes),
-        "a delete without a context reads one first; here it replaces only what its client has seen",
+        "a delete without a causal context first reads the current context; in the model, it replaces only the \
+         versions that its client has seen",
     ),
     gap(
         RIAK,
@@ -220,7 +233,8 @@ const GAPS: &[Gap] = &[
                 .max_siblings
                 .is_some_and(|max| metric_value(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
         }),
-        "every vnode counts siblings when it stores a put; here only the coordinator does, before its queue, so a backlog makes too many",
+        "every vnode checks the sibling limit when it stores a put; in the model, only the coordinator checks it, \
+         before queueing the put, so a backlog creates too many siblings",
     ),
     gap(
         RIAK,
@@ -228,12 +242,14 @@ const GAPS: &[Gap] = &[
             config.node.cpu == Span::ZERO
                 && metric_value(run, Metric::Rate(MetricOp::Ops)) > 1e3 * config.node_names.len() as f64
         }),
-        "requests cost CPU, but no figure is known; here they cost none unless you set `cluster.cpu`",
+        "requests use CPU time, but no measurement is available; in the model, they use no CPU time unless you set \
+         `cluster.cpu`",
     ),
     gap(
         RIAK,
         Trigger::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
-        "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
+        "a node runs at most two handoffs at a time, and they delay its requests; in the model, any number of \
+         handoffs run alongside requests",
     ),
     gap(
         RIAK,
@@ -241,46 +257,49 @@ const GAPS: &[Gap] = &[
             membership_change_survives_crash(config, run)
                 && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
         }),
-        "only a leaving node hands off its partitions, so its leave waits while it is down; here other replicas complete it",
+        "only the leaving node hands off its partitions, so the leave stalls while that node is down; in the model, \
+         other replicas complete the handoff",
     ),
     gap(
         &Store::ALL,
         Trigger::Run(|config, _| config.retransmits_lost_packets()),
-        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
-         at 1 % loss, a real P99 was twice as high",
+        "TCP slows down after packet loss, and a large message spans many packets; the model omits both effects, so \
+         it underestimates tail latency: at 1 % loss, a real P99 was twice as high",
     ),
     gap(
         &Store::ALL,
         Trigger::Run(cuts_off_clients),
-        "TCP retransmits what a cut stops between clients and nodes; here it is lost",
+        "TCP retransmits messages that a network partition blocks between clients and nodes; the model drops them",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::None,
-        "compaction, garbage collection and disk time by size; `slow` and `pause` come near",
+        "compaction, garbage collection and size-dependent disk latency; approximate them with `slow` and `pause`",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::None,
-        "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level",
+        "TTLs, batches, lightweight transactions, per-cell timestamps, retries at a lower consistency level",
     ),
     gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "incremental repair and its segments, clock drift"),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::None,
-        "speculation in the second round of a read and in its repair; hint replay that blocks requests",
+        "speculative retry in the second round of a read and in read repair; hint replay that blocks requests",
     ),
-    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on the bytes of requests and on the hints in progress"),
-    gap(CASSANDRA, Trigger::None, "the limit of two hint targets"),
+    gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on request bytes and on hints in flight"),
+    gap(CASSANDRA, Trigger::None, "the limit of two concurrent hint delivery targets"),
     gap(
         CASSANDRA,
         Trigger::None,
-        "the Java driver 4 renews a connection on which more than 256 requests have timed out; here only that to a silent node",
+        "version 4 of the Java driver reopens a connection on which more than 256 requests have timed out; the \
+         model reopens only connections to unresponsive nodes",
     ),
     gap(
         CASSANDRA,
         Trigger::None,
-        "gossip has a connection of its own; here it shares one with requests, and waits behind their lost packets",
+        "gossip uses a dedicated connection; in the model, it shares a connection with requests, so their lost \
+         packets delay it",
     ),
     gap(
         CASSANDRA,
@@ -290,32 +309,34 @@ const GAPS: &[Gap] = &[
     gap(
         SCYLLADB,
         Trigger::Scenario(|_| true),
-        "new keyspaces use tablets by default; here copies are placed and moved by tokens, as with tablets off",
+        "new keyspaces use tablets by default; the model places and moves replicas by token, as if tablets were \
+         disabled",
     ),
     gap(
         SCYLLADB,
         Trigger::Scenario(tombstones_expire),
-        "with tablets, a tombstone is kept until a repair by default; here it expires, as in `tombstone_gc` mode `timeout`, \
-         so deleted values can return",
+        "with tablets, a tombstone is kept until a repair by default; in the model, it expires as in `tombstone_gc` \
+         mode `timeout`, so deleted values can reappear",
     ),
     gap(
         SCYLLADB,
         Trigger::None,
-        "a ping waits for up to 22 s, so a silent node is marked down after 22 to 24 s; here after 20 to 22 s, like a killed one",
+        "a ping waits for up to 22 s, so an unresponsive node is marked down after 22 to 24 s; the model marks it \
+         down after 20 to 22 s, like a killed node",
     ),
     gap(SCYLLADB, Trigger::None, "shards and heat-weighted load balancing"),
     gap(
         RIAK,
         Trigger::None,
-        "with the leveled backend, a read that has answered \"not found\" after two empty vnodes does not repair them from a \
-         later response; here it does, as with Bitcask",
+        "with the leveled backend, a read that returned \"not found\" after two empty vnode responses does not \
+         repair those vnodes from a later response; the model repairs them, as with Bitcask",
     ),
+    gap(RIAK, Trigger::None, "separate `w` and `dw`, one actor per partition, `node_confirms`, object size limits"),
     gap(
         RIAK,
         Trigger::None,
-        "`w` apart from `dw`, an actor for each partition, `node_confirms`, limits on the size of objects",
+        "clusters with fewer nodes than `n_val`; CRDTs other than client-merged sets and counters",
     ),
-    gap(RIAK, Trigger::None, "fewer nodes than `n_val`; CRDTs beyond the sets and counters that clients merge"),
 ];
 
 fn metric_value(run: &Measured, metric: Metric) -> f64 {

@@ -58,10 +58,10 @@ const MECHANISMS: &[Mechanism] = &[
         .caveat("`read_repair` and `hints` also repair replicas"),
     Mechanism::new("gossip membership membership_gossip", "membership", &["gossip_every", "mode"])
         .with_switch_at("membership.gossip_every", "1s", "never")
-        .caveat("failure detection is separate, in `detector`"),
+        .caveat("failure detection is configured separately, in `detector`"),
     Mechanism::new("detector failure_detector failure_detection", "detector", &[])
         .with_switch("local", r#"{"local":{"failures":1000000}}"#)
-        .caveat("a cluster always has a detector, but one can be too patient to suspect a node"),
+        .caveat("the failure detector cannot be disabled, but a very high threshold stops it from suspecting nodes"),
     Mechanism::new("phi phi_accrual", "detector.phi", &["threshold"]).with_switch_at("detector", "phi", "local"),
     Mechanism::new("heartbeat heartbeat_interval", "detector.phi.heartbeat_every", &[]),
     Mechanism::new("sloppy sloppy_quorum quorum_sloppy", "replication.quorum", &[]).with_switch("sloppy", "strict"),

@@ -2,10 +2,20 @@
 
 /// Each entry has space-separated keywords, a description, the path of the target object, and the fields to write.
 const IDIOMS: [(&str, &str, &str, &str); 14] = [
-    ("pr", "reads from a primary", "cluster.replication", r#""r": [2, { "count": 1, "of": "owners" }]"#),
-    ("pw", "writes to a primary", "cluster.replication", r#""w": [2, { "count": 1, "of": "owners" }]"#),
+    (
+        "pr",
+        "reads that require a primary replica",
+        "cluster.replication",
+        r#""r": [2, { "count": 1, "of": "owners" }]"#,
+    ),
+    (
+        "pw",
+        "writes that require a primary replica",
+        "cluster.replication",
+        r#""w": [2, { "count": 1, "of": "owners" }]"#,
+    ),
     ("notfound_ok", "`notfound_ok: false`", "cluster.reads", r#""not_found": "waits""#),
-    ("replay_rate handoff_rate", "the speed of handoff", "cluster.hints", r#""throttle": "1MB/s""#),
+    ("replay_rate handoff_rate", "the hinted handoff rate", "cluster.hints", r#""throttle": "1MB/s""#),
     ("consistency consistency_level", "consistency levels", "cluster.replication", r#""r": "one", "w": "quorum""#),
     (
         "rolling rolling_restart rolling_upgrade",
@@ -13,21 +23,16 @@ const IDIOMS: [(&str, &str, &str, &str); 14] = [
         "script.0",
         r#""crash": "all", "for": "5s", "in_turn": {}"#,
     ),
-    ("think think_time", "closed clients", "clients.0", r#""arrival": { "closed": { "think": "10ms" } }"#),
-    (
-        "ramp spike burst surge sine diurnal",
-        "a change of the load",
-        "script.0",
-        r#""for": "5s", "load": { "factor": 3 }"#,
-    ),
-    ("crdt crdts or_set cart", "sets that merge", "clients.0", r#""data": { "set": { "merge": "or_set" } }"#),
+    ("think think_time", "closed-loop clients", "clients.0", r#""arrival": { "closed": { "think": "10ms" } }"#),
+    ("ramp spike burst surge sine diurnal", "a change in load", "script.0", r#""for": "5s", "load": { "factor": 3 }"#),
+    ("crdt crdts or_set cart", "mergeable sets", "clients.0", r#""data": { "set": { "merge": "or_set" } }"#),
     ("graceful drain", "a clean restart", "script.0", r#""for": "5s", "crash": { "nodes": "n1", "announced": true }"#),
-    ("backoff", "retries with a backoff", "clients.0", r#""retries": { "times": 3, "backoff": { "base": "10ms" } }"#),
+    ("backoff", "retries with backoff", "clients.0", r#""retries": { "times": 3, "backoff": { "base": "10ms" } }"#),
     ("increment counter", "a counter", "clients.0", r#""data": "counter", "mix": { "get": 1, "update": 1 }"#),
     ("power_loss power_failure", "a power failure", "script.0", r#""crash": { "nodes": "all", "disk": "tail_lost" }"#),
     (
         "between_regions",
-        "a delay for one pair of regions",
+        "a delay between two specific regions",
         "network",
         r#""links": [{ "between": ["region:us", "region:eu"], "delay": "40ms" }]"#,
     ),
@@ -36,7 +41,7 @@ const IDIOMS: [(&str, &str, &str, &str); 14] = [
 pub(super) fn advice_for(word: &str) -> Option<String> {
     let (_, description, object, fields) =
         IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|keyword| keyword == word))?;
-    let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("a member of `{list}`"));
+    let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("an entry of `{list}`"));
     Some(format!("for {description}, write `{fields}` in {object}"))
 }
 

@@ -38,7 +38,7 @@ const MAX_WORK: u64 = 300_000;
 const TRIAL_OVERHEAD: u64 = 500;
 
 const WINDOW_HINT: &str =
-    r#"a window is a named fault, or one of `"windows": { "late": { "from": "5s", "to": "9s" } }`"#;
+    r#"use the name of a fault, or define a window, as in `"windows": { "late": { "from": "5s", "to": "9s" } }`"#;
 
 /// Records the errors of a tree that does not decode. Returns the fixed tree if every error was fixed using only values
 /// that the user wrote.
@@ -66,7 +66,10 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
                 let advice = trial.fix.advice(&error.problem.origin, &fixer.tree);
                 let message = match trial.example_field {
                     Some(field) => {
-                        format!("unknown field; did you mean {field}? It takes other values: for example, {advice}")
+                        format!(
+                            "unknown field; did you mean {field}? That field expects a different value: for \
+                             example, {advice}"
+                        )
                     }
                     None => trial.fix.message(&error, &fixer.tree),
                 };
@@ -326,7 +329,11 @@ impl Fixer<'_> {
             return None;
         }
         let name = node_at(&self.tree, group)?.get("name")?.as_text()?;
-        Some(format!("{}; for a side of a cut, list `client:{name}` there instead", error.problem.message))
+        Some(format!(
+            "{}; to put these clients on one side of a network partition, list `client:{name}` in the `cut` step \
+             instead",
+            error.problem.message
+        ))
     }
 
     /// Returns the message for an unknown field that was probably meant for a field of another object, if the file
@@ -349,7 +356,11 @@ impl Fixer<'_> {
         if !are_scalars {
             return None;
         }
-        Some(format!("unknown field; did you mean `{}`? That is already {}", path.join("."), existing.to_json()))
+        Some(format!(
+            "unknown field; did you mean `{}`? That field is already set to {}",
+            path.join("."),
+            existing.to_json()
+        ))
     }
 
     /// Returns whether `error` reports a missing field in an object that also has an unknown field. The unknown field
@@ -368,18 +379,21 @@ impl Fixer<'_> {
                 Some(if text.contains(requirement::OPERATOR_CHARS) {
                     requirement::parse(text).err()?.to_string()
                 } else {
-                    r#"neither a property nor a bound, like "convergence" or "convergence.time < 20s""#.into()
+                    r#"expected a property such as "convergence" or a bound such as "convergence.time < 20s""#.into()
                 })
             }
             ["expect", _, "window"] => Some(format!("{}; {WINDOW_HINT}", error.problem.message)),
             ["chaos", "faults"] => {
                 let Value::Map(chaos) = &self.tree.get("chaos")?.value else { return None };
                 Some(match crate::scenario::shorthand::short_forms::unlisted_class(chaos) {
-                    Some(class) => format!("leaves out {class:?}, which has fields; list it, or remove them"),
-                    None => r#"needs a whole list of classes, like ["crash", "pause"]"#.into(),
+                    Some(class) => format!(
+                        "does not list {class:?}, although that fault class is configured; add it to the list or \
+                         remove its configuration"
+                    ),
+                    None => r#"expected a complete list of fault classes, such as ["crash", "pause"]"#.into(),
                 })
             }
-            ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
+            ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be set".into()),
             ["clients", _, name] if error.kind == DecodeErrorKind::UnknownField => {
                 value_translation::ambiguous_weight_message(node_at(&self.tree, &error.segments[..2])?, name)
             }
@@ -412,7 +426,7 @@ impl Fixer<'_> {
         let example = match (&error.kind, error.segments.split_last()) {
             (DecodeErrorKind::MissingField(name), _) => {
                 let (name, value) = examples::for_missing_field(&cursor, name);
-                Some(format!("add, for example, `{}`", format_fields(&value.wrap_in(name))))
+                Some(format!("for example, add `{}`", format_fields(&value.wrap_in(name))))
             }
             // For a number or a keyword, the message already says what is allowed.
             (DecodeErrorKind::Shape, Some((name, _)))

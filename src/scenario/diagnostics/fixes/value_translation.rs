@@ -105,5 +105,9 @@ pub(super) fn ambiguous_weight_message(group: &Node, name: &str) -> Option<Strin
     if infer_mix(group, &name.to_lowercase(), parse_weight(name, group.get(name)?)?).is_some() {
         return None;
     }
-    Some("unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into())
+    Some(
+        "unknown field; use `mix` for the ratio of operations, or `r` and `w` for the number of replicas that must \
+         respond"
+            .into(),
+    )
 }

@@ -125,8 +125,8 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
         return Ok(Vec::new());
     };
     let base = normalize_base(base);
-    let groups =
-        decode_base_groups(&base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
+    let groups = decode_base_groups(&base)
+        .ok_or_else(|| InputError::new("the base scenario has invalid `clients`; validate that file for details"))?;
     let specs: Vec<&ClientGroup> = groups.iter().map(|group| &group.spec).collect();
     let mut requests = RequestAdapter::new(&base, &specs, test);
     let group_name = |client: Option<&Node>| links.get(client?.as_text()?)?.as_text();
@@ -165,7 +165,9 @@ fn find_group<'a>(groups: &'a [BaseGroup], name: &str, fields: &[&str]) -> Resul
     for pair in groups.windows(2) {
         if fields.iter().any(|field| pair[0].canonical[field] != pair[1].canonical[field]) {
             let known = truncated_list(groups.iter().map(|group| group.name.as_str()), 6);
-            return Err(InputError::new(format!("the base has no client group {name:?}; its groups are {known}")));
+            return Err(InputError::new(format!(
+                "the base scenario has no client group {name:?}; its groups are {known}"
+            )));
         }
     }
     Ok(groups.first())

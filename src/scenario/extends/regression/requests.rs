@@ -51,7 +51,8 @@ impl RequestAdapter {
         let mut is_changed = false;
 
         if self.unused_writes.contains(&entry.name.as_str()) && group.normalized_mix().put > 0.0 {
-            self.replacements.insert(format!("each {} is sent as a put, since no client group has any", entry.name));
+            self.replacements
+                .insert(format!("each {} is sent as a put because no client group uses that operation", entry.name));
             entry.name = "put".into();
             let value = fields.get("add").cloned().unwrap_or_else(|| "v".into());
             fields.retain(|name, _| !["add", "remove", "merge", "r"].contains(&name.as_str()));
@@ -65,7 +66,10 @@ impl RequestAdapter {
             && let Some(local) = self.local_coordinator(via, group)
         {
             let name = &group.name.0;
-            self.replacements.insert(format!("the clients {name} stay in their region, so {local} replaces {via}"));
+            self.replacements.insert(format!(
+                "client group {name} only contacts nodes in its own region, so the coordinator is {local} instead \
+                 of {via}"
+            ));
             fields.insert("via".into(), local.into());
             // The scripted delays applied to the messages of the previous coordinator.
             fields.shift_remove("legs");

@@ -108,13 +108,13 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<
         let error = |reason: String| InputError::new(reason).field(name);
         let length = length.map(parse_duration).transpose().map_err(error)?;
         if length.is_some_and(|length| !(Span::from_secs(1)..=MAX_LENGTH).contains(&length)) {
-            return Err(error("the length is out of range".into()).allowed("1s to 30d"));
+            return Err(error("duration out of range".into()).allowed("1s to 30d"));
         }
         if length.is_some() && name == "add-node" {
-            return Err(error("takes no length: it lasts until the data has moved".into()));
+            return Err(error("does not accept a duration, because the drill runs until the data has moved".into()));
         }
         if requested.iter().any(|(known, _)| *known == name) {
-            return Err(error("is named twice".into()));
+            return Err(error("drill specified more than once".into()));
         }
         requested.push((name, length));
     }

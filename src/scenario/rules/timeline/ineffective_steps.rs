@@ -25,7 +25,8 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
             && let Some(random_term) = terms.find(|term| matches!(term, Select::Some(..)))
         {
             let reason = format!(
-                "`{random_term}` is drawn once in a run, so every repetition hits the same nodes; for others use `in_turn` or `chaos`"
+                "`{random_term}` is chosen once per run, so every repetition affects the same nodes; use `in_turn` \
+                 or `chaos` to vary the nodes"
             );
             rules.notice(&format!("{}.repeat", rules.step_paths[index]), reason);
         }
@@ -38,21 +39,25 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
     let hints = cluster.hints.as_on();
     let rows = match action {
         Action::Run(run) if run.task == Task::Hints => vec![
-            (hints.is_none(), "run.task", "has no effect, since `cluster.hints` is off and no node holds any"),
-            (run.with.is_some(), "run.with", "has no effect: a scan hands hints over to all their owners"),
+            (hints.is_none(), "run.task", "has no effect because `cluster.hints` is off, so no node stores hints"),
+            (run.with.is_some(), "run.with", "has no effect because a hint scan delivers hints to all of their owners"),
             (
                 hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan),
                 "run.task",
-                "delivers only the hints that an earlier scan has found, since `cluster.hints.deliver` is \"second_scan\"",
+                "delivers only the hints found by an earlier scan, because `cluster.hints.deliver` is \"second_scan\"",
             ),
         ],
         Action::Run(run) => {
-            vec![(run.with.as_ref() == Some(&run.node), "run.with", "is the node itself, so nothing is exchanged")]
+            vec![(
+                run.with.as_ref() == Some(&run.node),
+                "run.with",
+                "names the node that runs the task, so nothing is exchanged",
+            )]
         }
         Action::Crash(crash) if crash.disk == DiskFate::TailLost => vec![(
             storage.flush == Flush::BeforeAck,
             "crash.disk",
-            "loses no more than \"kept\", since `cluster.storage.flush` is \"before_ack\"",
+            "has the same effect as \"kept\" because `cluster.storage.flush` is \"before_ack\"",
         )],
         Action::Slow(slow) => {
             let is_instant = storage.throughput.0.is_none()
@@ -60,7 +65,7 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
             vec![(
                 slow.storage != 1.0 && is_instant,
                 "slow.storage",
-                "has no effect while disk latency is not modelled; `cluster.storage.read` and `write` set it",
+                "has no effect because disk latency is not modelled; set `cluster.storage.read` and `write`",
             )]
         }
         Action::Get(_)
@@ -98,17 +103,17 @@ fn ineffective_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'sta
         (
             !(asks.is_empty() || reads && has_order),
             "picks.asks",
-            "has an effect only on a read that asks some replicas, by chance or by their speed",
+            "has no effect unless the step is a read that selects a subset of replicas randomly or by latency",
         ),
         (
             !forwards_to.is_empty() && matches!(step.action, Action::Get(_)),
             "picks.forwards_to",
-            "has no effect, since a get is not forwarded",
+            "has no effect because gets are never forwarded",
         ),
         (
             read_repair.is_some() && !(reads && has_chance),
             "picks.read_repair",
-            "has an effect only on a read whose `read_repair.chance` is between 0 and 1",
+            "has no effect unless the step is a read and `read_repair.chance` is strictly between 0 and 1",
         ),
     ];
     rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, reason)| (field, reason)).collect()

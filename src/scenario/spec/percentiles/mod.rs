@@ -58,12 +58,15 @@ fn decode_field<T: Quantity>(entry: &Entry, cx: &mut Errors) -> Option<QuantileP
     let Some(fraction) = parse_field_name(&entry.name) else {
         return cx.refuse(
             &entry.origin,
-            "not a percentile (allowed `min`, `max`, and names such as `p50`, up to `p99.9999`)",
+            "unknown percentile: expected `min`, `max` or a name such as `p50`, up to `p99.9999`",
         );
     };
     let value = T::decode(&entry.node, cx)?;
     if fraction > 0.0 && value.amount() == 0 {
-        return cx.refuse(&entry.node.origin, "must be greater than 0; if it was rounded to 0, give an estimate");
+        return cx.refuse(
+            &entry.node.origin,
+            "must be greater than 0; if the measurement was rounded to 0, use an estimate",
+        );
     }
     Some(QuantilePoint { at: Fraction(fraction), value })
 }
@@ -80,9 +83,9 @@ fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<
 
     for ((lower, lower_entry), (upper, entry)) in fields.iter().zip(fields.iter().skip(1)) {
         let reason = if lower.at == upper.at {
-            "this percentile is given twice".into()
+            "duplicate percentile".into()
         } else if lower.value > upper.value {
-            format!("is less than `{}`; are both in the right unit?", lower_entry.name)
+            format!("must not be less than `{}`; check the units of both values", lower_entry.name)
         } else {
             continue;
         };
@@ -97,14 +100,15 @@ impl<T: Quantity> Percentiles<T> {
         let is_inner = |point: &QuantilePoint<T>| FRACTION_RANGE.contains(&point.at.0) && point.value.amount() > 0;
         let inner: Vec<_> = points.iter().copied().filter(is_inner).collect();
         let [lowest, .., highest] = inner[..] else {
-            return Err("at least two percentiles are needed, such as `p50` and `p99`");
+            return Err("at least two percentiles are required, such as `p50` and `p99`");
         };
         if highest.at.0 <= 0.01 {
-            return Err("the names are in per cent, so write `p50` for the quantile 0.5");
+            return Err("percentile names range from 0 to 100; write `p50` for the quantile 0.5");
         }
         if lowest.at.0 > 0.5 {
             return Err(
-                "one percentile must be at or below P50, since the tail does not tell the usual value; add `p50`",
+                "at least one percentile must be P50 or lower, because the tail does not determine typical values; \
+                 add `p50`",
             );
         }
         let value_at = |fraction: f64| points.iter().find(|point| point.at.0 == fraction).map(|point| point.value);
@@ -121,11 +125,11 @@ pub(in crate::scenario) fn warn_default_max<T: Quantity>(path: &str, node: &Node
     else {
         return;
     };
-    let text = format!("{path}: `max` is {}, twice the highest percentile", percentiles.max.encode());
+    let text = format!("{path}: `max` defaults to {}, twice the highest percentile", percentiles.max.encode());
     let clamped_fraction = percentiles.clamped_fraction();
     if clamped_fraction > 0.001 {
         cx.notice(format!(
-            "{text}. That cuts the top {} short, so give `max` or `p99.9`",
+            "{text}. This caps the top {} of values; set `max` or `p99.9`",
             precise_percent(clamped_fraction)
         ));
     } else {
@@ -136,10 +140,13 @@ pub(in crate::scenario) fn warn_default_max<T: Quantity>(path: &str, node: &Node
 impl<T: Quantity> Decode for Percentiles<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let Value::Map(entries) = &node.value else {
-            return wrong(node, cx, "not an object", "fields such as `p50` and `p99`");
+            return wrong(node, cx, "invalid type", "an object with fields such as `p50` and `p99`");
         };
         if entries.len() > MAX_FIELDS {
-            let reason = format!("{} percentiles (allowed at most {MAX_FIELDS}); use `quantiles`", entries.len());
+            let reason = format!(
+                "too many percentiles: the limit is {MAX_FIELDS}, got {}; use `quantiles` instead",
+                entries.len()
+            );
             return cx.refuse(&node.origin, reason);
         }
         let points = decode_fields(entries, cx)?;

@@ -49,8 +49,8 @@ pub(in crate::scenario) fn sparse_quantiles_warning<T: Quantity>(points: &[Quant
                 json!({ "percentiles": smooth.encode() }).to_string().replace(',', ", ")
             };
             return Some(format!(
-                "the straight line from P{from} to P{to} makes P{middle} {ratio:.1} times as high as a smooth curve does. \
-                 Write {replacement}"
+                "linear interpolation from P{from} to P{to} makes P{middle} {ratio:.1} times as high as on a smooth \
+                 curve. Write {replacement}"
             ));
         }
     }

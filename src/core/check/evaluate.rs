@@ -202,7 +202,7 @@ impl Evaluation<'_> {
         let right = to_number(self.runs.value(setting, seed, &versus.query), &versus.query)?;
         match versus.comparison {
             Comparison::Difference => Ok(left - right),
-            Comparison::Ratio if right == 0.0 => Err("the ratio is undefined: its denominator is 0".into()),
+            Comparison::Ratio if right == 0.0 => Err("the ratio is undefined because its denominator is 0".into()),
             Comparison::Ratio => Ok(left / right),
         }
     }
@@ -402,7 +402,7 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
-            "too few samples: each run needs {} reads near that time after a write",
+            "too few samples: each run needs {} reads at about that delay after a write",
             with_commas(query.metric.samples_needed())
         )),
         MetricValue::TooFewSamples => {
@@ -412,28 +412,31 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(minimum) => Err(unfinished_reason(minimum, query)),
         MetricValue::NotJudged if query.narrow.nodes.is_some() && !query.metric.has_nodes() => {
-            Err("measured only for all nodes together: remove `node`".into())
+            Err("this metric is not measured per node; remove `node`".into())
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::WithinVersionsAt(versions, _) if versions.0 as usize >= MISSED_SHOWN) => {
-            Err(format!("not measured: with a time, K can be at most {}", MISSED_SHOWN - 1))
+            Err(format!("not measured: in `within_versions(K@T)`, K must be at most {}", MISSED_SHOWN - 1))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..)) => {
             Err(format!("not measured: {HISTORY_TRUNCATED_REASON}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
-            Err("not measured: a group with stale reads has none that late".into())
+            Err("not measured: a client group with stale reads has no reads that long after a write".into())
         }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
-        MetricValue::NothingToMeasure => Err("no data; add the operations or events that it measures".into()),
+        MetricValue::NothingToMeasure => Err("no data; add the operations or events that the metric measures".into()),
     }
 }
 
 fn unfinished_reason(minimum: f64, query: &Query) -> String {
     if query.metric.distribution().is_some_and(|distribution| distribution.op_class().is_some()) {
-        return format!("depends on unfinished operations; the finished ones give {}", shown(minimum, Unit::Ms));
+        return format!(
+            "depends on unfinished operations; the value for finished operations is {}",
+            shown(minimum, Unit::Ms)
+        );
     }
-    let cause = query.metric.cause_of_lower_bound().unwrap_or("not over when the run ended");
-    format!("≥ {}, and {cause}", shown(minimum, query.metric.unit()))
+    let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended");
+    format!("≥ {} ({cause})", shown(minimum, query.metric.unit()))
 }
 
 fn check_bounds(

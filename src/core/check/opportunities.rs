@@ -68,7 +68,7 @@ impl Opportunity {
         match self {
             Self::Write => "no write was acknowledged",
             Self::Delete => "no delete was acknowledged",
-            Self::ReadOfWrittenData => "no key was read after a write of it had been acknowledged",
+            Self::ReadOfWrittenData => "no key was read after an acknowledged write to it",
             Self::ReadAfterOwnWrite => "no session read a key that it had written",
             Self::ReadAfterOwnRead => "no session read a key twice",
             Self::WriteAfterOwnWrite => "no session wrote a key twice",

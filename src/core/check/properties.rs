@@ -224,18 +224,20 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return Finding::NotJudged("the run has no clients");
     };
     if property == Property::Linearizable && violations.undecided() > 0 && violations.of(property).is_none() {
-        return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
+        return Finding::NotJudged("the linearizability check exceeded `measure.check_budget` for at least one key");
     }
     match (violations.of(property), violations.backlog) {
         (Some(_), Some(backlog)) if may_hold_after_backlog(property, backlog) => Finding::NotJudged(match backlog {
             BacklogKind::Storage => "a node's storage queue was not empty at the end; raise `settle`",
             BacklogKind::Repair => {
-                "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
+                "anti-entropy was still waiting for a disk, bandwidth or its throttle at the end; raise `settle`"
             }
-            BacklogKind::Clients => "operations of clients were still queued late in `settle`; raise it",
-            BacklogKind::MembershipChanges => "a join or leave went on until shortly before the end; raise `settle`",
+            BacklogKind::Clients => "client operations were still queued near the end of the run; raise `settle`",
+            BacklogKind::MembershipChanges => {
+                "a join or leave was still in progress shortly before the end; raise `settle`"
+            }
             BacklogKind::Gossip => "gossip was still queued in the network at the end; raise `settle`",
-            BacklogKind::Hints => "a late write left a hint shortly before the end; raise `settle`",
+            BacklogKind::Hints => "a late write created a hint shortly before the end; raise `settle`",
             BacklogKind::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
             BacklogKind::Network => "requests were still queued or in flight in the network at the end",
         }),
@@ -318,7 +320,7 @@ impl ViolationCount {
 }
 
 fn check_each_ring(rings: &Rings<'_>, find_violations: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
     let mut violations = ViolationCount::default();
     for message in rings.iter().flat_map(|(_, ring)| find_violations(layout, ring)) {
         violations.add(|| message);
@@ -354,7 +356,8 @@ fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
         let length = list.len();
         if distinct != length || length < required {
             Some(format!(
-                "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {required}"
+                "the preference list of segment {end} is too short or has duplicates: length {length}, {distinct} \
+                 distinct, {required} required"
             ))
         } else {
             None
@@ -380,7 +383,7 @@ fn ranges_cover_ring(layout: &Layout, ring: &Ring) -> Vec<String> {
         expected_start = Some(bounds.end);
     }
     if are_ranges && ring.segments() > 0 && expected_start != Some(layout.segment_bounds(SegmentId(0)).start) {
-        violations.push("the last segment does not meet the first".to_string());
+        violations.push("there is a gap or an overlap between the last segment and the first".to_string());
     }
     violations
 }
@@ -388,7 +391,7 @@ fn ranges_cover_ring(layout: &Layout, ring: &Ring) -> Vec<String> {
 /// Checks that only the joining node gains segments in a join, and only the leaving node loses them in a leave.
 fn minimal_movement(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
     if rings.len() < 2 {
         return Finding::NotJudged("no node joins or leaves");
     }
@@ -410,7 +413,7 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
                     let losers = format_nodes(names, &change.losers);
                     let when = describe_when(names, Some(*command));
                     let segment = change.segment;
-                    format!("{when} segment {segment} moves from {losers} to {new_owners}")
+                    format!("{when}, segment {segment} moves unnecessarily from {losers} to {new_owners}")
                 });
             }
         }
@@ -422,7 +425,7 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
 /// to their weight.
 fn placement_is_fair(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
     let ring_config = layout.config();
     let mut violations = ViolationCount::default();
     let mut has_replacement = false;
@@ -439,9 +442,15 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                     let owners = format_nodes(names, list);
                     let racks = rack_count(layout, list);
                     if is_spread {
-                        format!("{when} {owners} hold segment {end}, which needs {required} copies there")
+                        format!(
+                            "{when}, segment {end} is placed on {owners}, but the required number of replicas there \
+                             is {required}"
+                        )
                     } else {
-                        format!("{when} {owners} of segment {end} are in {racks} of {total_racks} racks")
+                        format!(
+                            "{when}, the replicas of segment {end} ({owners}) span only {racks} of {total_racks} \
+                             racks"
+                        )
                     }
                 });
             }
@@ -467,7 +476,9 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                     let when = describe_when(names, *command);
                     let member = &names[member.index()];
                     violations.add(|| {
-                        format!("{when} {member} owns {owned} of the partitions; its fair share is {fair_share:.1}")
+                        format!(
+                            "{when}, {member} owns {owned} of the partitions, but its fair share is {fair_share:.1}"
+                        )
                     });
                 }
             }

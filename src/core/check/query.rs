@@ -34,7 +34,7 @@ impl fmt::Display for QueryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             QueryError::Form => {
-                f.write_str("needs the form METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]")
+                f.write_str("expected METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]")
             }
             QueryError::UnknownMetric(path) => write!(f, "unknown metric {path:?}"),
             QueryError::NotMeasuredPer { metric, part } => {
@@ -46,7 +46,7 @@ impl fmt::Display for QueryError {
                 write!(f, "`{metric}` is {problem}")?;
                 Metric::from_path(metric).iter().try_for_each(|known| write!(f, ": {}", known.why_not_per(part)))
             }
-            QueryError::NeedsNode(metric) => write!(f, "`{metric}` needs a node, as in `{metric} at n1`"),
+            QueryError::NeedsNode(metric) => write!(f, "`{metric}` requires a node, for example `{metric} at n1`"),
         }
     }
 }
@@ -59,8 +59,8 @@ impl Narrow {
     pub fn advice_for_more_samples(&self) -> String {
         match self.window.as_deref() {
             None | Some("all" | "after") => "raise `duration`".into(),
-            Some("before") => "let the first fault begin later".into(),
-            Some(window) => format!("make the window `{window}` longer, or raise the rate"),
+            Some("before") => "start the first fault later".into(),
+            Some(window) => format!("lengthen the window `{window}` or raise the request rate"),
         }
     }
 

@@ -104,12 +104,12 @@ impl Dist {
     pub fn check(&self) -> Result<(), String> {
         match self {
             Dist::Constant(_) => Ok(()),
-            Dist::Uniform { min, max } if min > max => Err(format!("min is {min}, above max, which is {max}")),
+            Dist::Uniform { min, max } if min > max => Err(format!("min must be at most max ({max}), got {min}")),
             Dist::Uniform { .. } => Ok(()),
             Dist::Exponential { mean } => check_positive("mean", *mean),
             Dist::Normal { mean, sd } => {
                 if !(*mean >= 0.0 && mean.is_finite()) {
-                    return Err(format!("mean is {mean}, not a number of at least 0"));
+                    return Err(format!("mean must be finite and non-negative, got {mean}"));
                 }
                 check_positive("sd", *sd)
             }
@@ -121,19 +121,19 @@ impl Dist {
             Dist::Mixture(parts) => {
                 for (weight, part) in parts {
                     if !(*weight >= 0.0 && weight.is_finite()) {
-                        return Err(format!("a weight is {weight}, not a number of at least 0"));
+                        return Err(format!("weight must be finite and non-negative, got {weight}"));
                     }
                     part.check()?;
                 }
                 check_positive("the sum of the weights", total_weight(parts))
             }
             Dist::Quantiles(points) => check_quantiles(points),
-            Dist::Samples(values) if values.is_empty() => Err("there are no samples".to_string()),
+            Dist::Samples(values) if values.is_empty() => Err("expected at least one sample".to_string()),
             Dist::Samples(_) => Ok(()),
             Dist::Shifted { of, .. } => of.check(),
             Dist::Scaled { by, of } => {
                 if !(*by >= 0.0 && by.is_finite()) {
-                    return Err(format!("the factor is {by}, not a number of at least 0"));
+                    return Err(format!("the scale factor must be finite and non-negative, got {by}"));
                 }
                 of.check()
             }
@@ -288,7 +288,7 @@ impl Dist {
 
 fn check_positive(name: &str, value: f64) -> Result<(), String> {
     let is_valid = value > 0.0 && value.is_finite();
-    if is_valid { Ok(()) } else { Err(format!("{name} is {value}, not a number above 0")) }
+    if is_valid { Ok(()) } else { Err(format!("{name} must be finite and positive, got {value}")) }
 }
 
 /// Published fits of one-way delays at LinkedIn and Yammer, in nanoseconds.
@@ -369,22 +369,28 @@ fn mixture_quantile(mixture: &Dist, parts: &[(f64, Dist)], p: f64, q: f64) -> f6
 
 fn check_quantiles(points: &[(f64, f64)]) -> Result<(), String> {
     if points.is_empty() {
-        return Err("there are no quantiles".to_string());
+        return Err("expected at least one quantile".to_string());
     }
     for &(fraction, value) in points {
         if !(0.0..=1.0).contains(&fraction) {
-            return Err(format!("a fraction is {fraction}, not between 0 and 1"));
+            return Err(format!("quantile fractions must be between 0 and 1, got {fraction}"));
         }
         if !(value >= 0.0 && value.is_finite()) {
-            return Err(format!("a value is {value}, not a number of at least 0"));
+            return Err(format!("quantile values must be finite and non-negative, got {value}"));
         }
     }
     for pair in points.windows(2) {
         if pair[0].0 >= pair[1].0 {
-            return Err(format!("fraction {} does not come before {}", pair[0].0, pair[1].0));
+            return Err(format!(
+                "quantile fractions must be strictly increasing, got {} before {}",
+                pair[0].0, pair[1].0
+            ));
         }
         if pair[0].1 > pair[1].1 {
-            return Err(format!("the value at {} is above the value at {}", pair[0].0, pair[1].0));
+            return Err(format!(
+                "quantile values must not decrease, but the value at {} exceeds the value at {}",
+                pair[0].0, pair[1].0
+            ));
         }
     }
     Ok(())
@@ -521,13 +527,13 @@ mod tests {
     #[test]
     fn check_names_invalid_parameter() {
         let error_for = |dist: Dist| dist.check().expect_err("the parameters are wrong");
-        assert_eq!(error_for(Dist::Exponential { mean: 0.0 }), "mean is 0, not a number above 0");
-        assert_eq!(error_for(Dist::Uniform { min: 2, max: 1 }), "min is 2, above max, which is 1");
-        assert_eq!(error_for(Dist::Samples(vec![])), "there are no samples");
-        assert_eq!(error_for(Dist::Mixture(vec![])), "the sum of the weights is 0, not a number above 0");
+        assert_eq!(error_for(Dist::Exponential { mean: 0.0 }), "mean must be finite and positive, got 0");
+        assert_eq!(error_for(Dist::Uniform { min: 2, max: 1 }), "min must be at most max (1), got 2");
+        assert_eq!(error_for(Dist::Samples(vec![])), "expected at least one sample");
+        assert_eq!(error_for(Dist::Mixture(vec![])), "the sum of the weights must be finite and positive, got 0");
         assert_eq!(
             error_for(Dist::Quantiles(vec![(0.5, 3.0), (0.9, 2.0)])),
-            "the value at 0.5 is above the value at 0.9"
+            "quantile values must not decrease, but the value at 0.5 exceeds the value at 0.9"
         );
         assert!(Dist::Gamma { shape: f64::NAN, mean: 1.0 }.check().is_err(), "not a number is no shape");
         for dist in example_dists() {

@@ -56,24 +56,24 @@ use CaughtBy::{Check, Seeds};
 mutants! {
     /// Two of three writes are answered when one node has them.
     M01 OWN_COPY_COUNTS_TWICE =
-        "coordinator", "counts its own copy twice towards W", Seeds("acks_are_honest", 5);
+        "coordinator", "counts its own replica twice towards W", Seeds("acks_are_honest", 5);
     /// The answer comes with the messages to the replicas instead of after theirs.
     M02 ACKS_WHEN_SENT =
-        "coordinator", "acknowledges when W copies are sent, not stored", Seeds("acks_are_honest", 5);
+        "coordinator", "acknowledges a write once it is sent to W replicas, before it is stored", Seeds("acks_are_honest", 5);
     /// A strict quorum silently is a sloppy one. Reads and writes share the plan, so it is wrong for both.
     M03 STRICT_QUORUM_COUNTS_STAND_INS =
-        "coordinator", "lets stand-ins count under a strict quorum", Seeds("acks_are_honest", 20);
+        "coordinator", "counts stand-ins towards a strict quorum", Seeds("acks_are_honest", 20);
     /// A sibling that is not returned is not in the context of the next write either, so nothing is lost for good:
     /// reads miss it.
     M04 READ_RETURNS_FIRST_VALUE =
-        "read", "returns the first value of the first answer instead of merging", Seeds("regular", 20);
+        "read", "returns the first value of the first response instead of merging", Seeds("regular", 20);
     /// Two clocks that differ only in who is named are taken for equal. Dotted versions are not compared by clock:
     /// it takes vector clocks, and one writer, since several lose writes without any bug.
     M06 MISSING_ACTOR_IS_EQUAL =
-        "vector clock", "compares a missing actor as equal instead of as 0", Seeds("no_lost_acknowledged_writes", 10);
+        "vector clock", "treats a missing entry as equal instead of as 0 in comparisons", Seeds("no_lost_acknowledged_writes", 10);
     /// Merging depends on who comes last.
     M07 MERGE_TAKES_LAST_COUNTER =
-        "vector clock", "merges an actor that both have by taking the last counter, not the larger", Check("merge_is_least_upper_bound");
+        "vector clock", "merges two entries for one actor by taking the last counter, not the larger", Check("merge_is_least_upper_bound");
     /// What a plain clock of servers does.
     M08 DROPS_UNSEEN_SIBLINGS =
         "dotted versions", "drops siblings that the writer had not seen", Seeds("no_lost_acknowledged_writes", 10);
@@ -82,31 +82,31 @@ mutants! {
         "dotted versions", "keeps siblings that the writer had seen", Check("siblings_bounded");
     /// The identity of a node outlives its data (riak_kv issue 679).
     M10 REUSES_IDENTITY_AFTER_WIPE =
-        "replica", "counts from 1 again under its old identity after it has lost its disk", Seeds("dots_unique", 100);
+        "replica", "keeps its old ID and restarts its counter at 1 after losing its disk", Seeds("dots_unique", 100);
     /// Replicas that heard in different orders differ for ever. It takes a clock so coarse that stamps are equal.
     M12 TIE_KEEPS_FIRST_ARRIVAL =
-        "last write wins", "keeps the first to arrive of two versions with the same timestamp", Seeds("convergence", 20);
+        "last write wins", "breaks timestamp ties by arrival order", Seeds("convergence", 20);
     /// A list of three vnodes may be one machine.
     M13 LIST_REPEATS_NODE =
-        "ring", "does not skip the vnodes of a node that is already in the list", Check("lists_are_distinct");
+        "ring", "does not skip the vnodes of a node that is already in the preference list", Check("lists_are_distinct");
     /// Of the two ways to get the wrap-around wrong this one is not an index out of bounds.
     M14 RING_DOES_NOT_WRAP =
-        "ring", "does not wrap around: positions after the last token go to its owner", Check("ranges_cover_ring");
+        "ring", "does not wrap around: positions after the last token go to that token's owner", Check("ranges_cover_ring");
     /// Tokens are drawn before anybody joins; here they depend on the order in which the first members are named.
     M15 TOKENS_FOLLOW_JOIN_ORDER =
-        "ring", "derives tokens from the order of joins", Check("placement_depends_on_members");
+        "ring", "derives tokens from the join order", Check("placement_depends_on_members");
     /// A batch that is lost on its way is gone.
     M17 DELETES_HINTS_WHEN_SENT =
         "hinted handoff", "deletes hints when they are sent, before the owner has acknowledged them", Seeds("hints_conserved", 50);
     /// Ranges that differ look alike.
     M20 TREE_MISSES_REPAIRS =
-        "Merkle trees", "does not update the hashes on writes by hints and read repair", Seeds("trees_agree", 50);
+        "Merkle trees", "does not update hashes for writes from hints and read repair", Seeds("trees_agree", 50);
     /// Sums cannot see that versions differ.
     M22 LEAF_IGNORES_VERSIONS =
         "Merkle trees", "hashes a leaf's keys without their versions", Seeds("convergence", 20);
     /// Repair makes new siblings, and the next repair more of them.
     M23 REPAIR_MAKES_NEW_DOT =
-        "read repair", "writes back under a new dot", Seeds("read_repair_is_sound", 20);
+        "read repair", "assigns a new dot to the repaired version", Seeds("read_repair_is_sound", 20);
     /// Here any message is a sign of life too, so that as well is not believed.
     M25 NEVER_REFUTES_SUSPICION =
         "failure detector", "never refutes a suspicion", Seeds("detector_is_sound", 50);
@@ -115,10 +115,10 @@ mutants! {
         "crash", "acknowledges writes without the flush that the scenario requires", Seeds("acks_are_honest", 30);
     /// Both directions are cut.
     M28 CUTS_BOTH_DIRECTIONS =
-        "network", "cuts both directions where one was to be cut", Check("cuts_hold");
+        "network", "blocks both directions in a one-way network partition", Check("cuts_hold");
     /// Peers for gossip are chosen by the order of a hash set, which differs per process and per set.
     M30 GOSSIPS_IN_HASH_ORDER =
-        "engine", "chooses peers for gossip in the order of a hash set", Seeds("determinism", 3);
+        "engine", "chooses gossip peers in hash set iteration order", Seeds("determinism", 3);
     /// Planted in the search for a linear order (`check::linear`), where an operation of unknown outcome may take
     /// effect at any time after its call or never: wrong is to leave it out.
     M32 TIMED_OUT_WRITE_IS_FAILED =
@@ -128,16 +128,16 @@ mutants! {
         "hinted handoff", "acknowledges a batch of hints on arrival, before it is stored", Seeds("hints_reach_owners", 200);
     /// Hints that came while the batch was under way are gone with it.
     M34 DELETES_HINTS_BEYOND_BATCH =
-        "hinted handoff", "deletes all of the owner's hints up to the last of an acknowledged batch", Seeds("batches_delete_what_they_carried", 200);
+        "hinted handoff", "deletes all of an owner's hints up to the last one in an acknowledged batch", Seeds("batches_delete_what_they_carried", 200);
     /// What has changed since has no copy more than the others have.
     M35 DROPS_CHANGED_LEFTOVER =
-        "range transfer", "drops a transferred key although it has changed since", Seeds("batches_delete_what_they_carried", 200);
+        "range transfer", "deletes a key although it has changed since it was transferred", Seeds("batches_delete_what_they_carried", 200);
     /// Only where stand-ins are asked, where nothing promises that reads meet writes.
     M36 STAND_IN_ANSWERS_FOR_OWNER =
-        "read", "counts the answer of a stand-in for its owner as well", Seeds("answers_count_once", 200);
+        "read", "counts a stand-in's response for both the stand-in and the owner", Seeds("answers_count_once", 200);
     /// What was asked in an earlier incarnation is answered in this one.
     M37 REUSES_REQUEST_IDS =
-        "coordinator", "reuses request ids after a crash", Check("answers_count_once");
+        "coordinator", "reuses request IDs after a crash", Check("answers_count_once");
     /// Gossip tells it again, so that in the end all views are equal.
     M38 RESTARTS_WITH_INITIAL_VIEW =
         "membership", "restarts with the initial membership after a crash", Seeds("views_never_fall", 200);
@@ -146,40 +146,40 @@ mutants! {
         "gossip", "adopts the longer membership view instead of merging both", Seeds("views_never_fall", 200);
     /// An old rumour that travels slowly replaces a newer one.
     M40 ACCEPTS_OLD_RUMOURS =
-        "failure detector", "accepts gossip about a peer whatever its incarnation number", Seeds("views_never_fall", 200);
+        "failure detector", "accepts gossip about a peer regardless of its incarnation number", Seeds("views_never_fall", 200);
     /// The next suspicion is denied under a number that everybody has heard before.
     M41 RESETS_INCARNATION =
-        "failure detector", "restarts its incarnation number at 0 after a crash", Seeds("views_never_fall", 200);
+        "failure detector", "resets its incarnation number to 0 after a crash", Seeds("views_never_fall", 200);
     /// What has not come yet is fetched later, or not.
     M42 READY_AFTER_FIRST_RANGE =
         "range transfer", "reports ready as soon as its first range is complete", Seeds("ready_nodes_are_whole", 200);
     /// The new node may be in another rack.
     M43 REPLACEMENT_IGNORES_RACKS =
-        "ring", "puts a replacement into its predecessor's lists, ignoring racks", Check("placement_is_fair");
+        "ring", "puts a replacement node in the old node's preference lists, ignoring racks", Check("placement_is_fair");
     /// Strong and weak nodes inherit alike.
     M44 PARTITIONS_IGNORE_CAPACITY =
-        "ring", "gives partitions to the node with the fewest, ignoring capacity", Check("placement_is_fair");
+        "ring", "assigns partitions to the node with the fewest, ignoring capacity", Check("placement_is_fair");
     /// The least counter is not the oldest entry.
     M45 TRUNCATES_SMALLEST_COUNTER =
         "vector clock", "truncates the entry with the smallest counter, not the oldest", Seeds("truncation_drops_oldest", 200);
     /// An exchange in which the roles are the other way round brings it, so that in the end all replicas are equal.
     M46 EXCHANGE_WITHHOLDS_KEYS =
-        "anti-entropy", "ends an exchange instead of sending what the other asks for", Seeds("second_exchange_is_quiet", 200);
+        "anti-entropy", "ends an exchange without sending the keys that the peer requested", Seeds("second_exchange_is_quiet", 200);
     /// Only where tombstones expire, which may bring deleted values back but must not lose live ones.
     M47 TOMBSTONE_TAKES_SIBLINGS =
-        "tombstones", "removes the live siblings of a tombstone together with it", Seeds("losses_are_explained", 200);
+        "tombstones", "removes a tombstone's live siblings along with the tombstone", Seeds("losses_are_explained", 200);
     /// Only where hints are limited. The write has one copy less than its client was told.
     M48 ACKS_DROPPED_HINT =
-        "hinted handoff", "acknowledges a write that its full hint store has dropped", Seeds("replicas_answer_honestly", 200);
+        "hinted handoff", "acknowledges a write whose hint was dropped because the hint store is full", Seeds("replicas_answer_honestly", 200);
     /// Only where a range takes more than one batch.
     M49 SKIPS_KEY_AFTER_BATCH =
-        "range transfer", "leaves out the key that follows a full batch", Seeds("ranges_move_whole", 200);
+        "range transfer", "skips the first key after a full batch", Seeds("ranges_move_whole", 200);
     /// Young hints expire early.
     M50 HINTS_EXPIRE_TOGETHER =
-        "hinted handoff", "lets all hints expire together with the oldest", Seeds("lifetimes_are_kept", 200);
+        "hinted handoff", "expires all hints when the oldest hint expires", Seeds("lifetimes_are_kept", 200);
     /// The client gets its timeout one peer timeout late.
     M51 TIMEOUT_STARTS_LATE =
-        "coordinator", "counts a request's timeout from the peer timeout", Seeds("timeouts_are_kept", 200);
+        "coordinator", "starts a request's timeout only after the peer timeout", Seeds("timeouts_are_kept", 200);
     /// Only the first incarnation flushes.
     M52 NO_FLUSH_AFTER_RESTART =
         "storage", "does not start the periodic flush after a restart", Seeds("periods_are_kept", 200);
@@ -188,70 +188,70 @@ mutants! {
         "read repair", "repairs only the first of several stale replicas", Seeds("stale_replicas_are_repaired", 200);
     /// The other repairs are on their way, and arrive as a rule.
     M54 BLOCKING_REPAIR_ENDS_EARLY =
-        "read repair", "ends the wait of a blocking read at the first acknowledgement", Seeds("stale_replicas_are_repaired", 200);
+        "read repair", "ends a blocking repair at the first acknowledgement", Seeds("stale_replicas_are_repaired", 200);
     /// The former owner hands the write over later, so it is not lost.
     M55 COUNTS_FORMER_OWNER =
-        "coordinator", "counts the write of a node that has given up the range", Seeds("replies_follow_answers", 200);
+        "coordinator", "counts a write acknowledgement from a former owner of the range", Seeds("replies_follow_answers", 200);
     /// Latencies leave out the attempts that failed.
     M56 LATENCY_FROM_LAST_ATTEMPT =
-        "metrics", "counts the latency of a retried operation from its last attempt", Seeds("metrics_match_history", 200);
+        "metrics", "measures the latency of a retried operation from its last attempt", Seeds("metrics_match_history", 200);
     /// A read that overlaps a write seems to miss it.
     M57 STALENESS_FROM_READ_END =
-        "metrics", "judges staleness by the writes acknowledged before a read's answer", Seeds("metrics_match_history", 200);
+        "metrics", "checks staleness against writes acknowledged before a read ends, not starts", Seeds("metrics_match_history", 200);
     /// Up to 127 operations are begun and never counted as ended.
     M58 OMITS_LAST_OPERATIONS =
-        "metrics", "leaves the last batch of operations out of the tallies", Seeds("metrics_match_history", 200);
+        "metrics", "omits the last batch of operations from the totals", Seeds("metrics_match_history", 200);
     /// Only where a region has fewer racks than copies.
     M59 REPEATS_RACKS_FREELY =
-        "ring", "repeats racks without limit once a region may repeat one", Seeds("placement_is_fair", 1_000);
+        "ring", "allows unlimited replicas per rack once a region must reuse a rack", Seeds("placement_is_fair", 1_000);
     /// A local quorum may then have no replica in common with another.
     M60 LOCAL_LEVEL_COUNTS_REMOTE =
-        "levels", "counts answers from other regions towards a local level", Seeds("replies_follow_answers", 1_000);
+        "levels", "counts responses from other regions towards a local consistency level", Seeds("replies_follow_answers", 1_000);
     /// The pending replica gets the write, and its answer stands for an owner's.
     M61 PENDING_DOES_NOT_RAISE_W =
         "levels", "does not raise W for a pending replica", Seeds("replies_follow_answers", 1_000);
     /// Only where the two differ.
     M62 WRITE_HAS_READ_TIMEOUT =
-        "coordinator", "gives a write the timeout of reads", Seeds("timeouts_are_kept", 1_000);
+        "coordinator", "applies the read timeout to writes", Seeds("timeouts_are_kept", 1_000);
     /// A write that timed out is sent twice.
     M63 RETRIES_EVERY_FAILURE =
         "driver", "retries after every kind of failure", Seeds("timeouts_are_kept", 1_000);
     /// The read waits for a node that is known to be down.
     M64 SUSPECTS_NOT_ASKED_LAST =
-        "partial read", "does not put suspects last", Seeds("requests_reach_replicas", 1_000);
+        "partial read", "does not rank suspected replicas last", Seeds("requests_reach_replicas", 1_000);
     /// The reply has a version of which only the hash was sent.
     M65 IGNORES_DIGEST_MISMATCH =
-        "partial read", "replies although the digests differ", Seeds("replies_follow_answers", 1_000);
+        "partial read", "replies despite a digest mismatch", Seeds("replies_follow_answers", 1_000);
     /// With N = 3 and a quorum there is never a retry.
     M66 WITHHOLDS_LAST_SPARE =
-        "speculative retry", "keeps the last spare replica back", Seeds("requests_reach_replicas", 1_000);
+        "speculative retry", "never contacts the last spare replica", Seeds("requests_reach_replicas", 1_000);
     /// A pause then looks like a crash.
     M67 PAUSED_NODE_REFUSES =
-        "network", "lets a paused process refuse connections", Seeds("failures_are_explained", 1_000);
+        "network", "makes a paused process refuse connections", Seeds("failures_are_explained", 1_000);
     /// They time out, and get their hints late.
     M68 ASKS_SKIPPED_SUSPECTS =
-        "coordinator", "sends requests to suspects that are to be skipped", Seeds("requests_reach_replicas", 1_000);
+        "coordinator", "sends requests to suspected nodes that should be skipped", Seeds("requests_reach_replicas", 1_000);
     /// The client has its quorum, and anti-entropy brings the last copy.
     M69 NO_HINT_AFTER_REPLY =
-        "hinted handoff", "keeps no hint for a silent replica once the client has its answer", Seeds("hints_are_handed_over", 1_000);
+        "hinted handoff", "stores no hint for an unresponsive replica once the client has its response", Seeds("hints_are_handed_over", 1_000);
     /// A node that was down once gets no hints later.
     M70 HINT_WINDOW_FROM_OLD_SUSPICION =
-        "hinted handoff", "counts the hint window from a suspicion that is over", Seeds("lifetimes_are_kept", 1_000);
+        "hinted handoff", "measures the hint window from an earlier suspicion that has ended", Seeds("lifetimes_are_kept", 1_000);
     /// A node that returns is flooded by all the others.
     M71 SHARED_THROTTLE_UNDIVIDED =
-        "hinted handoff", "does not divide a shared throttle", Seeds("limits_are_kept", 1_000);
+        "hinted handoff", "does not divide a shared throttle among the nodes", Seeds("limits_are_kept", 1_000);
     /// Hints arrive one period early.
     M72 DELIVERS_AT_FIRST_SCAN =
-        "hinted handoff", "delivers at the first scan instead of the second", Seeds("hints_are_handed_over", 1_000);
+        "hinted handoff", "delivers hints at the first scan instead of the second", Seeds("hints_are_handed_over", 1_000);
     /// The level is met without it as a rule.
     M73 RELAY_SKIPS_REPLICA =
-        "relay", "leaves out one replica of its region", Seeds("requests_reach_replicas", 1_000);
+        "relay", "skips one replica in its region", Seeds("requests_reach_replicas", 1_000);
     /// After one outage the next is noticed late.
     M74 PHI_COUNTS_LONG_INTERVALS =
-        "failure detector", "counts long intervals towards phi", Seeds("suspicions_follow_evidence", 1_000);
+        "failure detector", "includes overlong heartbeat intervals when computing phi", Seeds("suspicions_follow_evidence", 1_000);
     /// The skew of a node then decides which write wins.
     M75 STAMPS_WITH_COORDINATOR_CLOCK =
-        "last write wins", "stamps with the coordinator's clock instead of the client's", Seeds("versions_follow_contexts", 1_000);
+        "last write wins", "takes timestamps from the coordinator's clock instead of the client's", Seeds("versions_follow_contexts", 1_000);
     /// Timeouts tell it later.
     M76 IGNORES_SHUTDOWN =
         "failure detector", "ignores an announced shutdown", Seeds("suspicions_follow_evidence", 1_000);
@@ -260,25 +260,25 @@ mutants! {
         "range transfer", "lets nodes leave without handing over their ranges", Seeds("ranges_move_whole", 1_000);
     /// The primary still has the key.
     M78 CLEANUP_KEEPS_PRIMARY_ONLY =
-        "cleanup", "keeps only the ranges of which a node is the primary", Seeds("losses_are_explained", 1_000);
+        "cleanup", "keeps only a node's primary ranges", Seeds("losses_are_explained", 1_000);
     /// Only if the replaced node still runs.
     M79 LISTENS_TO_BANNED_NODE =
-        "membership", "listens to a replaced node that is banned", Seeds("gossip_is_exchanged", 1_000);
+        "membership", "accepts messages from a replaced node that is banned", Seeds("gossip_is_exchanged", 1_000);
     /// The replica that failed may have the key.
     M80 NOT_FOUND_DESPITE_FAILURE =
-        "partial read", "answers \"not found\" although a replica failed", Seeds("replies_follow_answers", 1_000);
+        "partial read", "responds \"not found\" although a replica failed", Seeds("replies_follow_answers", 1_000);
     /// One replica without the key ends a read of three.
     M81 HALF_IS_NOT_FOUND_MAJORITY =
-        "partial read", "takes half of the replicas for a majority of \"not found\"", Seeds("replies_follow_answers", 1_000);
+        "partial read", "treats \"not found\" from half of the replicas as a majority", Seeds("replies_follow_answers", 1_000);
     /// The value can come back from that owner.
     M82 REAPS_TOMBSTONE_EARLY =
-        "tombstones", "gives up a tombstone that the first owner may lack", Seeds("lifetimes_are_kept", 1_000);
+        "tombstones", "removes a tombstone that the first owner may not have", Seeds("lifetimes_are_kept", 1_000);
     /// No property sees it: it shows that a run in which the program fails does not take the others with it.
     P01 ENGINE_PANICS =
         "engine", "panics at the 100th event of runs with N = 1 and a seed divisible by 5", Check("panic");
     /// It shows that runs withdraw a guarantee whose conditions are incomplete.
     P02 OVERLOOKS_LOST_DISKS =
-        "analysis of guarantees", "overlooks that disks lose data", Check("guarantee");
+        "guarantee analysis", "ignores data loss on disks", Check("guarantee");
 }
 
 impl Mutant {
@@ -319,7 +319,7 @@ pub fn planted() -> Option<Mutant> {
 
 /// Returns the notice added to results while `mutant` is active.
 pub fn notice(mutant: Mutant) -> String {
-    format!("planted bug {} ({}): {}", mutant.id(), mutant.place(), mutant.what())
+    format!("seeded bug {} ({}): {}", mutant.id(), mutant.place(), mutant.what())
 }
 
 /// Returns the items in nondeterministic hash set order, for [`Mutant::GOSSIPS_IN_HASH_ORDER`].

@@ -248,7 +248,7 @@ pub fn check(config: &Config) -> Vec<String> {
     if errors.is_empty() {
         for (from, to) in Topology::new(config).unrouted() {
             errors.push(format!(
-                "no delay is given from region {from} to region {to}, and no chain of links leads there"
+                "no delay is configured from region {from} to region {to}, either directly or through other regions"
             ));
         }
     }
@@ -262,12 +262,13 @@ pub(super) fn check_fields(config: &Config) -> Vec<String> {
         errors.push("the network has no nodes".to_string());
     }
     if config.regions == 0 || config.regions > REGIONS_MAX {
-        errors.push(format!("{} regions: there are 1 to {REGIONS_MAX}", config.regions));
+        errors.push(format!("the number of regions must be between 1 and {REGIONS_MAX}, got {}", config.regions));
         return errors;
     }
     let mut check_region = |kind: &str, index: usize, region: u32| {
         if region >= config.regions {
-            errors.push(format!("{kind} {index} is in region {region}, but there are only {}", config.regions));
+            errors
+                .push(format!("{kind} {index} is in region {region}, but the number of regions is {}", config.regions));
         }
     };
     for (node, location) in config.nodes.iter().enumerate() {
@@ -284,7 +285,7 @@ pub(super) fn check_fields(config: &Config) -> Vec<String> {
         for (side, endpoints) in [("from", &link.from), ("to", &link.to)] {
             let context = format!("link {index}, {side}");
             if endpoints.is_empty() {
-                errors.push(format!("{context}: nothing is selected"));
+                errors.push(format!("{context}: must select at least one endpoint"));
             }
             errors.extend(unknown_endpoints(config, endpoints).into_iter().map(|error| format!("{context}: {error}")));
         }
@@ -319,9 +320,9 @@ fn unknown_endpoints(config: &Config, endpoints: &EndpointSet) -> Vec<String> {
     let groups = endpoints.groups.iter().filter(|group| group.index() >= config.groups.len());
     let regions = endpoints.regions.iter().filter(|region| **region >= config.regions);
     nodes
-        .map(|node| format!("there is no node {node}"))
-        .chain(groups.map(|group| format!("there is no client group {group}")))
-        .chain(regions.map(|region| format!("there is no region {region}")))
+        .map(|node| format!("unknown node {node}"))
+        .chain(groups.map(|group| format!("unknown client group {group}")))
+        .chain(regions.map(|region| format!("unknown region {region}")))
         .collect()
 }
 
@@ -336,13 +337,13 @@ fn check_link_properties(
         if let Some(probability) = probability
             && !(0.0..=1.0).contains(&probability)
         {
-            errors.push(format!("{prefix}{field}: {probability} is not a fraction from 0 to 1"));
+            errors.push(format!("{prefix}{field}: must be between 0 and 1, got {probability}"));
         }
     }
     if let Some(bandwidth) = bandwidth
         && (bandwidth.is_nan() || bandwidth <= 0.0)
     {
-        errors.push(format!("{prefix}bandwidth: {bandwidth} bytes per second is not a throughput"));
+        errors.push(format!("{prefix}bandwidth: must be positive, got {bandwidth} bytes per second"));
     }
 }
 
@@ -363,42 +364,45 @@ mod tests {
         let inverted_range = Dist::Uniform { min: 2, max: 1 };
         let cases = [
             (Config { nodes: Vec::new(), ..valid.clone() }, "the network has no nodes"),
-            (Config { regions: 0, ..valid.clone() }, "0 regions: there are 1 to 256"),
+            (Config { regions: 0, ..valid.clone() }, "the number of regions must be between 1 and 256, got 0"),
             (
                 Config { nodes: vec![Place { region: 1, rack: 0 }], ..valid.clone() },
-                "node 0 is in region 1, but there are only 1",
+                "node 0 is in region 1, but the number of regions is 1",
             ),
             (
                 Config { groups: vec![Site::Region(3)], ..valid.clone() },
-                "client group 0 is in region 3, but there are only 1",
+                "client group 0 is in region 3, but the number of regions is 1",
             ),
-            (Config { loss: 1.5, ..valid.clone() }, "loss: 1.5 is not a fraction from 0 to 1"),
-            (Config { duplicate: f64::NAN, ..valid.clone() }, "duplicate: NaN is not a fraction from 0 to 1"),
-            (Config { bandwidth: Some(0.0), ..valid.clone() }, "bandwidth: 0 bytes per second is not a throughput"),
+            (Config { loss: 1.5, ..valid.clone() }, "loss: must be between 0 and 1, got 1.5"),
+            (Config { duplicate: f64::NAN, ..valid.clone() }, "duplicate: must be between 0 and 1, got NaN"),
+            (Config { bandwidth: Some(0.0), ..valid.clone() }, "bandwidth: must be positive, got 0 bytes per second"),
             (
                 Config { regions: 2, ..valid.clone() },
-                "no delay is given from region 0 to region 1, and no chain of links leads there",
+                "no delay is configured from region 0 to region 1, either directly or through other regions",
             ),
-            (with_link(LinkRule { to: EndpointSet::default(), ..link.clone() }), "link 0, to: nothing is selected"),
-            (with_link(LinkRule { to: EndpointSet::of_nodes([7]), ..link.clone() }), "link 0, to: there is no node 7"),
+            (
+                with_link(LinkRule { to: EndpointSet::default(), ..link.clone() }),
+                "link 0, to: must select at least one endpoint",
+            ),
+            (with_link(LinkRule { to: EndpointSet::of_nodes([7]), ..link.clone() }), "link 0, to: unknown node 7"),
             (
                 with_link(LinkRule { from: EndpointSet::of_groups([0]), ..link.clone() }),
-                "link 0, from: there is no client group 0",
+                "link 0, from: unknown client group 0",
             ),
             (
                 with_link(LinkRule { from: EndpointSet::of_regions([1]), ..link.clone() }),
-                "link 0, from: there is no region 1",
+                "link 0, from: unknown region 1",
             ),
             (
                 with_link(LinkRule { loss: Some(-0.1), ..link.clone() }),
-                "link 0, loss: -0.1 is not a fraction from 0 to 1",
+                "link 0, loss: must be between 0 and 1, got -0.1",
             ),
             (
                 Config {
                     client: Some(Delay::same(Dist::Constant(1)).with_leg(Leg::Hint, inverted_range)),
                     ..valid.clone()
                 },
-                "client, hint: min is 2, above max, which is 1",
+                "client, hint: min must be at most max (1), got 2",
             ),
         ];
         for (config, expected) in cases {

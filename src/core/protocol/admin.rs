@@ -45,7 +45,7 @@ impl Admin {
         let name = |node: NodeId| &names[node.index()];
         match self {
             Admin::Join(node) => format!("the join of {}", name(node)),
-            Admin::Leave(node) => format!("the leave of {}", name(node)),
+            Admin::Leave(node) => format!("the removal of {}", name(node)),
             Admin::Replace { old, new } => format!("the replacement of {} by {}", name(old), name(new)),
         }
     }

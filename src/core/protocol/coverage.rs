@@ -39,7 +39,7 @@ marks! {
     HintStored = "hint_stored";
     /// A newer write of the same key replaces a hint.
     HintReplaced = "hint_replaced";
-    /// An owner has acknowledged a hint.
+    /// An owner acknowledges a hint.
     HintDelivered = "hint_delivered";
     /// A hint is delivered to a new owner, because the old one has left the ring.
     HintRedirected = "hint_redirected";
@@ -49,39 +49,39 @@ marks! {
     HintExpired = "hint_expired";
     /// A hint is dropped because the hint store is full.
     HintDropped = "hint_dropped";
-    /// Hints are lost with a disk.
+    /// Hints are lost along with a node's disk.
     HintsLost = "hints_lost";
     /// A batch of hints is not acknowledged in time.
     HintsRetried = "hints_retried";
     /// A node restarts with hints on its disk.
     RestartedWithHints = "restarted_with_hints";
 
-    /// A stand-in answers a read with a version.
+    /// A stand-in returns a version for a read.
     ReadByStandIn = "read_by_stand_in";
-    /// Three replicas answer a read, each differently.
+    /// Three replicas return three different responses to a read.
     ThreeAnswersDiffer = "three_answers_differ";
     /// One read repairs several replicas.
     SeveralRepaired = "several_repaired";
-    /// A stand-in's answer is stale, and it receives the missing versions as hints for the owner.
+    /// A stand-in's response is stale, and read repair sends it the missing versions as hints for the owner.
     StandInRepaired = "stand_in_repaired";
-    /// A stand-in's answer is stale, and it is not repaired.
+    /// A stand-in's response is stale, and the stand-in is not repaired.
     StandInNotRepaired = "stand_in_not_repaired";
-    /// A read waits for its repairs before it is answered.
+    /// A read waits for a blocking read repair before the coordinator replies.
     BlockingRepairWaited = "blocking_repair_waited";
     /// A read times out at its coordinator.
     ReadTimedOut = "read_timed_out";
-    /// A node that is waiting for its hints does not answer a read.
+    /// A node does not serve a read because it is still waiting for its hints.
     ReadWhileRecovering = "read_while_recovering";
 
-    /// A node forwards a write to one that may coordinate it.
+    /// A node forwards a write to an eligible coordinator.
     WriteForwarded = "write_forwarded";
-    /// A forwarded write is not answered in time, and another node is tried.
+    /// A forwarded write times out, and another coordinator is tried.
     ForwardSilent = "forward_silent";
-    /// A stand-in is asked while a request is in progress.
+    /// A coordinator falls back to a stand-in while a request is in progress.
     StandInCalled = "stand_in_called";
-    /// A suspected node is asked because no other node is left.
+    /// A coordinator contacts a suspected node because no other node is left.
     SuspectTriedAfterAll = "suspect_tried_after_all";
-    /// The acknowledgement of a stand-in counts towards W.
+    /// A stand-in's acknowledgement counts towards W.
     AckedWithStandIn = "acked_with_stand_in";
     /// A write times out although some replica has stored it.
     TimedOutThoughStored = "timed_out_though_stored";
@@ -91,30 +91,30 @@ marks! {
     AnswerToEarlierLife = "answer_to_earlier_life";
     /// A coordinator crashes with requests in progress.
     LeaderCrashed = "leader_crashed";
-    /// A write is refused because it would create siblings.
+    /// A write is rejected because it would create siblings.
     WriteRefused = "write_refused";
-    /// An operation is refused because too few replicas can be reached.
+    /// An operation is rejected because too few replicas are reachable.
     TooFewReplicas = "too_few_replicas";
     /// An operation finds no coordinator.
     NoCoordinator = "no_coordinator";
-    /// A client's second attempt is answered.
+    /// A client's second attempt gets a response.
     SecondTryAnswered = "second_try_answered";
-    /// A request reaches a node that does not own the key according to its own ring.
+    /// A request reaches a node that, in its own view of the ring, does not own the key.
     Misrouted = "misrouted";
-    /// A client finds its ring stale and refreshes it.
+    /// A client finds that its view of the ring is outdated and refreshes it.
     RingRefreshed = "ring_refreshed";
 
     /// A read returns siblings.
     SiblingsRead = "siblings_read";
-    /// A read returns three siblings or more.
+    /// A read returns three or more siblings.
     ThreeSiblingsRead = "three_siblings_read";
     /// A write replaces siblings that its client has merged.
     SiblingsMerged = "siblings_merged";
-    /// A clock loses entries to truncation.
+    /// A vector clock is truncated.
     ClockTruncated = "clock_truncated";
-    /// A coordinator's counter is higher than every dot that it stores.
+    /// A coordinator's write counter is higher than the counter of every version that it stores.
     DotBeyondStored = "dot_beyond_stored";
-    /// A write arrives at a replica that holds a newer one.
+    /// A write arrives at a replica that already stores a newer version.
     ObsoleteWrite = "obsolete_write";
     /// A coordinator's clock gives a write an older timestamp than the version it should replace.
     StampBehind = "stamp_behind";
@@ -125,7 +125,7 @@ marks! {
     TombstoneReaped = "tombstone_reaped";
     /// A tombstone expires after its key was written again.
     TombstoneOutlived = "tombstone_outlived";
-    /// A tombstone and a concurrent write are siblings.
+    /// A tombstone and a concurrent write become siblings.
     DeleteBesideWrite = "delete_beside_write";
     /// A client that has seen a delete writes the key again.
     KeyRecreated = "key_recreated";
@@ -134,71 +134,71 @@ marks! {
     TrueSuspicion = "true_suspicion";
     /// A running node is suspected.
     FalseSuspicion = "false_suspicion";
-    /// A running node that was suspected is trusted again.
+    /// A running node that was suspected is considered up again.
     FalseSuspicionWithdrawn = "false_suspicion_withdrawn";
     /// A node is suspected because of gossip from a third node.
     SuspectedByRumour = "suspected_by_rumour";
-    /// A node refutes a suspicion of itself.
+    /// A node refutes gossip that it is down.
     RumourDenied = "rumour_denied";
 
-    /// A cut drops a message in flight.
+    /// A network partition drops a message in flight.
     CutOnTheWay = "cut_on_the_way";
     /// A message arrives twice.
     ArrivedTwice = "arrived_twice";
-    /// Coordinators on both sides of a cut write one key.
+    /// Coordinators on both sides of a network partition write the same key.
     BothSidesWrote = "both_sides_wrote";
     /// A crash loses writes that were not flushed.
     UnflushedLost = "unflushed_lost";
     /// A node loses all its data.
     AllDataLost = "all_data_lost";
-    /// A node that lost all its data recovers some from others.
+    /// A node that lost all its data recovers some of it from other nodes.
     LostDataRepaired = "lost_data_repaired";
 
     /// Anti-entropy finds keys that differ.
     ExchangeFoundDifferences = "exchange_found_differences";
-    /// Anti-entropy sends a key that the other replica has received meanwhile.
+    /// Anti-entropy sends a key that the other replica has received in the meantime.
     ExchangeSentEqual = "exchange_sent_equal";
     /// An anti-entropy exchange times out.
     ExchangeSilent = "exchange_silent";
     /// A crash interrupts an anti-entropy exchange.
     ExchangeCutShort = "exchange_cut_short";
 
-    /// A write also goes to a node that is about to own its key.
+    /// A write is also sent to a pending replica, which is about to own the key.
     WriteToFutureOwner = "write_to_future_owner";
     /// A new owner has received a whole range.
     RangeArrived = "range_arrived";
-    /// A batch of a range transfer is retried.
+    /// A batch in a range transfer is retried.
     BatchRetried = "batch_retried";
     /// The receiver of a range gives up on a source that does not respond.
     DonorGivenUp = "donor_given_up";
-    /// A node hands over versions that it no longer owns.
+    /// A node hands over versions of keys that it no longer owns.
     LeftoverHandedOver = "leftover_handed_over";
     /// Two nodes gossip, and each knows a membership change that the other does not.
     ViewsMerged = "views_merged";
 
-    /// A read asks one replica more, because others have not answered in time.
+    /// A read contacts an extra replica (a speculative retry) because others have not responded in time.
     ReadHedged = "read_hedged";
-    /// Digests differ, and a read asks again for the values.
+    /// A digest mismatch makes a read request the full values.
     DigestsDiffer = "digests_differ";
-    /// A read asks another replica in the place of one that has failed, is late or has not found the key.
+    /// A read contacts a spare replica because another replica failed, is slow or did not find the key.
     SpareAsked = "spare_asked";
-    /// Measured latencies change the order in which a read asks replicas.
+    /// Measured latencies change the order in which a read contacts replicas.
     OrderedByLatency = "ordered_by_latency";
     /// A read ends because too many replicas have not found the key.
     TooManyNotFound = "too_many_not_found";
-    /// A write waits for a pending replica's share of acknowledgements.
+    /// A write waits for additional acknowledgements because the key has a pending replica.
     PendingAdded = "pending_added";
-    /// A replica forwards a write to others of its region.
+    /// A replica relays a write to the other replicas in its region.
     WriteRelayed = "write_relayed";
-    /// A coordinator keeps a hint for a replica that it has sent the write to.
+    /// A coordinator stores a hint for a replica after having sent it the write.
     HintAfterRequest = "hint_after_request";
-    /// No hint is made, because its owner has been down for longer than the window.
+    /// A hint is not stored because its owner has been down for longer than the hint window.
     HintPastWindow = "hint_past_window";
-    /// A crashed process refuses a request.
+    /// A request gets a connection refusal because the target process has crashed.
     ConnectionRefused = "connection_refused";
-    /// A node learns that a peer shuts down.
+    /// A node learns that a peer is shutting down.
     ShutdownAnnounced = "shutdown_announced";
-    /// A read finds a tombstone at all owners, and has it removed.
+    /// A read finds a tombstone on all owners and triggers its removal.
     ReapingOrdered = "reaping_ordered";
 }
 

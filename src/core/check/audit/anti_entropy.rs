@@ -68,7 +68,12 @@ impl ExchangeAudit {
                     self.unanswered.push(msg.op);
                     self.last_heard.push((msg.op, msg.peer_node(), step.now));
                     let is_allowed = step.background_timer.is_none() || step.trusts(msg.peer_node());
-                    require!(step, ExchangesRepair, is_allowed, "began an exchange with a suspect");
+                    require!(
+                        step,
+                        ExchangesRepair,
+                        is_allowed,
+                        "started an anti-entropy exchange with a suspected node"
+                    );
                 }
                 Some(ExchangeMessage::Keys { items, .. }) => {
                     let Some(rate) = config.throttle else { continue };
@@ -99,7 +104,7 @@ impl ExchangeAudit {
                     step,
                     ExchangesRepair,
                     !has_shared_range || is_repairing || may_skip,
-                    "began no exchange in its anti-entropy round"
+                    "did not start an exchange in its anti-entropy round"
                 );
             }
             Some(BackgroundTimer::Exchange(_))
@@ -111,7 +116,12 @@ impl ExchangeAudit {
             {
                 let timed_out =
                     || self.last_heard.iter().filter(|(.., heard_at)| *heard_at + EXCHANGE_TIMEOUT <= step.now);
-                require!(step, TimeoutsAreKept, timed_out().count() > 0, "gave up an exchange before the timeout");
+                require!(
+                    step,
+                    TimeoutsAreKept,
+                    timed_out().count() > 0,
+                    "abandoned an anti-entropy exchange before the timeout"
+                );
                 // A timeout counts against a peer only if it never responded.
                 for &(_, peer, _) in timed_out().filter(|(op, ..)| self.unanswered.contains(op)) {
                     detector.record_timeout(peer, timed_out().count() == 1);
@@ -211,7 +221,7 @@ impl ExchangeOutcomeAudit {
                 step,
                 ExchangesRepair,
                 is_repaired,
-                "ended an exchange that left {} unequal",
+                "finished an anti-entropy exchange, but the replicas of {} still differ",
                 step.names().key(key)
             );
         }

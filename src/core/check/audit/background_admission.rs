@@ -63,6 +63,12 @@ impl BackgroundAdmissionAudit {
         let halved = (previous / 2).max(1);
         let grown = (previous + 1).min(slices.max(1));
         let is_valid = granted == halved && !is_fast || granted == grown && !is_slow;
-        require!(step, LimitsAreKept, is_valid, "granted {granted} slices to background tasks after {previous}");
+        require!(
+            step,
+            LimitsAreKept,
+            is_valid,
+            "changed the slices for background tasks from {previous} to {granted}, which the measured latency does \
+             not justify"
+        );
     }
 }

@@ -97,7 +97,7 @@ impl ClientAudit {
         // A client also fetches the ring when a node reports that the client's ring is stale, or that the node is only
         // a stand-in.
         if is_early && config.steps.is_empty() {
-            let text = || format!("{} polled the ring early", group.name);
+            let text = || format!("{} polled the ring before the poll interval had elapsed", group.name);
             violations.borrow_mut().add_at(Property::PeriodsAreKept, Some(now), &[], text);
         }
     }
@@ -126,7 +126,7 @@ impl ClientAudit {
                 ctx,
                 PeriodsAreKept,
                 is_fresh || fault_log.is_disturbed_since(SimTime::ZERO),
-                "did not poll the ring"
+                "did not poll the ring within the poll interval"
             );
         }
     }
@@ -141,13 +141,13 @@ impl ClientAudit {
                 ctx.now == ended_at + refusal_delay
                     && (group.driver.retry.on.contains(&outcome) || operation.reconnects > 0)
             });
-            require!(ctx, TimeoutsAreKept, is_due && number > last, "sent a request again at the wrong time");
+            require!(ctx, TimeoutsAreKept, is_due && number > last, "resent a request at the wrong time");
         }
         require!(
             ctx,
             LimitsAreKept,
             u32::from(number - operation.reconnects) <= group.retries,
-            "retried more often than configured"
+            "exceeded the configured number of retries"
         );
         operation.attempt = Some(Attempt { number, sent_at: ctx.now, reply: None });
     }
@@ -199,7 +199,7 @@ impl ClientAudit {
                 ctx,
                 FailuresAreExplained,
                 found_no_node,
-                "ended an operation on {name} as `{outcome_name}` after {waited} without a cause"
+                "ended an operation on {name} with `{outcome_name}` after {waited} for no valid reason"
             );
         }
         let Some(Attempt { number, reply, .. }) = operation.attempt else { return };
@@ -209,7 +209,7 @@ impl ClientAudit {
                 ctx,
                 RepliesFollowAnswers,
                 reported == versions.versions(),
-                "reports other versions of {name} than it received"
+                "reported versions of {name} that differ from the versions it received"
             );
         } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let retries_exhausted = u32::from(number) >= group.retries.min(u8::MAX.into());
@@ -217,7 +217,7 @@ impl ClientAudit {
                 ctx,
                 FailuresAreExplained,
                 retries_exhausted,
-                "gave up {name} as `{outcome_name}` with retries left"
+                "failed an operation on {name} with `{outcome_name}` although retries remained"
             );
         }
     }
@@ -233,7 +233,7 @@ impl ClientAudit {
                 AuditContext { actor: Endpoint::client(op.session()), ..*ctx },
                 TimeoutsAreKept,
                 !is_overdue,
-                "still waits after its reply or timeout"
+                "is still waiting for an operation that has received its response or timed out"
             );
         }
     }

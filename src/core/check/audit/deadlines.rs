@@ -31,7 +31,7 @@ impl DeadlineAudit {
                 _ => None,
             };
             let is_late = deadline.is_some_and(|deadline| step.is_overdue(deadline));
-            require!(step, TimeoutsAreKept, !is_late, "kept a request for longer than its limit of {}", span(limit));
+            require!(step, TimeoutsAreKept, !is_late, "kept a request open beyond its time limit of {}", span(limit));
         }
     }
 }

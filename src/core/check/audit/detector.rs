@@ -95,7 +95,7 @@ impl DetectorAudit {
                     step,
                     SuspicionsFollowEvidence,
                     step.trusts(peer) == reachable,
-                    "ignored its perfect detector"
+                    "ignored a status change from the `perfect` failure detector"
                 );
             }
             (_, Some(msg)) if msg.peer.as_node().is_some() => self.on_message(step, msg),
@@ -105,7 +105,7 @@ impl DetectorAudit {
                     step,
                     SuspicionsFollowEvidence,
                     step.node.suspects().all(is_probed),
-                    "did not probe all its suspects"
+                    "did not probe every node that it suspects"
                 );
             }
             (Input::Wake(BackgroundTimer::Heartbeat), _) => self.on_round(step, fault_log),
@@ -120,7 +120,7 @@ impl DetectorAudit {
         let name = step.names().node(from);
         if let Message::Probe { .. } = msg.message {
             let is_answered = step.has_sent(from, |message| matches!(message, Message::ProbeAck));
-            require!(step, SuspicionsFollowEvidence, is_answered, "did not answer a probe of {name}");
+            require!(step, SuspicionsFollowEvidence, is_answered, "did not respond to a probe from {name}");
         }
         if matches!(detector, Detector::Perfect | Detector::Policy { .. }) || step.protocol().gossips_heartbeats() {
             return;
@@ -129,7 +129,12 @@ impl DetectorAudit {
         match (msg.message, detector) {
             (Message::Refused(_) | Message::ShuttingDown { .. }, _) => {
                 peer.has_shut_down |= matches!(msg.message, Message::ShuttingDown { .. });
-                return require!(step, SuspicionsFollowEvidence, !step.trusts(from), "trusts {name}, which is down");
+                return require!(
+                    step,
+                    SuspicionsFollowEvidence,
+                    !step.trusts(from),
+                    "considers {name} up although {name} refused a connection or announced its shutdown"
+                );
             }
             (Message::ProbeAck, _) => peer.pong_at = Some(step.now),
             (&Message::Heartbeat { life: incarnation }, Detector::Phi { window, longest_interval, .. }) => {
@@ -163,13 +168,13 @@ impl DetectorAudit {
             step,
             SuspicionsFollowEvidence,
             !(awaits_announcement && is_trusted),
-            "trusts {name} before its announcement"
+            "considers {name} up before {name} has announced itself"
         );
         require!(
             step,
             SuspicionsFollowEvidence,
             is_trusted || is_rumoured_down || may_be_stale || awaits_announcement,
-            "suspects {name} despite a message"
+            "still suspects {name} after receiving a message from that node"
         );
         peer.timeouts = (0, if is_trusted { 0 } else { peer.timeouts.1 });
         for rumour in received_rumours(step) {
@@ -226,7 +231,7 @@ impl DetectorAudit {
                 step,
                 SuspicionsFollowEvidence,
                 !exceeds_threshold || !step.trusts(node),
-                "trusts {} above the threshold",
+                "considers {} up although phi exceeds the threshold",
                 step.names().node(node)
             );
         }
@@ -238,7 +243,7 @@ impl DetectorAudit {
         else {
             return;
         };
-        require!(step, TimeoutsAreKept, step.is_on_time(sent_at + timeout), "gave up its pings at the wrong time");
+        require!(step, TimeoutsAreKept, step.is_on_time(sent_at + timeout), "timed out its pings at the wrong time");
         for node in peers {
             if self.peers.get(&node).and_then(|peer| peer.pong_at).is_none_or(|pong_at| pong_at < sent_at) {
                 self.record_timeout(node, true);
@@ -279,7 +284,7 @@ impl DetectorAudit {
                         step,
                         SuspicionsFollowEvidence,
                         has_cause,
-                        "trusts {} again without a cause",
+                        "stopped suspecting {} without evidence that the node is up",
                         step.names().node(peer)
                     );
                     self.suspects_to_gossip.retain(|node| *node != peer);
@@ -295,7 +300,7 @@ impl DetectorAudit {
                 step,
                 SuspicionsFollowEvidence,
                 !must_suspect || !step.trusts(node),
-                "trusts {} after {count} timeouts",
+                "still considers {} up although the timeout count has reached {count}",
                 step.names().node(node)
             );
         }

@@ -109,7 +109,7 @@ impl FaultLog {
             && message.is_sent_by_host()
         {
             let is_down = self.crashed[node.index()] || self.changed_at == Some(ctx.now);
-            require!(ctx, FailuresAreExplained, is_down, "refused or closed a connection without having crashed");
+            require!(ctx, FailuresAreExplained, is_down, "refused or closed a connection although it had not crashed");
         }
         let has_cause = match fate {
             MessageFate::Deliver(_) | MessageFate::Twice(..) => return,
@@ -122,7 +122,13 @@ impl FaultLog {
                     && (self.is_lossy || self.active_steps().any(|step| loses_packets(ctx.config, step)))
             }
         };
-        require!(ctx, FailuresAreExplained, has_cause, "lost a message ({}) without a cause", header.leg.name());
+        require!(
+            ctx,
+            FailuresAreExplained,
+            has_cause,
+            "lost a message ({}) that no fault or configured loss explains",
+            header.leg.name()
+        );
     }
 
     pub fn on_arrived(&self, ctx: &AuditContext<'_>, header: Header, sent_at: SimTime, reception: Reception) {
@@ -144,7 +150,7 @@ impl FaultLog {
             ctx,
             FailuresAreExplained,
             has_cause,
-            "lost a message ({}) in flight without a cause",
+            "lost an in-flight message ({}) that no fault explains",
             header.leg.name()
         );
     }

@@ -102,7 +102,7 @@ impl ForwardingAudit {
                         step,
                         RequestsReachReplicas,
                         !coordinates,
-                        "coordinated {} out of turn",
+                        "coordinated a write of {} that it should have forwarded",
                         step.names().key(*key)
                     );
                     let profile = *profile;
@@ -127,7 +127,7 @@ impl ForwardingAudit {
                         step,
                         RequestsReachReplicas,
                         step.has_sent(from, is_ack),
-                        "did not answer a forwarded write"
+                        "did not respond to a forwarded write"
                     );
                 }
             }
@@ -136,7 +136,7 @@ impl ForwardingAudit {
                 // After a second attempt, the first node may still be coordinating the write.
                 let outcome = refused.map(|outcome| if forward.tried.len() > 1 { Outcome::Timeout } else { outcome });
                 let is_resolved = put_reply_outcome(step) == outcome && !step.node.is_request_pending(*request);
-                require!(step, RepliesFollowAnswers, is_resolved, "did not act on the answer to a forwarded write");
+                require!(step, RepliesFollowAnswers, is_resolved, "did not handle the response to a forwarded write");
             }
             Input::Message { message: Message::Refused(refused), .. } => {
                 if let Message::Put { forwarded, .. } = **refused
@@ -153,7 +153,7 @@ impl ForwardingAudit {
             Input::Timer(Timer::Peer(id) | Timer::Deadline(id)) | Input::Wake(BackgroundTimer::Deadline(id)) => {
                 let Some(forward) = self.0.remove(id) else { return };
                 let is_on_time = forward.due.is_some_and(|due| step.is_on_time(due));
-                require!(step, TimeoutsAreKept, is_on_time, "gave up a forwarded write at the wrong time");
+                require!(step, TimeoutsAreKept, is_on_time, "timed out a forwarded write at the wrong time");
                 if let (Input::Timer(Timer::Peer(_)), Some(&node)) = (step.input, forward.tried.last()) {
                     detector.record_timeout(node, true);
                 }
@@ -169,7 +169,7 @@ impl ForwardingAudit {
                 ctx,
                 TimeoutsAreKept,
                 !ctx.is_overdue(due),
-                "missed the timeout of a forwarded write at {}",
+                "did not time out a forwarded write at its deadline of {}",
                 timestamp(due)
             );
         }
@@ -188,7 +188,7 @@ impl ForwardingAudit {
     fn check_poll(&mut self, step: &AuditedStep<'_>, forward: PendingForward, eligible: &[NodeId]) {
         let polls_all =
             eligible.iter().all(|&node| step.has_sent(node, |message| matches!(message, Message::Poll { .. })));
-        require!(step, RequestsReachReplicas, polls_all, "did not poll all that may coordinate a write");
+        require!(step, RequestsReachReplicas, polls_all, "did not poll all eligible coordinators for a write");
         if let Some(&Message::Poll { request }) = step.sent.last().map(|msg| msg.message) {
             let deadline =
                 forward.timeout(step).map_or(SimTime::MAX, |timeout| step.now.max(forward.started_at + timeout));
@@ -241,7 +241,13 @@ impl ForwardingAudit {
                 "neither coordinated nor forwarded a write of {name}"
             );
         };
-        require!(step, RequestsReachReplicas, eligible.contains(&to), "forwarded {name} to {}", step.names().node(to));
+        require!(
+            step,
+            RequestsReachReplicas,
+            eligible.contains(&to),
+            "forwarded a write of {name} to {}, which is not an eligible coordinator",
+            step.names().node(to)
+        );
         forward.tried.push(to);
         let deadline = forward.timeout(step).map(|timeout| step.now.max(forward.started_at + timeout));
         forward.due =

@@ -54,7 +54,12 @@ impl GossipPushAudit {
         let learnt = size - self.0[0];
         // An earlier incarnation's readiness enters the view without counting as a change.
         let is_valid = entries + 1 >= learnt && (entries <= learnt || !is_full);
-        require!(step, GossipIsExchanged, is_valid, "pushed {entries} changes and has lately learnt {learnt}");
+        require!(
+            step,
+            GossipIsExchanged,
+            is_valid,
+            "pushed the wrong number of membership changes: {entries} pushed, {learnt} recently learnt"
+        );
     }
 }
 
@@ -85,9 +90,15 @@ fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
         let GossipMessage::Tell { view, mode, .. } = message else { continue };
         let is_known = step.member_status(peer) != MemberStatus::Unknown || config.seeds.contains(&peer);
         let is_valid_peer = is_known && peer != step.node_id && !peers.contains(&peer);
-        require!(step, GossipIsExchanged, is_valid_peer, "chose {} as a peer", step.names().node(peer));
+        require!(
+            step,
+            GossipIsExchanged,
+            is_valid_peer,
+            "chose {} as a gossip peer, but that node is unknown, already chosen or the sender itself",
+            step.names().node(peer)
+        );
         let is_accurate = view.hash() == step.node.view().hash() && *mode == config.mode;
-        require!(step, GossipIsExchanged, is_accurate, "gossiped another view or mode than its own");
+        require!(step, GossipIsExchanged, is_accurate, "gossiped with the wrong membership view or gossip mode");
         check_rumours_forwarded(step, peer, detector, &[]);
         peers.push(peer);
     }
@@ -104,7 +115,7 @@ fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
         step,
         GossipIsExchanged,
         peers.len() <= fan_out && !has_too_few_peers,
-        "gossiped with {} of {fan_out} peers",
+        "gossiped with the wrong number of peers: {} with a fan-out of {fan_out}",
         peers.len()
     );
 }
@@ -116,12 +127,18 @@ fn on_admin(step: &AuditedStep<'_>, admin: Admin) {
         Admin::Leave(node) => (!is_member(node), None),
         Admin::Replace { old, new } => (!is_member(old) || is_member(new), Some(new)),
     };
-    require!(step, GossipIsExchanged, is_applied, "ignored an administrator's command");
+    require!(step, GossipIsExchanged, is_applied, "ignored a join, leave or replace command");
     if let Some(node) = joining.filter(|node| {
         *node != step.node_id && step.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
     }) {
         let is_notified = step.has_sent(node, |message| matches!(message, Message::Gossip(_)));
-        require!(step, GossipIsExchanged, is_notified, "did not tell {} that it joins", step.names().node(node));
+        require!(
+            step,
+            GossipIsExchanged,
+            is_notified,
+            "did not notify the joining node {} of its join",
+            step.names().node(node)
+        );
     }
 }
 
@@ -131,7 +148,7 @@ fn check_view_merged(step: &AuditedStep<'_>, view: &View) {
         step,
         GossipIsExchanged,
         local_view.hash() == view.hash() || local_view.difference(view).theirs == 0,
-        "did not learn from gossip"
+        "did not merge the membership changes that it received by gossip"
     );
 }
 
@@ -145,14 +162,20 @@ fn on_tell(step: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): 
         _ => None,
     });
     if mode == GossipMode::Push {
-        require!(step, GossipIsExchanged, answer.is_none(), "answered a push");
+        require!(step, GossipIsExchanged, answer.is_none(), "responded to push-only gossip");
     } else if !together
         && !has_changed
         && step.node.view().hash() != view.hash()
         && step.node.view().difference(view).mine > 0
     {
         let is_answered = answer.is_some_and(|answer| answer.hash() == step.node.view().hash());
-        require!(step, GossipIsExchanged, is_answered, "did not tell {} what it lacks", step.names().node(from));
+        require!(
+            step,
+            GossipIsExchanged,
+            is_answered,
+            "did not send {} the membership changes missing from that node's view",
+            step.names().node(from)
+        );
     }
 }
 
@@ -164,7 +187,7 @@ fn on_rumour(step: &AuditedStep<'_>, Rumour { node, incarnation, suspected }: Ru
         (true, false) => true,
         (false, _) => known_incarnation >= Some(incarnation) || incarnation == 0 && !suspected,
     };
-    require!(step, GossipIsExchanged, is_applied, "ignored a rumour about {}", step.names().node(node));
+    require!(step, GossipIsExchanged, is_applied, "ignored gossip about the status of {}", step.names().node(node));
 }
 
 /// Checks that `peer` is told of every suspect that it did not report itself.
@@ -188,7 +211,7 @@ fn check_rumours_forwarded(
             step,
             GossipIsExchanged,
             is_reported,
-            "did not pass on its suspicion of {}",
+            "did not gossip its suspicion of {}",
             step.names().node(suspect)
         );
     }

@@ -64,7 +64,7 @@ impl ShadowHints {
             step,
             LimitsAreKept,
             max_hints.is_none_or(|max_hints| self.count <= max_hints),
-            "keeps more hints than configured"
+            "stores more hints than the configured limit"
         );
     }
 
@@ -101,7 +101,7 @@ impl ShadowHints {
                     step,
                     LimitsAreKept,
                     max_hints.is_some_and(|max_hints| hint_count >= max_hints),
-                    "dropped a hint although it had room"
+                    "dropped a hint although its hint store was not full"
                 );
             }
             NodeEvent::HintDropped { owner, key, expired: true, ref version } => {
@@ -113,7 +113,13 @@ impl ShadowHints {
                 let is_due = is_past_ttl
                     || step.has_expired(version, step.node)
                     || !step.protocol().membership.redirects_hints && step.has_left(owner);
-                require!(step, LifetimesAreKept, is_due, "dropped a hint for {} before its time", names.node(owner));
+                require!(
+                    step,
+                    LifetimesAreKept,
+                    is_due,
+                    "dropped a hint for {} before the hint expired",
+                    names.node(owner)
+                );
             }
             _ => {}
         }
@@ -133,7 +139,12 @@ impl ShadowHints {
             }
             *self = ShadowHints::default();
         }
-        require!(ctx, LossesAreExplained, node.hints().len() == self.count, "has other hints than the fault leaves");
+        require!(
+            ctx,
+            LossesAreExplained,
+            node.hints().len() == self.count,
+            "has the wrong number of hints after a crash or wipe"
+        );
     }
 }
 
@@ -218,7 +229,7 @@ impl HandoffAudit {
                         step,
                         RecoveryWaitsForHints,
                         has_no_hints || step.has_left(msg.peer_node()),
-                        "denied that it keeps hints"
+                        "reported having no hints for a node although it has some"
                     );
                     self.requesters.retain(|requester| *requester != msg.peer_node());
                 }
@@ -233,7 +244,7 @@ impl HandoffAudit {
             step,
             LossesAreExplained,
             step.node.hints().len() == hints.count,
-            "lost or made a hint without a cause"
+            "lost or created a hint for no valid reason"
         );
         if let Some(BackgroundTimer::HintRetry(batch_id)) = step.background_timer
             && let Some(batch) = self
@@ -279,13 +290,18 @@ impl HandoffAudit {
                 due.push((msg.peer_node(), KeyId(0)));
                 let is_answered = step.has_sent(msg.peer_node(), |message| matches!(message, Message::NoHints { .. }));
                 let has_hints = hints.for_owner(msg.peer_node()).next().is_some();
-                require!(step, RecoveryWaitsForHints, is_answered || has_hints, "did not say that it keeps no hints");
+                require!(
+                    step,
+                    RecoveryWaitsForHints,
+                    is_answered || has_hints,
+                    "did not respond to a request for hints when it had no hints to send"
+                );
             }
             Message::HintsWanted { batch, .. } => {
                 let Some(batch) = self.batches.get_mut(batch) else { return };
                 batch.last_activity_at = step.now;
                 let is_sent = step.has_sent(msg.peer_node(), |message| matches!(message, Message::Hints { .. }));
-                require!(step, HintsAreHandedOver, is_sent, "did not send the hints that were wanted");
+                require!(step, HintsAreHandedOver, is_sent, "did not send the requested hints");
             }
             Message::InProgress { batch }
                 if *batch == crate::kernel::ids::OpId::background(step.node_id, batch.number()) =>
@@ -308,7 +324,7 @@ impl HandoffAudit {
                     step,
                     ReplicasAnswerHonestly,
                     requests_missing,
-                    "did not ask for the offered hints that it lacks"
+                    "did not request the offered hints that it is missing"
                 );
             }
             _ => {}
@@ -343,7 +359,7 @@ impl HandoffAudit {
                     step,
                     HintsAreHandedOver,
                     !is_still_stored,
-                    "keeps a hint that {} has acknowledged",
+                    "still stores a hint that {} has acknowledged",
                     step.names().node(owner)
                 );
             }
@@ -377,12 +393,12 @@ impl HandoffAudit {
             step,
             HintsAreHandedOver,
             continues_delivery || starts_delivery && step.trusts(to),
-            "sent hints to {name} out of turn"
+            "sent hints to {name} when no delivery was due"
         );
         let is_owner = to == owner
             || step.protocol().membership.redirects_hints
                 && hints.iter().all(|(key, _)| step.owners(*key).contains(&to));
-        require!(step, HintsAreHandedOver, is_owner, "sent hints to {name}, which does not own them");
+        require!(step, HintsAreHandedOver, is_owner, "sent hints to {name}, which does not own their keys");
         if config.deliver == Deliver::SecondScan && !self.requesters.contains(&owner) {
             let scanned_at = self.scanned_at.get(&owner).copied();
             let is_new = |(key, version): &(KeyId, Version)| {
@@ -395,19 +411,14 @@ impl HandoffAudit {
                 step,
                 HintsAreHandedOver,
                 follows_older || !hints.iter().any(is_new),
-                "sent hints to {name} before their second scan"
+                "sent hints to {name} without waiting for the second hint scan"
             );
         }
         let has_same_route = |batch: &Batch| (batch.owner, batch.to) == (owner, to);
         let is_waiting = self.batches.values().any(|batch| {
             has_same_route(batch) && !batch.has_timed_out && step.now < batch.last_activity_at + ACK_TIMEOUT
         });
-        require!(
-            step,
-            TimeoutsAreKept,
-            !is_waiting || to == step.node_id,
-            "sent hints to {name} again before the timeout"
-        );
+        require!(step, TimeoutsAreKept, !is_waiting || to == step.node_id, "resent hints to {name} before the timeout");
         self.batches.retain(|_, batch| !has_same_route(batch));
         self.batches.insert(
             batch_id,
@@ -451,7 +462,7 @@ impl HandoffAudit {
                 step,
                 LifetimesAreKept,
                 shadow.hints.values().flatten().all(is_within_ttl),
-                "keeps an expired hint"
+                "still stores an expired hint"
             );
         }
         if config.deliver == Deliver::Recovery {
@@ -503,7 +514,7 @@ impl HandoffAudit {
                     step,
                     HintsAreHandedOver,
                     is_sent_or_throttled,
-                    "does not send the hints that are due to {}",
+                    "did not send hints to {} when their delivery was due",
                     step.names().node(to)
                 );
             }
@@ -527,7 +538,7 @@ fn check_hint_window(step: &AuditedStep<'_>, node_event: &NodeEvent, detector: &
         step,
         LifetimesAreKept,
         is_past_window == is_refused,
-        "ignored the hint window of {}",
+        "applied the hint window incorrectly for {}",
         step.names().node(owner)
     );
 }

@@ -216,7 +216,7 @@ impl MetricsAudit {
                 ctx,
                 MetricsMatchHistory,
                 self.windows.iter().enumerate().all(bit_matches),
-                "counts an operation in the wrong windows"
+                "counted an operation in the wrong measurement windows"
             );
         }
         let operation = Operation { kind, is_part, group, windows, intended_at, sent_at: ctx.now };
@@ -228,7 +228,7 @@ impl MetricsAudit {
         // A whole update is registered under its get's ID.
         let op = if is_whole_update { OpId(finished.op.0 & !1) } else { finished.op };
         let Some(operation) = self.in_flight.remove(&(op, is_whole_update)) else {
-            return require!(ctx, MetricsMatchHistory, false, "ended an operation that it never began");
+            return require!(ctx, MetricsMatchHistory, false, "finished an operation that it never started");
         };
         // A part that is never attempted fails with the first part.
         let never_tried = finished.never_tried.map(|kind| Operation { kind, ..operation });
@@ -325,7 +325,10 @@ impl MetricsAudit {
                     let window = config.windows.get(scope.window as usize).map_or("all", |window| &window.name);
                     let value = value.number().map_or("missing".into(), |value| value.to_string());
                     violations.add(Property::MetricsMatchHistory, || {
-                        format!("{metric} in window {window} is {value}; the history gives {expected}")
+                        format!(
+                            "{metric} in window {window} is {value}, but recomputing it from the history gives \
+                             {expected}"
+                        )
                     });
                 }
             }

@@ -191,7 +191,7 @@ impl<'a> Auditor<'a> {
         audited.collect_outputs(node_step.local_messages);
         let step = &audited;
         if step.is_from_banned_node() {
-            require!(step, GossipIsExchanged, node_step.outputs.is_empty(), "acted on a message of a banned node");
+            require!(step, GossipIsExchanged, node_step.outputs.is_empty(), "processed a message from a banned node");
             return;
         }
         if let Input::Start = node_step.input {
@@ -200,7 +200,7 @@ impl<'a> Auditor<'a> {
                 step,
                 GossipIsExchanged,
                 step.node.number_of(node_id) >= *refutation_number,
-                "has forgotten its incarnation number"
+                "lost its incarnation number in a restart"
             );
         } else if step.received.is_some_and(|msg| msg.op.is_background()) {
             *refutation_number = step.node.number_of(node_id).filter(|number| *number > 0);
@@ -351,7 +351,12 @@ fn check_clean_start(step: &AuditedStep<'_>) {
     let may_suspect = step.protocol().membership.after_restart == InitialPeerStatus::Suspects;
     let is_clean =
         (may_suspect || node.suspects().next().is_none()) && node.requests_open() == 0 && node.exchanges_open() == 0;
-    require!(step, IncarnationsAreSeparate, is_clean, "started with suspicions, requests or exchanges");
+    require!(
+        step,
+        IncarnationsAreSeparate,
+        is_clean,
+        "started with suspicions, requests or exchanges left over from its previous process"
+    );
 }
 
 impl Observer for Auditor<'_> {
@@ -401,7 +406,7 @@ impl Observer for Auditor<'_> {
             | Observation::Resent { .. } => {}
             Observation::UpdateRestarts { put, .. } => {
                 let ctx = context_for(Endpoint::client(put.session()));
-                require!(ctx, LimitsAreKept, self.pacing.is_some(), "retried more often than configured");
+                require!(ctx, LimitsAreKept, self.pacing.is_some(), "exceeded the configured number of retries");
             }
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }

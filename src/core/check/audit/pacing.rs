@@ -124,10 +124,16 @@ impl Operation {
         let rule = &group.driver.retry;
         let is_due = rule.on.iter().any(|&outcome| self.may_end(group, ctx.now, outcome));
         require!(ctx, TimeoutsAreKept, is_due, "retried at the wrong time");
-        require!(ctx, LimitsAreKept, self.retry_count < group.retries, "retried more often than configured");
+        require!(ctx, LimitsAreKept, self.retry_count < group.retries, "exceeded the configured number of retries");
         let (min_delay, max_delay) =
             rule.backoff.map_or((Span::ZERO, Span::ZERO), |backoff| self.backoff_range(backoff));
-        require!(ctx, TimeoutsAreKept, (min_delay..=max_delay).contains(&after), "backs off for {}", span(after));
+        require!(
+            ctx,
+            TimeoutsAreKept,
+            (min_delay..=max_delay).contains(&after),
+            "backed off for {}, which is outside the configured range",
+            span(after)
+        );
         self.check_hedged_if_due(ctx, group);
         self.retry_count += 1;
         self.last_backoff = after;
@@ -175,7 +181,7 @@ impl Operation {
             ctx,
             FailuresAreExplained,
             has_cause,
-            "ended an operation on {name} as `{}` without a cause",
+            "ended an operation on {name} with `{}` for no valid reason",
             outcome.word()
         );
         self.check_hedged_if_due(ctx, group);
@@ -183,7 +189,12 @@ impl Operation {
             let reported = finished.written.map_or(finished.read.versions(), std::slice::from_ref);
             let mut replies = self.requests.iter().filter_map(|request| request.reply.as_ref());
             let is_received = replies.any(|(_, versions, _)| versions.versions() == reported);
-            require!(ctx, RepliesFollowAnswers, is_received, "reports other versions of {name} than it received");
+            require!(
+                ctx,
+                RepliesFollowAnswers,
+                is_received,
+                "reported versions of {name} that differ from the versions it received"
+            );
         } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let retries_exhausted = self.retry_count == group.retries
                 || self.next_number() > MAX_ATTEMPT
@@ -192,7 +203,7 @@ impl Operation {
                 ctx,
                 FailuresAreExplained,
                 retries_exhausted,
-                "gave up {name} as `{}` with retries left",
+                "failed an operation on {name} with `{}` although retries remained",
                 outcome.word()
             );
         }
@@ -260,7 +271,7 @@ impl PacingAudit {
                 let spent = self.spent.entry(group).or_default();
                 *spent += RetryBudgetConfig::UNITS_PER_TOKEN;
                 let is_within_budget = *spent <= u64::from(budget.burst) * RetryBudgetConfig::UNITS_PER_TOKEN;
-                require!(context_for(put), LimitsAreKept, is_within_budget, "exceeded its budget of retries");
+                require!(context_for(put), LimitsAreKept, is_within_budget, "exceeded its retry budget");
             }
             Observation::Finished(finished) => {
                 let Some(mut operation) = self.in_flight.remove(&finished.op) else { return };
@@ -273,7 +284,12 @@ impl PacingAudit {
                     let group = &ctx.config.groups[operation.group.index()];
                     operation.record_unsent_attempt(group, ctx.now);
                     let is_in_flight = operation.requests.iter().any(|request| request.ends_at(group) >= ctx.now);
-                    require!(context_for(op), TimeoutsAreKept, is_in_flight, "still waits after its reply or timeout");
+                    require!(
+                        context_for(op),
+                        TimeoutsAreKept,
+                        is_in_flight,
+                        "is still waiting for an operation that has received its response or timed out"
+                    );
                 }
             }
             _ => {}
@@ -327,14 +343,24 @@ impl PacingAudit {
             }
             ResendKind::HedgeWon => {
                 let has_won = operation.requests.get(1).is_some_and(|hedge| hedge.may_end(group, ctx.now, Outcome::Ok));
-                return require!(ctx, MetricsMatchHistory, has_won, "counts a hedge as won that has no response");
+                return require!(
+                    ctx,
+                    MetricsMatchHistory,
+                    has_won,
+                    "counted a hedged request as the winner although that request had no response"
+                );
             }
             ResendKind::Denied => {
                 operation.denied_at = Some(ctx.now);
-                return require!(ctx, LimitsAreKept, !is_within_budget, "denied a request that its budget covers");
+                return require!(
+                    ctx,
+                    LimitsAreKept,
+                    !is_within_budget,
+                    "denied a retry or hedged request that was within its retry budget"
+                );
             }
         }
-        require!(ctx, LimitsAreKept, is_within_budget, "exceeded its budget of retries");
+        require!(ctx, LimitsAreKept, is_within_budget, "exceeded its retry budget");
         *spent += RetryBudgetConfig::UNITS_PER_TOKEN;
     }
 }

@@ -13,7 +13,7 @@ use crate::ring::MemberStatus;
 /// Each task's timer and display name.
 const TASKS: [(BackgroundTimer, &str); 7] = [
     (BackgroundTimer::Gossip, "gossip round"),
-    (BackgroundTimer::Probe, "probe of its suspects"),
+    (BackgroundTimer::Probe, "probe of suspected nodes"),
     (BackgroundTimer::HintScan, "hint scan"),
     (BackgroundTimer::Flush, "flush"),
     (BackgroundTimer::AntiEntropy, "anti-entropy round"),
@@ -125,11 +125,16 @@ impl PeriodicTaskAudit {
     fn on_run(&mut self, step: &AuditedStep<'_>, task: usize) {
         let (background_timer, name) = TASKS[task];
         let Some(period) = task_period(step.protocol(), background_timer) else {
-            return require!(step, PeriodsAreKept, task == PROBE, "ran a {name}, which is not configured");
+            return require!(
+                step,
+                PeriodsAreKept,
+                task == PROBE,
+                "ran the {name} although that task is not configured"
+            );
         };
         if let Some((earliest, _)) = self.next_runs[task] {
             let early_by = || span(earliest.since(step.now));
-            require!(step, PeriodsAreKept, step.now >= earliest, "ran its {name} {} early", early_by());
+            require!(step, PeriodsAreKept, step.now >= earliest, "ran the {name} {} too early", early_by());
         }
         match task {
             GOSSIP if step.member_status(step.node_id) != MemberStatus::Member => self.set_next_run(task, None),
@@ -139,7 +144,7 @@ impl PeriodicTaskAudit {
                     step,
                     PeriodsAreKept,
                     phase == 0 || step.is_catching_up(),
-                    "gossips out of step with the others"
+                    "gossiped outside the synchronised gossip rounds"
                 );
                 let next = step.now + Span(period.0 - phase);
                 self.set_next_run(task, Some((next, next)));

@@ -101,7 +101,7 @@ impl ReapingAudit {
             step,
             LifetimesAreKept,
             step.owners(key).iter().all(has_tombstones),
-            "gave up a tombstone of {name} that an owner may lack"
+            "requested removal of a tombstone of {name} that an owner may not have"
         );
         let is_notified = |&owner: &NodeId| {
             owner == step.node_id || step.has_sent(owner, |message| matches!(message, Message::Reap { .. }))
@@ -110,7 +110,7 @@ impl ReapingAudit {
             step,
             LifetimesAreKept,
             step.owners(key).iter().all(is_notified),
-            "did not tell all owners to remove {name}"
+            "did not tell all owners to remove the tombstone of {name}"
         );
     }
 
@@ -122,7 +122,13 @@ impl ReapingAudit {
             let versions = table.versions(*key);
             let is_replaced = !tombstones.same(versions) || !versions.iter().all(Version::is_tombstone);
             let is_gone = is_replaced || step.node.versions(*key).is_empty();
-            require!(step, LifetimesAreKept, is_gone, "keeps an expired tombstone of {}", step.names().key(*key));
+            require!(
+                step,
+                LifetimesAreKept,
+                is_gone,
+                "still stores an expired tombstone of {}",
+                step.names().key(*key)
+            );
             due.push(*key);
             self.scheduled_reaps.pop_front();
         }
@@ -134,7 +140,7 @@ impl ReapingAudit {
                 step,
                 LifetimesAreKept,
                 is_due,
-                "removed a tombstone of {} before its time",
+                "removed a tombstone of {} before the tombstone expired",
                 step.names().key(key)
             );
         }

@@ -53,7 +53,7 @@ impl RecoveryAudit {
                 step,
                 RecoveryWaitsForHints,
                 !step.node.waits_for_hints(),
-                "waits for hints without a cause"
+                "is waiting for hints for no valid reason"
             );
         };
         let mut is_answer = false;
@@ -76,7 +76,7 @@ impl RecoveryAudit {
         let is_member = |node: &NodeId| step.member_status(*node) == MemberStatus::Member;
         if !step.node.waits_for_hints() {
             let may_stop = step.now >= wait.deadline || unresponsive.find(is_member).is_none();
-            require!(step, RecoveryWaitsForHints, may_stop, "stopped waiting before it had its hints");
+            require!(step, RecoveryWaitsForHints, may_stop, "stopped waiting for hints before all of them had arrived");
             self.0 = None;
         } else if is_start || step.background_timer == Some(BackgroundTimer::Recovery) {
             wait.called_at = step.now;
@@ -85,28 +85,28 @@ impl RecoveryAudit {
                 step,
                 RecoveryWaitsForHints,
                 !is_start && wait.call_started_at == step.now || unresponsive.filter(is_member).all(is_called),
-                "did not call for all its hints"
+                "did not request its hints from all members"
             );
         } else if is_answer {
             let is_complete = unresponsive.next().is_none() && wait.called.is_subset(&wait.drained);
-            require!(step, RecoveryWaitsForHints, !is_complete, "still waits although it has all its hints");
+            require!(
+                step,
+                RecoveryWaitsForHints,
+                !is_complete,
+                "is still waiting for hints although all of them have arrived"
+            );
         }
         self.check_deadlines(step);
     }
 
     pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         let Some(wait) = &self.0 else { return };
-        require!(
-            ctx,
-            TimeoutsAreKept,
-            !ctx.is_overdue(wait.deadline),
-            "waits for its hints for longer than configured"
-        );
+        require!(ctx, TimeoutsAreKept, !ctx.is_overdue(wait.deadline), "waited for its hints longer than configured");
         require!(
             ctx,
             RecoveryWaitsForHints,
             !ctx.is_overdue(wait.called_at + CALL_INTERVAL),
-            "no longer calls for its hints"
+            "stopped requesting hints while still waiting for them"
         );
     }
 }

@@ -178,13 +178,13 @@ impl ReplicaAudit {
                             step,
                             LimitsAreKept,
                             is_within_limit,
-                            "serves more accesses at once than it has workers"
+                            "ran more concurrent storage accesses than it has workers"
                         );
                         require!(
                             step,
                             LimitsAreKept,
                             is_service_time(step, after),
-                            "takes {} for an access",
+                            "took {} for a storage access, which does not match the configured service time",
                             span(after)
                         );
                     }
@@ -243,7 +243,7 @@ impl ReplicaAudit {
                     step,
                     ReplicasAnswerHonestly,
                     false,
-                    "left {} without an answer",
+                    "did not respond to a request from {}",
                     step.names().node(request.from)
                 );
             }
@@ -253,7 +253,7 @@ impl ReplicaAudit {
                 .iter()
                 .filter(|request| matches!(request.message, Message::Read { .. } | Message::Write { .. }));
             let are_served = requests.filter(|request| request.pool(step) == pool).count() <= accesses as usize;
-            require!(step, LimitsAreKept, are_served, "lets a request wait for a free worker");
+            require!(step, LimitsAreKept, are_served, "left a request queued although a storage worker was free");
         }
     }
 
@@ -270,7 +270,7 @@ impl ReplicaAudit {
                 step,
                 ReplicasAnswerHonestly,
                 false,
-                "answered {} without a question",
+                "sent {} a response that matches no request",
                 step.names().node(to)
             );
         };
@@ -284,7 +284,7 @@ impl ReplicaAudit {
         let is_storage_done = step.is_storage_instant
             || step.protocol().storage.buffer.is_some()
             || matches!(step.background_timer, Some(BackgroundTimer::Storage(_)));
-        require!(step, ReplicasAnswerHonestly, is_storage_done, "answered before its storage had done the work");
+        require!(step, ReplicasAnswerHonestly, is_storage_done, "responded before the storage access had completed");
         match (&request, response) {
             (Message::Read { key, as_owner, .. }, _) => check_read_response(step, (*key, *as_owner), response, rings),
             (Message::Write { .. } | Message::Repair { .. }, _) if !is_unambiguous => {}
@@ -299,7 +299,7 @@ impl ReplicaAudit {
                     step,
                     ReplicasAnswerHonestly,
                     is_stored,
-                    "acknowledged a repair of {} that it lacks",
+                    "acknowledged a repair of {} that it has not stored",
                     step.names().key(*key)
                 );
             }
@@ -350,9 +350,9 @@ fn check_ownership(step: &AuditedStep<'_>, key: KeyId, as_owner: bool, response:
     let name = step.names().key(key);
     let is_owner = || step.placement.ring.holds(step.node_id, step.segment(key));
     if let Message::NotOwner { .. } = response {
-        require!(step, RangesMoveWhole, as_owner && !is_owner(), "denied that it owns {name}");
+        require!(step, RangesMoveWhole, as_owner && !is_owner(), "wrongly responded that it is not an owner of {name}");
     } else if as_owner && rings.previously_owned(step.node_id, step.segment(key)) && step.placement.pending.is_empty() {
-        require!(step, RangesMoveWhole, is_owner(), "answered for {name} as an owner after it gave up the range");
+        require!(step, RangesMoveWhole, is_owner(), "responded as an owner of {name} after handing over the range");
     }
 }
 
@@ -371,11 +371,21 @@ fn check_read_response(
             step,
             FailuresAreExplained,
             may_fail || step.node.waits_for_hints(),
-            "failed to read {name} without a cause"
+            "failed to read {name} for no valid reason"
         );
     };
-    require!(step, ReplicasAnswerHonestly, !must_fail, "read {name} from a failing disk");
-    require!(step, RecoveryWaitsForHints, !step.node.waits_for_hints(), "served {name} while it waits for its hints");
+    require!(
+        step,
+        ReplicasAnswerHonestly,
+        !must_fail,
+        "read {name} successfully although a disk fault should have failed the read"
+    );
+    require!(
+        step,
+        RecoveryWaitsForHints,
+        !step.node.waits_for_hints(),
+        "served a read of {name} while still waiting for its hints"
+    );
     let is_colocated_stand_in = !as_owner
         && response.vnode() > 0
         && step.protocol().hints.is_some()
@@ -388,7 +398,7 @@ fn check_read_response(
         step,
         ReplicasAnswerHonestly,
         matches_stored_versions(step, key, table, siblings) || step.node_events.iter().any(changes_data),
-        "answered for {name} with other than it holds"
+        "returned versions of {name} that differ from the versions it stores"
     );
 }
 
@@ -420,14 +430,19 @@ fn check_write_response(
     let (may_fail, must_fail) = disk_failure_modes(step, true);
     if let Message::WriteAck { stored: false, .. } = response {
         let has_cause = may_fail || hints.has_refused_hint(step, owner);
-        return require!(step, FailuresAreExplained, has_cause, "failed to write {name} without a cause");
+        return require!(step, FailuresAreExplained, has_cause, "failed to write {name} for no valid reason");
     }
     check_ownership(step, key, owner.is_none(), response, rings);
-    require!(step, ReplicasAnswerHonestly, !must_fail, "wrote {name} to a failing disk");
+    require!(
+        step,
+        ReplicasAnswerHonestly,
+        !must_fail,
+        "wrote {name} successfully although a disk fault should have failed the write"
+    );
     require!(
         step,
         ReplicasAnswerHonestly,
         has_stored_or_hinted(step, key, owner, version),
-        "acknowledged a write of {name} that it lacks"
+        "acknowledged a write of {name} that it has not stored"
     );
 }

@@ -51,7 +51,12 @@ impl RequestAdmissionAudit {
             NodeEvent::Admission { op, step: event, .. } if op == request.op => Some(event),
             _ => None,
         });
-        require!(step, LimitsAreKept, actual == expected, "admitted, queued or refused a request out of turn");
+        require!(
+            step,
+            LimitsAreKept,
+            actual == expected,
+            "admitted, queued or rejected a request contrary to its admission rules"
+        );
         match expected {
             None | Some(AdmissionEvent::Admitted { .. }) => return false,
             Some(AdmissionEvent::Queued { .. }) => {
@@ -59,13 +64,13 @@ impl RequestAdmissionAudit {
                     step,
                     LimitsAreKept,
                     sent_outcomes(step).next().is_none(),
-                    "acted on a request that has to wait"
+                    "processed a request that should have waited for admission"
                 );
                 self.waiting.push_back((step.now, step.input.clone()));
             }
             Some(AdmissionEvent::QueueFull | AdmissionEvent::Expired { .. } | AdmissionEvent::Stopping) => {
                 let is_refused = sent_outcomes(step).eq([Some(Outcome::NoCoordinator)]);
-                require!(step, RepliesFollowAnswers, is_refused, "did not refuse a request that it cannot admit");
+                require!(step, RepliesFollowAnswers, is_refused, "did not reject a request that it could not admit");
             }
         }
         true
@@ -74,13 +79,18 @@ impl RequestAdmissionAudit {
     pub fn after_step(&mut self, step: &AuditedStep<'_>, in_flight: usize) {
         let Some(limit) = step.admission().limit.map(|limit| limit as usize) else { return };
         self.check_deadlines(step);
-        require!(step, LimitsAreKept, in_flight <= limit, "coordinates more requests at once than it may admit");
+        require!(
+            step,
+            LimitsAreKept,
+            in_flight <= limit,
+            "coordinated more concurrent requests than its admission limit allows"
+        );
         self.free_since = if in_flight < limit && !self.waiting.is_empty() { Some(step.now) } else { None };
     }
 
     pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         let is_overdue = self.free_since.is_some_and(|since| ctx.is_overdue(since));
-        require!(ctx, LimitsAreKept, !is_overdue, "lets a request wait for admission although it has a free place");
+        require!(ctx, LimitsAreKept, !is_overdue, "left a request waiting for admission although a slot was free");
     }
 }
 

@@ -187,7 +187,7 @@ impl RequestAudit {
             step,
             RepliesFollowAnswers,
             targets.can_start(step),
-            "began a request for {name} without enough replicas"
+            "started a request for {name} without enough available replicas"
         );
         if let Some(put) = put
             && step.protocol().coordination.conflicts == Conflicts::Refused
@@ -195,7 +195,12 @@ impl RequestAudit {
             // A hint may hide one of the table's versions from the coordinator.
             let may_be_hidden = !step.is_version_order_transitive() && step.node.hints().has_key(key);
             let is_current = may_be_hidden || put.context.covers(table.versions(key), step.scheme());
-            require!(step, RepliesFollowAnswers, is_current, "accepted a write of {name} that conflicts with its copy");
+            require!(
+                step,
+                RepliesFollowAnswers,
+                is_current,
+                "accepted a write of {name} that conflicts with its stored version"
+            );
         }
         let timeout = if put.is_some() { profile.put_timeout } else { profile.timeout };
         let admission_deadline = step.admission().timeout.map(|timeout| step.arrived_at + timeout);
@@ -249,7 +254,7 @@ fn check_refusal_cause(step: &AuditedStep<'_>, key: KeyId, targets: &Targets, pu
         step,
         FailuresAreExplained,
         has_cause,
-        "asked no replica of {name} and answered `{outcome_name}` without a cause"
+        "responded `{outcome_name}` for {name} without contacting a replica, for no valid reason"
     );
 }
 
@@ -286,7 +291,7 @@ impl InFlightRequest {
                 ctx,
                 TimeoutsAreKept,
                 !ctx.is_overdue(due),
-                "missed the timeout of a request for {name} at {}",
+                "did not time out a request for {name} at its deadline of {}",
                 timestamp(due)
             );
         }
@@ -295,7 +300,7 @@ impl InFlightRequest {
                 ctx,
                 TimeoutsAreKept,
                 !ctx.is_overdue(due),
-                "missed the speculative retry of {name} at {}",
+                "missed the speculative retry for {name} that was due at {}",
                 timestamp(due)
             );
         }
@@ -307,7 +312,7 @@ impl InFlightRequest {
                     ctx,
                     TimeoutsAreKept,
                     !ctx.is_overdue(due),
-                    "missed the peer timeout of {node} at {}",
+                    "missed the peer timeout for {node} that was due at {}",
                     timestamp(due)
                 );
             }
@@ -347,7 +352,12 @@ impl InFlightRequest {
             _ => return,
         };
         let matches_request = *key == self.key && version == self.version.as_ref();
-        require!(step, RequestsReachReplicas, matches_request, "sent another key or version than its request is about");
+        require!(
+            step,
+            RequestsReachReplicas,
+            matches_request,
+            "sent a replica a key or version that does not match the client's request"
+        );
         let is_propagated = step.protocol().coordination.propagates_deadline;
         // The coordinator does not wait for the extra write to a pending replica.
         let is_extra = || {
@@ -360,7 +370,12 @@ impl InFlightRequest {
         };
         if is_propagated && !is_extra() && !matches!(msg.message, Message::Repair { .. }) {
             let has_same_deadline = msg.message.deadline() == self.deadline.unwrap_or(Message::NO_DEADLINE);
-            require!(step, TimeoutsAreKept, has_same_deadline, "sent another deadline than that of its request");
+            require!(
+                step,
+                TimeoutsAreKept,
+                has_same_deadline,
+                "sent a replica a deadline that does not match the request's deadline"
+            );
         }
     }
 
@@ -440,7 +455,7 @@ impl InFlightRequest {
             Outcome::Timeout => {
                 let is_due = self.deadline.is_some_and(|due| step.now >= due);
                 let waited = step.now.since(self.started_at);
-                require!(step, TimeoutsAreKept, is_due, "gave up a request for {name} after only {}", span(waited));
+                require!(step, TimeoutsAreKept, is_due, "timed out a request for {name} after only {}", span(waited));
             }
             _ => {
                 let is_doomed = self.is_read_doomed(step);
@@ -448,7 +463,7 @@ impl InFlightRequest {
                     step,
                     FailuresAreExplained,
                     is_doomed,
-                    "gave up a request for {name} that could still succeed"
+                    "failed a request for {name} that could still have succeeded"
                 );
             }
         }
@@ -459,7 +474,12 @@ impl InFlightRequest {
         let name = step.names().key(self.key);
         let is_exempt = if self.is_write() { self.never_fails() } else { self.may_reply_not_found(step) };
         let has_quorum = self.responses_in_reply.is_some();
-        require!(step, RepliesFollowAnswers, has_quorum || is_exempt, "answered `ok` for {name} without its quorum");
+        require!(
+            step,
+            RepliesFollowAnswers,
+            has_quorum || is_exempt,
+            "responded `ok` for {name} without reaching a quorum"
+        );
         let count = self.responses.len().min(*self.responses_in_reply.get_or_insert(self.responses.len()));
         let mut answered: SmallVec<[NodeId; 4]> = self.responses[..count].iter().map(|(node, _)| *node).collect();
         match reply {
@@ -471,7 +491,7 @@ impl InFlightRequest {
                     step,
                     RepliesFollowAnswers,
                     is_valid,
-                    "replied for {name} with other than what its quorum holds"
+                    "returned a result for {name} that does not match the responses of its quorum"
                 );
                 self.before_reply(step, &merged, has_quorum);
             }
@@ -480,7 +500,7 @@ impl InFlightRequest {
                     step,
                     RepliesFollowAnswers,
                     *version == self.version,
-                    "acknowledged another version of {name}"
+                    "acknowledged a different version of {name} from the version it wrote"
                 );
                 answered = self
                     .targets
@@ -527,17 +547,27 @@ impl InFlightRequest {
                 step,
                 RepliesFollowAnswers,
                 !is_ready,
-                "has the quorum of a request for {name}, and does not reply"
+                "reached a quorum for {name} but did not reply to the client"
             );
             // A second round may proceed even if most replicas failed in the first.
             let may_still_succeed = self.partial.is_second_round && self.targets.may_succeed(step);
             let is_doomed = self.responses_in_reply.is_none() && self.is_read_doomed(step) && !may_still_succeed;
-            require!(step, RepliesFollowAnswers, !is_doomed, "keeps a read of {name} open that cannot succeed");
+            require!(
+                step,
+                RepliesFollowAnswers,
+                !is_doomed,
+                "did not fail a read of {name} that can no longer succeed"
+            );
         } else if !self.is_write() {
             self.after_reply(step, is_pending, shared);
         } else if !is_pending && self.deadline.is_none_or(|due| step.now < due) {
             let is_waiting = self.targets.iter().any(|target| target.state == TargetState::Waiting);
-            require!(step, RequestsReachReplicas, !is_waiting, "stopped looking after the copies of a write of {name}");
+            require!(
+                step,
+                RequestsReachReplicas,
+                !is_waiting,
+                "stopped tracking a write of {name} while replica responses were still outstanding"
+            );
         }
     }
 }

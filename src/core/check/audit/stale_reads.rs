@@ -161,7 +161,7 @@ impl StaleReadAudit {
                         ctx,
                         StaleReadsAreExplained,
                         has_cause,
-                        "read {name} without write {dot}, although their quorums overlap"
+                        "read {name} and missed write {dot}, although the read and write quorums overlap"
                     );
                 }
                 Some(false) => {}
@@ -187,7 +187,7 @@ impl StaleReadAudit {
             ctx,
             MetricsMatchHistory,
             !is_certain || is_reported_stale == is_stale,
-            "made a {actual} read of {name} that counts as {reported}"
+            "made a {actual} read of {name} that the metrics counted as {reported}"
         );
         if is_certain { is_stale } else { is_reported_stale }
     }

@@ -157,7 +157,12 @@ impl ShadowTable {
             }
         }
         if is_idle && (flushes || storage.flush == Flush::BeforeAck) || flushes && storage.buffer.is_none() {
-            require!(step, PeriodsAreKept, self.volatile.is_empty(), "has writes that it should have made durable");
+            require!(
+                step,
+                PeriodsAreKept,
+                self.volatile.is_empty(),
+                "has unflushed writes that should already be durable"
+            );
         }
         if let Some(buffer) = storage.buffer
             && storage.flush == Flush::BeforeAck
@@ -166,7 +171,7 @@ impl ShadowTable {
                 step,
                 LimitsAreKept,
                 self.volatile.len() <= buffer.count as usize,
-                "buffers more keys than configured"
+                "buffered more keys than the configured limit"
             );
         }
         if !self.expiries.is_empty() {
@@ -197,12 +202,17 @@ impl ShadowTable {
                     change.is_removed = true;
                     let may_delete = matches!(step.input, Input::Cleanup)
                         || transfers.has_handed_over(step, key, self.versions(key));
-                    require!(step, LossesAreExplained, may_delete, "deleted {name} before its owners had confirmed it");
+                    require!(
+                        step,
+                        LossesAreExplained,
+                        may_delete,
+                        "deleted {name} before the key's owners had confirmed receiving it"
+                    );
                     require!(
                         step,
                         LossesAreExplained,
                         !step.owners(key).contains(&step.node_id),
-                        "deleted {name}, which it owns"
+                        "deleted {name} although it is an owner of that key"
                     );
                 }
             }
@@ -218,7 +228,7 @@ impl ShadowTable {
         let entry = self.entry(key);
         if storage.flush != Flush::BeforeAck {
             let is_allowed = storage.buffer.is_some() || entry.durable.same(&durable_before);
-            require!(step, PeriodsAreKept, is_allowed, "made {name} durable before its flush");
+            require!(step, PeriodsAreKept, is_allowed, "made {name} durable without a flush");
         } else if storage.buffer.is_none() || !change.may_be_buffered {
             require!(step, ReplicasAnswerHonestly, entry.durable.same(&entry.current), "did not store {name} durably");
         }
@@ -237,7 +247,13 @@ impl ShadowTable {
 
     fn check_unchanged(&self, ctx: &AuditContext<'_>, node: Inspected<'_>, key: KeyId) {
         let is_same = self.versions(key) == node.versions(key);
-        require!(ctx, LossesAreExplained, is_same, "has changed its copy of {} without a cause", ctx.names().key(key));
+        require!(
+            ctx,
+            LossesAreExplained,
+            is_same,
+            "changed its stored versions of {} for no valid reason",
+            ctx.names().key(key)
+        );
     }
 
     /// Checks that no tombstone outlives its TTL.
@@ -249,7 +265,7 @@ impl ShadowTable {
         {
             self.expiries.pop_first();
             let is_gone = node.versions(key).iter().all(|version| ctx.tombstone_expiry(version) != Some(expiry));
-            require!(ctx, LifetimesAreKept, is_gone, "keeps an expired tombstone of {}", ctx.names().key(key));
+            require!(ctx, LifetimesAreKept, is_gone, "still stores an expired tombstone of {}", ctx.names().key(key));
         }
     }
 
@@ -290,7 +306,7 @@ impl ShadowTable {
                 ctx,
                 LossesAreExplained,
                 is_expected,
-                "has other versions of {} than the fault leaves",
+                "has the wrong versions of {} after a crash or wipe",
                 ctx.names().key(key)
             );
             if !entry.current.same(remaining) {
@@ -332,7 +348,7 @@ impl ShadowEntry {
         let after = step.node.table().siblings(key);
         let known = || self.current.iter().chain(change.applied.iter().copied());
         let is_known = difference_by_ptr(&after, &self.current).all(|version| known().any(|other| other == version));
-        require!(step, ReplicasAnswerHonestly, is_known, "holds a version of {name} that it was never sent");
+        require!(step, ReplicasAnswerHonestly, is_known, "stores a version of {name} that it never received");
         let is_reaped_on_request =
             matches!(step.protocol().deletes, Deletes::Tombstone { keep: Some(_), from: TombstoneTtlStart::AllHaveIt });
         let mut has_lost = change.is_removed;
@@ -349,10 +365,10 @@ impl ShadowEntry {
                 step,
                 LossesAreExplained,
                 missing.is_tombstone() && change.is_reaped,
-                "lost version {dot} of {name} without a cause"
+                "lost version {dot} of {name} for no valid reason"
             );
             let is_due = !missing.is_tombstone() || is_reaped_on_request || step.has_expired(missing, step.node);
-            require!(step, LifetimesAreKept, is_due, "removed a tombstone of {name} before its time");
+            require!(step, LifetimesAreKept, is_due, "removed a tombstone of {name} before the tombstone expired");
         }
         if has_lost {
             self.lost_at = Some(step.now);

@@ -30,7 +30,7 @@ impl ThrottleAudit {
             ctx,
             LimitsAreKept,
             self.free_at <= allowed,
-            "sent {description} {} before its throttle allowed",
+            "sent {description} {} earlier than the throttle allows",
             early_by()
         );
     }

@@ -235,7 +235,7 @@ impl TransferAudit {
                         step,
                         ReplicasAnswerHonestly,
                         requests_missing,
-                        "did not ask for the leftovers that it lacks"
+                        "did not request missing keys that a former owner offered"
                     );
                 }
             }
@@ -301,7 +301,7 @@ impl TransferAudit {
                 step,
                 TimeoutsAreKept,
                 step.now >= sent.last_activity_at + MIN_RESEND_DELAY,
-                "sent a batch again before the timeout"
+                "resent a transfer batch before the timeout"
             );
             sent.last_activity_at = step.now;
             return false;
@@ -313,14 +313,20 @@ impl TransferAudit {
             versions.same(step.node.versions(*key))
                 || !step.node_events.is_empty() && step.has_stored(*key, &versions[0])
         });
-        require!(step, RangesMoveWhole, matches_table, "sent other versions than it holds");
+        require!(step, RangesMoveWhole, matches_table, "transferred versions that differ from the versions it stores");
         let config = step.protocol().transfer;
         let bytes = |keys: &[(KeyId, Siblings)]| {
             keys.iter().map(|(_, versions)| KEY_BYTES + siblings_bytes(versions)).sum::<u64>()
         };
         // Values may grow while storage reads them.
         let fits = !step.is_storage_instant || keys.split_last().is_none_or(|(_, rest)| bytes(rest) < config.batch);
-        require!(step, LimitsAreKept, fits, "sent a batch of {} bytes", bytes(keys));
+        require!(
+            step,
+            LimitsAreKept,
+            fits,
+            "sent a batch of {} bytes, which exceeds the batch size limit",
+            bytes(keys)
+        );
         if let Some(rate) = config.throttle {
             self.throttle.check_send_allowed(
                 step,
@@ -351,7 +357,7 @@ impl TransferAudit {
                 step,
                 RangesMoveWhole,
                 is_sent || !must_send,
-                "left {} out of the range that it sent",
+                "omitted {} from a range transfer",
                 step.names().key(key)
             );
         }
@@ -366,13 +372,7 @@ impl TransferAudit {
             let are_sources_removed = step.now >= active.since + REMOVED_SOURCE_TIMEOUT
                 && sources.all(|&source| step.changes.is_removed(step.node.view(), source));
             let has_arrived = !has_keys || active.received_segments.contains(&moved.segment) || are_sources_removed;
-            require!(
-                step,
-                RangesMoveWhole,
-                has_arrived,
-                "announced that it is ready without segment {}",
-                moved.segment
-            );
+            require!(step, RangesMoveWhole, has_arrived, "reported ready before receiving segment {}", moved.segment);
         }
     }
 
@@ -406,7 +406,7 @@ impl TransferAudit {
                 ctx,
                 MovesComplete,
                 !is_left_over || is_offered,
-                "keeps {} without offering it to its owners",
+                "still stores {}, which it no longer owns, and is not offering the key to its owners",
                 ctx.names().key(key)
             );
         }

@@ -43,7 +43,7 @@ impl UpdateRestartAudit {
                     context_for(put),
                     LimitsAreKept,
                     count <= max_restarts(ctx, group.index()),
-                    "retried more often than configured"
+                    "exceeded the configured number of retries"
                 );
                 self.rounds.insert(get, (count, ctx.now + after));
                 self.last_decided = Some(put);
@@ -51,7 +51,7 @@ impl UpdateRestartAudit {
             Observation::Resent { op, resend: ResendKind::Denied, .. } => self.last_decided = Some(op),
             Observation::Started { op, .. } => {
                 let is_due = self.rounds.get(&op).is_none_or(|(_, due)| *due == ctx.now);
-                require!(context_for(op), TimeoutsAreKept, is_due, "began an update again at the wrong time");
+                require!(context_for(op), TimeoutsAreKept, is_due, "restarted an update at the wrong time");
             }
             Observation::Finished(finished) if finished.kind == OpKind::Put || finished.outcome != Outcome::Ok => {
                 let op = finished.op;
@@ -61,7 +61,7 @@ impl UpdateRestartAudit {
                     context_for(op),
                     FailuresAreExplained,
                     !is_early,
-                    "gave up a refused update with retries left"
+                    "abandoned a rejected update although retries remained"
                 );
                 self.rounds.remove(&round_get_id(op));
             }

@@ -39,30 +39,35 @@ impl VersionAudit {
         let name = step.names().key(*key);
         let actor = version.dot().actor;
         let matches_put = *version.value() == put.value && version.size() == put.size && actor.node() == step.node_id;
-        require!(step, VersionsFollowContexts, matches_put, "made a version of {name} that is not its client's write");
+        require!(
+            step,
+            VersionsFollowContexts,
+            matches_put,
+            "created a version of {name} that does not match the client's write"
+        );
         let has_valid_delete_time = !version.is_tombstone() || version.deleted_at() == step.local_time(step.node);
-        require!(step, LifetimesAreKept, has_valid_delete_time, "dated a delete of {name} wrongly");
+        require!(step, LifetimesAreKept, has_valid_delete_time, "recorded the wrong deletion time for {name}");
         let has_valid_stamp = self.is_stamp_valid(step, version.stamp(), put, table.versions(*key));
         require!(
             step,
             VersionsFollowContexts,
             has_valid_stamp,
-            "gave a write of {name} a stamp that is not its clock's"
+            "gave a write of {name} a timestamp that does not match the configured clock"
         );
         check_clock(step, (*key, version), put);
         if matches!(step.scheme(), Scheme::VectorClock { next: NextCounter::Merged, max_entries: None }) {
             let mut local = table.versions(*key).iter().chain(replica.queued_versions(*key));
             let covers_local = local.all(|stored| version.whole_clock_covers(stored.clock()));
-            require!(step, VersionsFollowContexts, covers_local, "did not merge the clocks of its copies of {name}");
+            require!(
+                step,
+                VersionsFollowContexts,
+                covers_local,
+                "did not merge the vector clocks of its stored versions of {name}"
+            );
         }
         let needs_new_actor = std::mem::take(&mut self.has_lost_data) && step.protocol().versioning.new_id_after_wipe;
         let is_reused = self.actor.replace(actor) == Some(actor);
-        require!(
-            step,
-            IncarnationsAreSeparate,
-            !(needs_new_actor && is_reused),
-            "kept its identity after it lost data"
-        );
+        require!(step, IncarnationsAreSeparate, !(needs_new_actor && is_reused), "reused its old ID after losing data");
         self.last_stamp = Some(version.stamp());
     }
 
@@ -96,7 +101,7 @@ fn check_clock(step: &AuditedStep<'_>, (key, version): (KeyId, &Version), put: &
         step,
         VersionsFollowContexts,
         covers_context,
-        "made a version of {name} that does not descend from its context"
+        "created a version of {name} that does not descend from the write's causal context"
     );
     let mut others = clock.entries().iter().filter(|entry| entry.actor != version.dot().actor);
     let is_within_context = next == NextCounter::Merged
@@ -105,8 +110,14 @@ fn check_clock(step: &AuditedStep<'_>, (key, version): (KeyId, &Version), put: &
         step,
         VersionsFollowContexts,
         is_within_context,
-        "made a version of {name} that claims more than its context"
+        "created a version of {name} whose vector clock has entries that are not in the write's causal context"
     );
     let is_within_limit = max_entries.is_none_or(|max| clock.len() as u64 <= u64::from(max));
-    require!(step, LimitsAreKept, is_within_limit, "made a clock of {} entries for {name}", clock.len());
+    require!(
+        step,
+        LimitsAreKept,
+        is_within_limit,
+        "created a vector clock with {} entries for {name}, which exceeds the limit",
+        clock.len()
+    );
 }

@@ -34,7 +34,7 @@ impl Judge<'_> {
             if !truth.record_response(op, (coordinator, attempt)) {
                 let node = self.node_name(coordinator);
                 self.violated(Property::OneReplyPerRequest, &[node], || {
-                    format!("{node} answered the same request twice")
+                    format!("{node} responded twice to the same request")
                 });
             }
             self.check_ack_is_durable(coordinator, key, version, profile, disks);
@@ -112,7 +112,7 @@ impl Judge<'_> {
         let write = self.write_name(crate::protocol::operation::operation_of(version.write()));
         self.violated(Property::AcksAreHonest, &[node, key, write], || {
             let holders = pluralize(distinct.len(), "node");
-            format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
+            format!("{node} acknowledged a write of {key} with W = {}, but the write is stored on {holders}", profile.w)
         });
     }
 

@@ -92,11 +92,11 @@ impl Judge<'_> {
         let owner = self.node_name(owner);
         let key = self.key_name(key);
         let dot = self.dot_name(version.dot());
-        let prefix = format!("{node} deleted its hint {dot} of {key} for {owner}");
+        let prefix = format!("{node} deleted its hint for {owner} (write {dot} of {key})");
         if !was_in_batch {
             let property = Property::BatchesDeleteWhatTheyCarried;
             self.violated(property, &[node, key, owner], || {
-                format!("{prefix}, although it was not in the acknowledged batch")
+                format!("{prefix}, although the hint was not in the acknowledged batch")
             });
         }
         if !owner_has_version {
@@ -120,7 +120,7 @@ impl Judge<'_> {
         let key = self.key_name(key);
         let dots = dots.join(", ");
         self.violated(Property::BatchesDeleteWhatTheyCarried, &[node, key], || {
-            format!("{node} dropped [{dots}] of {key}, which differs from what it had transferred")
+            format!("{node} deleted versions [{dots}] of {key}, which differ from the versions it transferred")
         });
     }
 }

@@ -74,7 +74,10 @@ impl Judge<'_> {
             let to = self.node_name(to);
             let key = self.key_name(key);
             self.violated(Property::SecondExchangeIsQuiet, &[node, key, to], || {
-                format!("{node} sends {key} to {to} again, although neither has changed it since the last exchange")
+                format!(
+                    "{node} resent {key} to {to}, although the key has not changed on either node since their last \
+                     exchange"
+                )
             });
         }
     }

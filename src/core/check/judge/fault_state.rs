@@ -259,7 +259,7 @@ impl Judge<'_> {
             && self.fault_state.crashed.get(node.index()).copied().unwrap_or(false)
         {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, &[node], || format!("{node} sends a message although it has crashed"));
+            self.violated(Property::CrashesHold, &[node], || format!("{node} sent a message although it had crashed"));
         }
     }
 
@@ -295,7 +295,7 @@ impl Judge<'_> {
             let to = self.endpoint_name(header.to);
             let leg = header.leg.name();
             self.violated(Property::CutsHold, &[from, to], || {
-                format!("a message from {from} to {to} ({leg}) crossed the cut {name}")
+                format!("a message from {from} to {to} ({leg}) crossed the network partition {name}")
             });
         }
     }

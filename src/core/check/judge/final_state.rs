@@ -115,7 +115,9 @@ impl Judge<'_> {
         let in_flight = self.sessions.in_flight_count();
         if in_flight != unfinished {
             self.violations.add(Property::OperationsConserved, || {
-                format!("operations do not add up: {in_flight} still open, {unfinished} counted as unfinished")
+                format!(
+                    "operation counts do not match: {in_flight} still in flight, {unfinished} counted as unfinished"
+                )
             });
         }
     }
@@ -128,7 +130,7 @@ impl Judge<'_> {
             self.violations.add(Property::MessagesConserved, || {
                 let sent = traffic.messages + traffic.duplicated;
                 format!(
-                    "messages do not add up: {sent} sent, {arrived} arrived, {} lost, {in_flight} in flight",
+                    "message counts do not add up: {sent} sent, {arrived} arrived, {} lost, {in_flight} in flight",
                     traffic.lost()
                 )
             });
@@ -145,7 +147,7 @@ impl Judge<'_> {
         if totals.hints_created != resolved + pending {
             self.violations.add(Property::HintsConserved, || {
                 format!(
-                    "hints do not add up: {} created, {resolved} accounted for, {pending} pending",
+                    "hint counts do not add up: {} created, {resolved} accounted for, {pending} pending",
                     totals.hints_created
                 )
             });
@@ -287,8 +289,11 @@ impl Judge<'_> {
                 };
                 let key = self.key_name(key);
                 let old = self.dot_name(old.dot());
-                let example =
-                    || format!("at the end {key} holds {old}, which an acknowledged {replaced_by} had replaced");
+                let example = || {
+                    format!(
+                        "at the end {key} still has version {old}, which an acknowledged {replaced_by} had replaced"
+                    )
+                };
                 self.violations.add_at(property, None, &[key], example);
             }
         }

@@ -79,7 +79,10 @@ impl Judge<'_> {
         let session = self.session_name(op.session());
         let other = self.session_name(operation_of(rival.write()).session());
         self.violated(Property::NoLostAcknowledgedWrites, &[name, self.write_name(op)], || {
-            format!("{session} wrote {name} with a lower timestamp than {other} had before, so its write has no effect")
+            format!(
+                "{session} wrote {name} with a lower timestamp than an earlier write by {other}, so the new write \
+                 has no effect"
+            )
         });
     }
 
@@ -111,7 +114,8 @@ impl Judge<'_> {
             let session = self.session_name(op.session());
             self.violations.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
-                    "a write of {key}, acknowledged to {session}, was lost until a later one replaced it (cause: {})",
+                    "a write of {key}, acknowledged to {session}, was lost, but a later write masked the loss \
+                     (cause: {})",
                     cause.word()
                 )
             });

@@ -202,7 +202,7 @@ impl Judge<'_> {
             let key = self.key_name(key);
             let lost = self.dot_name(lost.dot());
             self.violated(Property::ReplicasNeverGoBack, &[node, key], || {
-                format!("{node} no longer holds {lost} of {key} or anything newer")
+                format!("{node} no longer stores version {lost} of {key} or any newer version")
             });
         }
         if !is_stored && !stored.contains(version) {
@@ -260,7 +260,7 @@ impl Judge<'_> {
             let node = self.node_name(node);
             let key = self.key_name(key);
             self.violated(Property::ReadRepairIsSound, &[node, key], || {
-                format!("{node} repairs {key} with a version that no coordinator had created")
+                format!("{node} repaired {key} with a version that no coordinator had created")
             });
         }
     }
@@ -314,14 +314,14 @@ impl Judge<'_> {
             self.violated(Property::SiblingsBounded, &[node, key], || {
                 let siblings = pluralize(count, "sibling");
                 let chains = pluralize(chains, "chain");
-                format!("{node} holds {siblings} of {key} from only {chains} of writes")
+                format!("{node} stores {siblings} of {key}, but the key has only {chains} of causally ordered writes")
             });
         }
         if is_covered {
             let node = self.node_name(node);
             let key = self.key_name(key);
             self.violated(Property::TombstonesWin, &[node, key], || {
-                format!("{node} holds a version of {key} that its tombstone covers")
+                format!("{node} stores a version of {key} alongside a tombstone that supersedes it")
             });
         }
     }
@@ -375,7 +375,7 @@ impl Judge<'_> {
             let key = self.key_name(key);
             let dot = self.dot_name(version.dot());
             self.violated(Property::OwnershipKept, &[node, key], || {
-                format!("{node} dropped {dot} of {key}, which no other node holds")
+                format!("{node} deleted version {dot} of {key}, which no other node stores")
             });
         }
     }
@@ -391,7 +391,7 @@ impl Judge<'_> {
             let node = self.node_name(node);
             let key = self.key_name(key);
             self.violated(Property::TruncationDropsOldest, &[node, key], || {
-                format!("{node} truncated the clock of a write of {key} but kept an older entry than it removed")
+                format!("{node} truncated the vector clock of a write of {key}, but did not remove the oldest entries")
             });
         }
     }

@@ -67,16 +67,16 @@ impl Judge<'_> {
         }
         let node = self.node_name(node);
         let session = self.session_name(request_key.0.session());
-        let prefix = format!("for operation {} of {session}, {node} counts", request_key.0.number());
+        let prefix = format!("for operation {} of {session}, {node} counted", request_key.0.number());
         if has_too_few {
             let replicas = pluralize(replicas.len(), "replica");
             self.violated(Property::AnswersCountOnce, &[node], || {
-                format!("{prefix} the responses of {replicas} as {required}")
+                format!("{prefix} responses from only {replicas} as a quorum of {required}")
             });
         }
         if let Some(replica) = stray {
             self.violated(Property::AnswersCountOnce, &[node, replica], || {
-                format!("{prefix} a response of {replica} to another request")
+                format!("{prefix} a response from {replica} that belongs to another request")
             });
         }
     }

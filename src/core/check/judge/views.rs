@@ -57,7 +57,9 @@ impl Judge<'_> {
         if let Some(previous) = previous.filter(|previous| *previous >= incarnation) {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, &[node], || {
-                format!("{node} refutes a suspicion with incarnation number {incarnation} after using {previous}")
+                format!(
+                    "{node} refuted a suspicion with incarnation number {incarnation} after already using {previous}"
+                )
             });
         }
     }
@@ -71,7 +73,8 @@ impl Judge<'_> {
             let peer = self.node_name(peer);
             self.violated(Property::ViewsNeverFall, &[node, peer], || {
                 format!(
-                    "{node} accepts gossip about {peer} with incarnation number {incarnation} after seeing {previous}"
+                    "{node} accepted gossip about {peer} with incarnation number {incarnation} after seeing \
+                     {previous}"
                 )
             });
         }

@@ -99,7 +99,7 @@ impl Judge<'_> {
             let this_write = self.dot_name(version.dot());
             let other = self.dot_name(other.dot());
             self.violated(Property::CausalityTracked, &[name], || {
-                format!("{name}: the clocks of {this_write} and {other} contradict their contexts")
+                format!("{name}: the clocks of writes {this_write} and {other} do not match their causal order")
             });
         }
         if anomalies.falsely_dominated > 0
@@ -115,7 +115,7 @@ impl Judge<'_> {
         {
             let name = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, &[name], || {
-                format!("{name}: a write was coordinated after its client was told that it had not been applied")
+                format!("{name}: a write was coordinated after the client was told that the write had not been applied")
             });
         }
     }
@@ -158,7 +158,10 @@ impl Judge<'_> {
             let name = self.session_name(completed.op.session());
             let key = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, &[key], || {
-                format!("{name} was told that its write of {key} was not applied, but it had been coordinated")
+                format!(
+                    "{name} was told that its write of {key} was not applied, but a coordinator had already \
+                     accepted the write"
+                )
             });
         }
         let version = if completed.outcome == Outcome::Ok { version } else { None };

@@ -47,7 +47,10 @@ impl Clients {
         let is_write = !op.is_read();
         let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
         let Some(index) = request.among.iter().position(|listed| *listed == level) else {
-            policy.fail(&format!("returned the level {level}, which is not listed for a {}", request.op.name()))
+            policy.fail(&format!(
+                "returned consistency level {level}, which is not among the levels listed for {} operations",
+                request.op.name()
+            ))
         };
         op.profile = config.profiles[usize::from(is_write)][index];
         outstanding.insert(op.op, (level, env.now));

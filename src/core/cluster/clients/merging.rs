@@ -59,7 +59,7 @@ fn merge_with_policy_or_rule(
     let siblings: Vec<Sibling> = by_age.into_iter().map(sibling_for_policy).collect();
     let items: Vec<u32> = policy.call(env.now, |policy, cx| policy.merge(cx, &siblings)).into_iter().collect();
     if let Some(item) = items.iter().find(|item| siblings.iter().all(|sibling| !sibling.items.contains(item))) {
-        policy.fail(&format!("returned the item {item}, which no sibling has"));
+        policy.fail(&format!("returned item {item}, which is not in any sibling"));
     }
     // The merged items affect no event, so mix them into the digest to expose a non-deterministic policy.
     env.digest

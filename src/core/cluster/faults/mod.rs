@@ -232,8 +232,9 @@ impl Faults {
         let name = &env.config.node_names[node.index()];
         if self.stopped_disks.insert((step, node)) {
             let seconds = env.now.since(SimTime::ZERO).as_secs();
-            let notice =
-                format!("{name} shut down at {seconds:.3} s for a disk error (`cluster.storage.stops_on_error`)");
+            let notice = format!(
+                "{name} shut down at {seconds:.3} s because of a disk error (`cluster.storage.stops_on_error`)"
+            );
             script.add_notice(env.config, step, &notice);
         }
         env.end_quiescence();

@@ -45,7 +45,7 @@ pub(crate) fn missing_majority_reason(env: &Environment<'_>, placement: &Placeme
     if env.config.node.membership.commands != AdminCommandPolicy::Queued || 2 * votes > members.len() {
         return None;
     }
-    Some(format!("it needs more than half of the {} members, and reaches {votes}", members.len()))
+    Some(format!("the command requires a majority of the {} members, but can reach only {votes}", members.len()))
 }
 
 impl Script {
@@ -63,14 +63,15 @@ impl Script {
         let ring = &placement.ring;
         let joins_empty = env.config.node.transfer.joins == JoinMode::Empty;
         match (command, policy) {
-            (Admin::Replace { old, .. }, _) => (!is_down(env, via, old)).then(|| "that node is alive".into()),
+            (Admin::Replace { old, .. }, _) => {
+                (!is_down(env, via, old)).then(|| "the node to be replaced is still up".into())
+            }
             // Removing a dead node is exempt from the checks below.
             (Admin::Leave(node), _) if is_down(env, via, node) || !ring.is_member(node) => None,
             (Admin::Join(node), _) if joins_empty || ring.is_member(node) => None,
             (_, AdminCommandPolicy::Queued | AdminCommandPolicy::Forced) => {
                 let staying = ring.members().iter().copied().filter(|node| !placement.leaving.contains(node));
-                format_down_nodes(env, via, staying)
-                    .map(|down| format!("all members must be up, and these are not: {down}"))
+                format_down_nodes(env, via, staying).map(|down| format!("all members must be up; unavailable: {down}"))
             }
             (Admin::Join(_), AdminCommandPolicy::Checked) if !self.pending_changes.is_empty() => {
                 Some("another node is joining or leaving".into())
@@ -79,14 +80,14 @@ impl Script {
                 let moves = movement(ring, &env.shared.layout.latest().after_join(ring, node), ring.replicas());
                 let sources = moves.iter().flat_map(|range_move| range_move.losers.iter().copied());
                 format_down_nodes(env, via, sources)
-                    .map(|down| format!("it needs ranges from nodes that are not up: {down}"))
+                    .map(|down| format!("the new node needs ranges from unavailable nodes: {down}"))
             }
             (Admin::Leave(node), AdminCommandPolicy::Checked) if would_leave_too_few_nodes(env, &placement, node) => {
-                Some("fewer nodes than copies would remain".into())
+                Some("fewer nodes than the replication factor would remain".into())
             }
             (Admin::Leave(node), AdminCommandPolicy::Checked) => {
                 let is_receiving = placement.step.as_ref().is_some_and(|step| step.gainers.contains(&node));
-                is_receiving.then(|| "that node is receiving ranges".into())
+                is_receiving.then(|| "the leaving node is still receiving ranges".into())
             }
         }
     }

@@ -40,7 +40,7 @@ impl Script {
             let step = self.moves[move_index].step;
             let names = &env.config.node_names;
             let reason = format!(
-                "{} has failed because its source {} crashed; another `join` step repeats it \
+                "{} failed because its streaming source {} crashed; add another `join` step to retry \
                  (`cluster.transfer.source_crash_fails_join`)",
                 Admin::Join(joiner).described(names),
                 names[source.index()]

@@ -17,7 +17,7 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
         script.deferred.iter().filter(|pending| pending.nodes_to_drain(env.config).is_empty()).map(|pending| {
             let cause = match env.config.steps[pending.step as usize].action {
                 Action::Admin { command: Admin::Join(_), .. } => {
-                    "it is waiting for a seed (`cluster.membership.seeds`)"
+                    "the joining node is waiting to reach a seed node (`cluster.membership.seeds`)"
                 }
                 _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
             };
@@ -33,11 +33,11 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
             Some(active) if active.changes.contains(change) => describe_blocker(env, active),
             Some(active) if script.pending_changes.contains_key(&active.change) => {
                 format!(
-                    "it is queued behind {}",
+                    "the change is queued behind {}",
                     describe_change(env, script.moves[script.pending_changes[&active.change]].step)
                 )
             }
-            _ => "gossip has not spread it".into(),
+            _ => "gossip has not propagated the change".into(),
         };
         format!("{} was not complete when the run ended: {cause}", describe_change(env, script.moves[move_index].step))
     };
@@ -59,7 +59,7 @@ fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> Strin
     let stopped: BTreeSet<NodeId> = unready.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
-            "it is waiting for {} to receive ranges; a `leave` or a `restart` unblocks it",
+            "the change is waiting for {} to receive ranges; add a `leave` or `restart` step to unblock it",
             format_node_list(env, &stopped)
         );
     }
@@ -72,22 +72,22 @@ fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> Strin
     });
     let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
     if !stopped.is_empty() {
-        return format!("it is waiting for ranges that only {} can send", format_node_list(env, &stopped));
+        return format!("the change is waiting for ranges that only {} can send", format_node_list(env, &stopped));
     }
 
     let mut unaware = unready.clone();
     unaware.retain(|node| transition.changes.iter().any(|&change| !env.nodes[node.index()].view().contains(change)));
     if unready.is_empty() {
-        "all ranges have arrived, but gossip has not yet told all nodes".into()
+        "all ranges have been transferred, but gossip has not yet informed all nodes".into()
     } else if !unaware.is_empty() {
         format!("gossip has not reached {}", format_node_list(env, &unaware))
     } else if env.config.node.membership.handoff_ticks.is_some() {
         format!(
-            "ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)",
+            "ranges are transferred to {} only a few at a time (`cluster.membership.handoff_ticks`)",
             format_node_list(env, &unready)
         )
     } else {
-        format!("it is waiting for ranges to arrive at {}", format_node_list(env, &unready))
+        format!("ranges are still being transferred to {}", format_node_list(env, &unready))
     }
 }
 

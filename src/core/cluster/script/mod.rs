@@ -286,9 +286,11 @@ impl Script {
         let reason = match (task, with) {
             _ if rounds_started(node, env) > rounds_before => return,
             (Task::Hints, _) => return,
-            (Task::Gossip, _) => "knows no peer to gossip with",
-            (Task::AntiEntropy, None) => "finds no peer to compare a range with",
-            (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
+            (Task::Gossip, _) => "has no known peer to gossip with",
+            (Task::AntiEntropy, None) => "found no peer for an anti-entropy exchange",
+            (Task::AntiEntropy, Some(_)) => {
+                "shares no range with the given peer, or all shared ranges are already being compared"
+            }
         };
         self.add_notice(env.config, step_index, &format!("{} {reason}", env.config.node_names[node.index()]));
     }
@@ -318,7 +320,7 @@ impl Script {
             self.add_notice(
                 env.config,
                 step_index,
-                &format!("{description} is refused: {reason} (`cluster.membership.commands`)"),
+                &format!("{description} was rejected: {reason} (`cluster.membership.commands`)"),
             );
             self.finish_command(env, step_index);
             return;
@@ -337,8 +339,7 @@ impl Script {
             self.pending_changes.remove(&change);
             self.commands.remove(&change);
             self.moves.pop();
-            self.notices
-                .push(format!("{step_label}: the command changes nothing in the membership view of {node_name}"));
+            self.notices.push(format!("{step_label}: the command has no effect on the membership view of {node_name}"));
             self.finish_command(env, step_index);
         } else {
             env.views.on_change_announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
@@ -361,13 +362,14 @@ impl Script {
         }
         let (announcer, result) = match discover(env, via, env.now.since(started_at)) {
             Discovery::Found(node) => return Some(node),
-            Discovery::SeparateRing => (Some(via), "creates a separate ring"),
-            Discovery::Failed => (None, "fails"),
+            Discovery::SeparateRing => (Some(via), "created a separate ring"),
+            Discovery::Failed => (None, "failed"),
             Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
         };
         record_failed_attempt(env, via);
         let names = &env.config.node_names;
-        let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
+        let cause =
+            format!("{} could not reach a seed node in the ring (`cluster.membership.seeds`)", names[via.index()]);
         self.add_notice(env.config, step_index, &format!("{} {result}: {cause}", command.described(names)));
         announcer
     }
@@ -409,14 +411,14 @@ impl Script {
                     if !step.turn.is_some_and(|turn| turn.is_last) {
                         continue;
                     }
-                    "had not reached all its nodes when the run ended"
+                    "had not been applied to all its nodes when the run ended"
                 }
                 (Progress::Pending | Progress::Scheduled, _) => "did not begin before the run ended",
                 (Progress::Running, Action::Operation(_)) => "got no response before the run ended",
                 _ => continue,
             };
             if step.expect.is_some() {
-                let broken = Some(vec![format!("it {problem}")]);
+                let broken = Some(vec![format!("the step {problem}")]);
                 self.results.push(StepResult { step: step_index, broken, ..StepResult::default() });
             } else {
                 self.notices.push(format!("{} {problem}", step_name(config, step_index)));
@@ -434,7 +436,10 @@ impl Script {
                 let (leg, node, _) = operation.fates.legs[rule_index];
                 let node_suffix = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
                 let step = step_name(config, step_index);
-                format!("{step} sets a fate for {}{node_suffix}, but no such message was sent", leg.name())
+                format!(
+                    "{step} scripts a delay or loss for the `{}` message{node_suffix}, but no such message was sent",
+                    leg.name()
+                )
             }));
         }
     }

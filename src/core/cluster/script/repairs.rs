@@ -115,18 +115,19 @@ impl Script {
         let start_time = Span(round.started_at.0);
         if !round.down.is_empty() {
             let reason = format!(
-                "in the round of {start_time} there was no repair at {}, which had crashed",
+                "the repair round that started at {start_time} skipped {}, which had crashed",
                 format_node_list(env, &round.down)
             );
             self.add_notice(env.config, round.step, &reason);
         }
         if !round.incomplete.is_empty() {
             let is_checked = env.config.node.membership.commands == AdminCommandPolicy::Checked;
-            let verdict = if is_checked { "has failed" } else { "has left out ranges" };
+            let verdict = if is_checked { "failed" } else { "skipped some ranges" };
             let nodes = format_node_list(env, &round.incomplete);
             let missed = format_node_list(env, &round.missed_peers);
             let reason = format!(
-                "in the round of {start_time} the repair at {nodes} {verdict} for lack of an answer from {missed}"
+                "in the round that started at {start_time}, the repair on {nodes} {verdict} because {missed} did \
+                 not respond"
             );
             self.add_notice(env.config, round.step, &reason);
         }

@@ -14,7 +14,11 @@ impl Script {
     /// Changes the replication factor on all nodes. Returns false, and adds a notice, if the store refuses the change.
     pub fn set_replication_factor(&mut self, env: &mut Environment<'_>, step: u32, n: u8, per_region: &[u32]) -> bool {
         if !self.pending_changes.is_empty() {
-            self.add_notice(env.config, step, "the new replication factor is refused while a node joins or leaves");
+            self.add_notice(
+                env.config,
+                step,
+                "the replication factor change was rejected because a node is joining or leaving",
+            );
             return false;
         }
         if let Some(placement) = env.newest_placement() {
@@ -25,7 +29,7 @@ impl Script {
                 self.add_notice(
                     env.config,
                     step,
-                    "the new replication factor is refused: it needs more than half of the members",
+                    "the replication factor change was rejected because a majority of the members is not reachable",
                 );
                 return false;
             }

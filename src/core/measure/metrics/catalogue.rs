@@ -46,7 +46,7 @@ impl Subject {
             Subject::Consistency => "Staleness and consistency".into(),
             Subject::Durability => "Durability and recovery".into(),
             Subject::Resources => "Resources".into(),
-            Subject::Simulation => "Faults and the run".into(),
+            Subject::Simulation => "Faults and simulation".into(),
         }
     }
 
@@ -86,20 +86,20 @@ fn hint_entry(count: HintCount) -> (String, String) {
         HintCount::Created => "Hints stored, for writes or by read repair.",
         HintCount::Delivered => "Hints that their owner has acknowledged.",
         HintCount::Expired => "Hints that were discarded before delivery.",
-        HintCount::Dropped => "Hints that were not stored for want of room.",
-        HintCount::Lost => "Hints that were lost with a disk or in a crash.",
-        HintCount::Duplicated => "Delivered hints that the owner had already.",
-        HintCount::Pending => "Hints that are held at the end of the window.",
+        HintCount::Dropped => "Hints that were not stored because the hint store was full.",
+        HintCount::Lost => "Hints lost in a disk failure or a crash.",
+        HintCount::Duplicated => "Delivered hints whose write the owner already had.",
+        HintCount::Pending => "Hints still stored at the end of the window.",
     };
     (Metric::Hints(count).to_string(), description.into())
 }
 
 fn anti_entropy_entry(count: AntiEntropyCount) -> (String, String) {
     let description = match count {
-        AntiEntropyCount::Rounds => "Exchanges begun.",
-        AntiEntropyCount::Hashes => "Hashes compared below the roots of the trees.",
-        AntiEntropyCount::Keys => "Keys sent.",
-        AntiEntropyCount::TreesRebuilt => "Trees rebuilt because their range changed.",
+        AntiEntropyCount::Rounds => "Anti-entropy exchanges started.",
+        AntiEntropyCount::Hashes => "Merkle tree hashes compared, excluding the roots.",
+        AntiEntropyCount::Keys => "Keys sent by anti-entropy.",
+        AntiEntropyCount::TreesRebuilt => "Merkle trees rebuilt because their range changed.",
     };
     (Metric::AntiEntropy(count).to_string(), description.into())
 }
@@ -117,10 +117,10 @@ fn placeholder_section() -> Section {
         placeholder_entry(LevelSide::ALL),
         placeholder_entry(LevelName::ALL),
         placeholder_entry(RiskKind::ALL),
-        ("<mark>".into(), "a name from `list --marks`".into()),
-        ("T, K".into(), "a time such as 10ms; a number of versions".into()),
+        ("<mark>".into(), "a coverage point from `list --marks`".into()),
+        ("T, K".into(), "T is a duration such as 10ms; K is a number of versions".into()),
     ];
-    Section { heading: "The free parts of these names".into(), entries }
+    Section { heading: "Placeholders in metric names".into(), entries }
 }
 
 fn placeholder_entry<Part: PathPart>(values: &[Part]) -> (String, String) {

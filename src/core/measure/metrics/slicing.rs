@@ -28,15 +28,15 @@ impl Metric {
     /// Explains why the metric is unavailable per `window`, `group`, `region` or `node`.
     pub fn why_not_per(&self, part: &str) -> &'static str {
         match (part, self.breakdown()) {
-            (_, Breakdown::Step) => "it belongs to a fault, which `of STEP` names",
-            ("window", _) if self.kind() == Kind::PerRun => "a run has one such value",
-            ("window", _) if self.needs_judge() => "only the whole history of a key decides it",
-            ("window", _) => "it is a total that is taken when the run ends",
-            ("node", Breakdown::Client | Breakdown::AllClients) => "it describes the operations of clients",
-            (_, Breakdown::Client | Breakdown::AllClients) => "it describes all clients together",
-            ("node", Breakdown::AllNodes) => "it describes how the nodes see or serve each other",
-            (_, Breakdown::Node | Breakdown::AllNodes) => "it describes nodes, and no clients",
-            (_, Breakdown::Run) => "it describes the cluster as a whole",
+            (_, Breakdown::Step) => "the metric is measured per fault; select the fault with `of STEP`",
+            ("window", _) if self.kind() == Kind::PerRun => "the metric has one value per run",
+            ("window", _) if self.needs_judge() => "the metric depends on each key's entire history",
+            ("window", _) => "the metric is a total computed at the end of the run",
+            ("node", Breakdown::Client | Breakdown::AllClients) => "the metric describes client operations",
+            (_, Breakdown::Client | Breakdown::AllClients) => "the metric is aggregated over all clients",
+            ("node", Breakdown::AllNodes) => "the metric describes interactions between nodes",
+            (_, Breakdown::Node | Breakdown::AllNodes) => "the metric describes nodes, not clients",
+            (_, Breakdown::Run) => "the metric describes the cluster as a whole",
         }
     }
 

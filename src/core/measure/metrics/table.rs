@@ -24,11 +24,11 @@ metrics! {
     Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s",
         Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder,
         Operations, Shared(SamplingErrorGroup::Operations);
-    /// Share of started operations that succeeded.
+    /// Fraction of started operations that succeeded.
     Success(op: MetricOp) = "{}.success" as "success rate of {op}s",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder,
         Operations, Shared(SamplingErrorGroup::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
-    /// Share of operations that succeeded in the worst session.
+    /// Success rate of the session with the lowest success rate.
     SuccessWorst(op: MetricOp) = "{}.success_worst" as "success rate of {op}s in the worst session",
         PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
@@ -36,51 +36,51 @@ metrics! {
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}" as "failed {op}s: {reason}",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder,
         Operations, OfOperations;
-    /// Operations that succeeded in the window, per second, without stale reads.
+    /// Successful operations per second in the window, excluding stale reads.
     Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
         Operations, Shared(SamplingErrorGroup::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
-    /// From the intended start to the answer; a timeout counts as its length.
+    /// Time from an operation's intended start to its response or timeout.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
-    /// Latency from the moment the request was sent.
+    /// Latency measured from when the request was actually sent.
     LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}" as "{stat} latency of {op}s from sending",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
-    /// Reads that miss a version acknowledged before they began.
+    /// Reads that miss a write that was acknowledged before the read started.
     StaleReads = "stale.reads" as "number of stale reads",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Share of reads that are stale.
+    /// Fraction of reads that are stale.
     StaleFraction = "stale.fraction" as "stale reads",
         Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Acknowledged versions newer than the newest returned.
+    /// Number of acknowledged versions newer than the newest version that a read returned.
     StaleVersions(stat: Stat) = "stale.versions.{}" as "{stat} versions behind",
         Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Age of the oldest acknowledged write that the read misses.
+    /// Age of the oldest acknowledged write that a stale read missed.
     StaleAge(stat: Stat) = "stale.age.{}" as "{stat} age of stale reads",
         Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads, given Metric::StaleReads;
-    /// P(a read that begins T after the ack returns it or newer).
+    /// Probability that a read starting T after a write's acknowledgement returns that write or a newer one.
     FreshAt(after: After) = "fresh_at({})" as "reads that see a write after {after}",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Smallest T with `fresh_at(T)` at least q.
+    /// Time until a write is visible with probability q: the smallest T with `fresh_at(T)` at least q.
     Visibility(quantile: VisibilityQuantile) = "visibility.{}" as "{quantile} time until visible",
         Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Share of reads that return a value at most K versions old.
+    /// Fraction of reads that return a value at most K versions old.
     WithinVersions(versions: Versions) = "within_versions({})" as "reads at most {versions} versions old",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Share of reads at most K versions old, counting only versions acknowledged at least T before the read.
+    /// Fraction of reads at most K versions old, counting only versions acknowledged at least T before the read.
     WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})" as "reads at most {versions} versions old after {after}",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Least widening of operations that makes the key's history atomic.
+    /// How much earlier a key's reads would have to start for its history to be linearizable.
     AtomicityWidening(stat: Stat) = "atomicity.widening.{}" as "{stat} widening for atomicity",
         Distribution, Ms, WholeRun, AllClients, HigherIsWorse, Unknown, Always, Judge,
         Consistency, Unaffected;
@@ -88,11 +88,11 @@ metrics! {
     LinearizableViolations = "linearizable.violations" as "keys that are not linearizable",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
         Consistency, OfKeys;
-    /// Keys on which the checker gave up.
+    /// Keys for which the linearizability check exceeded its budget.
     LinearizableUndecided = "linearizable.undecided" as "keys with undecided linearizability",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
         Consistency, OfKeys;
-    /// Keys whose history is not regular.
+    /// Keys that violate regular register semantics, that is, keys with a stale read.
     RegularViolations = "regular.violations" as "keys that are not regular",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
         Consistency, OfKeys;
@@ -100,15 +100,16 @@ metrics! {
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations" as "{guarantee} violations",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
-    /// Violations per million opportunities.
+    /// Violations of a session guarantee per million operations that could have violated it.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million" as "{guarantee} violations per million",
         Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge,
         Consistency, Like(Metric::SessionViolations(*guarantee));
-    /// Acknowledged writes that no node holds at the end, unless it is banned, nor a version that stands for them.
+    /// Acknowledged writes that no node stores at the end, even in a newer version; includes `lost.banned` and
+    /// `lost.stranded`.
     LostWrites = "lost.writes" as "lost acknowledged writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Share of acknowledged writes that are lost.
+    /// Fraction of acknowledged writes that are lost.
     LostFraction = "lost.fraction" as "lost acknowledged writes",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Like(Metric::LostWrites);
@@ -116,11 +117,11 @@ metrics! {
     Lost(cause: LossCause) = "lost.{}" as "lost writes: {cause}",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Failed writes that took effect.
+    /// Writes that were reported as failed but took effect.
     PhantomWrites = "phantom.writes" as "failed writes that took effect",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
-    /// Deleted items that return.
+    /// Deleted set items and keys that reappear.
     ResurrectedItems = "resurrected.items" as "deleted items that returned",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
@@ -128,35 +129,35 @@ metrics! {
     Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
         Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Max, 2)]);
-    /// Reads with exactly K versions.
+    /// Fraction of reads that return exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})" as "{versions}-version reads",
         Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys;
-    /// Bytes of the versions of a read.
+    /// Total size of the versions returned by a read.
     SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} size of the siblings of a read",
         Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys;
-    /// Returned versions that a sibling descends from.
+    /// Versions returned as siblings although another returned version supersedes them.
     SiblingsFalse = "siblings.false" as "false siblings",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Mechanism(Clocks), OfKeys;
-    /// Concurrent versions that were dropped.
+    /// Concurrent versions that were dropped because their clocks wrongly ordered them.
     SiblingsFalseDominance = "siblings.false_dominance" as "siblings wrongly dropped",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Mechanism(Clocks), OfKeys;
-    /// Clock entries per version written.
+    /// Vector clock entries per version written.
     ClockEntries(stat: Stat) = "clock.entries.{}" as "{stat} entries per clock",
         Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys, compared as ClockSize.ranks(stat, &[(Stat::Max, 1), (Stat::Mean, 2)]);
-    /// Clock entries evicted.
+    /// Vector clock entries removed by truncation.
     ClockTruncated = "clock.truncated" as "truncated clock entries",
         Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder,
         Mechanism(Clocks), OfKeys;
-    /// End of a fault until each write acknowledged before then has N durable copies.
+    /// Time from the end of a fault until all N owners durably store every write acknowledged by then.
     RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by VoidFault | LateFault;
-    /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
+    /// Time until all live replicas agree, from the last acknowledged write, view change or end of an effective fault.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by LateFault;
@@ -172,67 +173,67 @@ metrics! {
     DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
-    /// Replicas that hold an acknowledged write or something newer, at its ack.
+    /// Replicas that store a write, or a newer version, when the write is acknowledged.
     CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
         Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
-    /// The fewest replicas that held an acknowledged write or something newer, at any moment.
+    /// Minimum number of replicas that stored an acknowledged write, or a newer version, at any time.
     CopiesMin = "copies.min" as "fewest copies",
         PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
-    /// The fewest replicas that hold an acknowledged write or something newer, at the end.
+    /// Minimum number of replicas that store an acknowledged write, or a newer version, at the end.
     CopiesEndMin = "copies.end_min" as "fewest copies at the end",
         PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
-    /// Share of acknowledged writes with fewer than W copies at some moment.
+    /// Fraction of acknowledged writes that had fewer than W replicas at some time.
     CopiesBelowW = "copies.below_w" as "writes that fell below W copies",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Unaffected;
-    /// Share of acknowledged writes with fewer than N copies at the end.
+    /// Fraction of acknowledged writes with fewer than N replicas at the end.
     CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
-    /// From ack until N durable copies.
+    /// Time from a write's acknowledgement until all N owners store the write durably.
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
         Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
         Durability, Unaffected;
-    /// Mean over maximum of the nodes.
+    /// Mean load per node divided by the maximum load.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
         load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Maximum over mean of the nodes.
+    /// Maximum load per node divided by the mean load.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Ring, 2)]);
-    /// Coefficient of variation over the nodes.
+    /// Coefficient of variation of the load across nodes.
     LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Jain's index of fairness.
+    /// Jain's fairness index of the load across nodes.
     LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index",
         load.kind(), Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// One node's share of the total; needs `node`.
+    /// Fraction of the total load on one node; requires `node`.
     LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
+    /// Fraction of nodes whose load is 15 % or more from the mean, averaged over `load_window` periods.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
         load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Preference lists with fewer nodes than N, or fewer racks or regions than the placement asks for.
+    /// Preference lists with fewer than N nodes, or with fewer racks or regions than the placement requires.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Hints by their result.
+    /// Number of hints, by outcome.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// Maximum number of hints held.
+    /// Maximum number of hints stored on one node.
     HintsHeldMax = "hints.held_max" as "most hints held",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// Maximum bytes of hints held.
+    /// Maximum size of the hints stored on one node.
     HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
         Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
@@ -240,12 +241,12 @@ metrics! {
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Recovery), given Metric::Hints(HintCount::Created);
-    /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
+    /// Longest time from a node's recovery until all hints for that node are delivered, expired or lost.
     HintsDrainTime = "hints.drain_time" as "time to clear the hint backlog",
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Recovery), given Metric::Hints(HintCount::Created),
         compared as Hints.rank(4);
-    /// Writes to stale replicas after reads.
+    /// Writes that read repair sent to stale replicas.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
         Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
         Mechanism(Quorum), OfKeys;
@@ -253,7 +254,7 @@ metrics! {
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
         Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder,
         Mechanism(Quorum), Like(Metric::ReadRepairWrites);
-    /// What anti-entropy did.
+    /// Anti-entropy activity counters.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
         Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder,
         Mechanism(Merkle), what.sampling_error();
@@ -261,23 +262,23 @@ metrics! {
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
-    /// Bytes that anti-entropy would have sent with lists of all keys in the place of Merkle trees.
+    /// Bytes that anti-entropy would have sent using full key lists instead of Merkle trees.
     AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
-    /// Share of keys sent that were equal.
+    /// Fraction of the keys sent by anti-entropy that were already equal on both replicas.
     AntiEntropyWasted = "anti_entropy.wasted" as "keys sent although equal",
         Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
-    /// Bytes sent over bytes that differed.
+    /// Bytes sent by anti-entropy divided by the bytes that differed.
     AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
         Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
-    /// Copies sent for joins and leaves, as often as they were sent.
+    /// Key replicas streamed for joins and leaves, including resends.
     MovementKeys = "movement.keys" as "copies sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
-    /// Keys read to find what moves.
+    /// Keys scanned to find the data to stream.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
@@ -285,23 +286,23 @@ metrics! {
     MovementDuplicates = "movement.duplicates" as "copies sent needlessly",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
-    /// Nodes that received or gave up a range, each once.
+    /// Distinct nodes that gained or lost a range.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
         Mechanism(Ring), Unaffected;
-    /// Copies sent, as a share of all copies.
+    /// Key replicas streamed, as a fraction of all key replicas.
     MovementShare = "movement.share" as "copies sent / all copies",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as MoveSize.rank(2);
-    /// Copies sent, divided by those that had to move.
+    /// Key replicas streamed, divided by the key replicas that changed owner.
     MovementRatio = "movement.ratio" as "copies sent / copies moved",
         PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Bytes moved.
+    /// Bytes streamed for joins and leaves.
     MovementBytes = "movement.bytes" as "data moved",
         Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
-    /// Time until all copies are in place.
+    /// Time until the slowest membership change has moved all its data.
     MovementTime = "movement.time" as "time to move data",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveTime.rank(1);
@@ -309,47 +310,47 @@ metrics! {
     GossipMessages = "gossip.messages" as "gossip messages",
         Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
         Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(1);
-    /// Bytes of gossip.
+    /// Gossip traffic in bytes.
     GossipBytes = "gossip.bytes" as "gossip traffic",
         Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
         Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(2);
-    /// Rounds from the last announced change until every running member knows all changes.
+    /// Gossip rounds from the last membership change until every running member knows all changes.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
-    /// Time from the last announced change until every running member knows all changes.
+    /// Time from the last membership change until every running member knows all changes.
     GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
         PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as Dissemination.rank(1);
-    /// Pairs of nodes with equal views, at the worst moment.
+    /// Lowest fraction of node pairs with identical membership views at any time.
     GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
         Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
-    /// Pairs of nodes with equal views at the end.
+    /// Fraction of node pairs with identical membership views at the end.
     GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
-    /// Groups of nodes with equal views at the end.
+    /// Number of distinct membership views at the end.
     GossipSplitRings = "gossip.split_rings" as "rings at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
-    /// Time from a crash or a pause until a member that has been running since suspects the node.
+    /// Time from a node's crash or pause until a member that stayed up suspects the node.
     DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect an outage",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as Detection.ranks(stat, &[(Stat::Mean, 1)]), moved by LateFault;
-    /// Length of false suspicions.
+    /// How long a running node remains wrongly suspected.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, given Metric::DetectionFalsePositive;
-    /// Share of the time for which a running member suspects another, over all such pairs.
+    /// Fraction of time that one running member suspects another, averaged over all such pairs.
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
-    /// Share of suspicions whose node was running, also if it was cut off.
+    /// Fraction of suspicions in which the suspected node was running, even if partitioned.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
         Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, given Metric::DetectionFalsePositive;
-    /// Share of pairs of running members that disagree on whether a third member is up.
+    /// Fraction of pairs of running members that disagree on whether a third member is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
@@ -357,19 +358,19 @@ metrics! {
     RoutingExtraHops = "routing.extra_hops" as "extra hops",
         Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as Routing.rank(1);
-    /// Share of requests sent to a node that does not own the key.
+    /// Fraction of requests sent to a node that does not own the key.
     RoutingMisrouted = "routing.misrouted" as "misrouted requests",
         Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Refreshes of a stale ring.
+    /// Number of times that a client refreshed its outdated view of the ring.
     RoutingRedirects = "routing.redirects" as "refreshes of a stale ring",
         Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Messages of a class per client operation.
+    /// Messages of this traffic class per client operation.
     Messages(class: MessageClass) = "messages.{}" as "{class} messages",
         Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected, compared as Traffic.ranks(class, &[(MessageClass::All, 2)]);
-    /// Bytes of a class per client operation.
+    /// Bytes of this traffic class per client operation.
     Bytes(class: MessageClass) = "bytes.{}" as "{class} bytes",
         Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
@@ -381,11 +382,11 @@ metrics! {
     QueueLengthMax = "queue.length_max" as "longest storage queue",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
-    /// Utilization of the storage of the busiest node: of its busiest workers, or of its throughput if that is higher.
+    /// Storage utilization of the busiest node: the higher of its worker and throughput utilization.
     StorageUtilization = "storage.utilization" as "utilization of the busiest disk",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected, compared as Utilization.rank(1);
-    /// Utilization of the busiest link that has a bandwidth.
+    /// Utilization of the busiest link that has a bandwidth limit.
     NetworkUtilization = "network.utilization" as "utilization of the busiest link",
         Level(Mean), Fraction, Windows, Run, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
@@ -393,7 +394,7 @@ metrics! {
     BackgroundRate = "background.rate" as "background accesses",
         Share, PerSecond, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
-    /// Mean slices granted.
+    /// Mean number of concurrent batches (slices) granted to background tasks.
     BackgroundSlices = "background.slices" as "background slices",
         Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
@@ -405,7 +406,7 @@ metrics! {
     FaultsFailures = "faults.failures" as "failures in faults",
         Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder,
         Simulation, OfOperations, moved by VoidFault | LateFault;
-    /// Faults without effect.
+    /// Faults that had no effect.
     FaultsUnhit = "faults.unhit" as "faults without effect",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Simulation, Unaffected, moved by VoidFault | Spares | LateFault;
@@ -413,7 +414,7 @@ metrics! {
     Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Simulation, Unaffected;
-    /// Events of the run.
+    /// Events simulated in the run.
     RunEvents = "run.events" as "simulated events",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Simulation, Unaffected, moved by VoidFault | Spares | Settle | Inspection | LateFault;
@@ -421,11 +422,11 @@ metrics! {
     Unfinished(op: MetricOp) = "{}.unfinished" as "unfinished {op}s",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder,
         Operations, OfOperations;
-    /// Initial values that no node holds in the end, and that no write has replaced.
+    /// Initial values that no node stores at the end, although no write replaced them.
     LostInitialValues = "lost.initial_values" as "lost initial values",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
         Durability, OfKeys;
-    /// Acknowledged writes that only crashed or paused nodes hold in the end.
+    /// Acknowledged writes that only crashed or paused nodes store at the end.
     UnreachableWrites = "unreachable.writes" as "unreachable writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
@@ -433,47 +434,47 @@ metrics! {
     HintsReplaced = "hints.replaced" as "hints replaced",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// From the intended start to the response, for successful operations only.
+    /// Time from the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}" as "{stat} latency of successful {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
-    /// Acknowledged writes whose last copy a cleanup deleted.
+    /// Acknowledged writes whose last replica was deleted by a cleanup.
     LostByCleanup = "lost.cleanup" as "lost writes: cleanup",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Writes that were acknowledged at the level `any` without a copy or a hint, and are lost.
+    /// Lost writes that were acknowledged at consistency level `any` without being stored on a replica or as a hint.
     LostNeverStored = "lost.never_stored" as "lost writes: never stored",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
+    /// Fraction of coordinated reads that contacted an extra replica (a speculative retry).
     ReadsHedged = "reads.hedged" as "reads with a speculative retry",
         Share, Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Mechanism(Quorum), Unaffected, compared as Resends.rank(2);
-    /// Share of coordinated reads that needed a second round because digests differed.
+    /// Fraction of coordinated reads that needed a second round because of a digest mismatch.
     ReadsMismatched = "reads.digest_mismatches" as "reads with a digest mismatch",
         Share, Fraction, Windows, Node, Descriptive, Same, Always, Recorder,
         Mechanism(Quorum), OfKeys;
-    /// Hints that were not made because their owner had been down for longer than the window.
+    /// Hints that were not stored because their owner had been down for longer than the hint window.
     HintsPastWindow = "hints.past_window" as "hints past the window",
         Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// Tries per operation: one, plus its retries and hedges.
+    /// Attempts per operation, including retries and hedged requests.
     Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
         Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder,
         Operations, Unaffected, compared as Resends.ranks(op, &[(MetricOp::Ops, 1)]);
-    /// Gets that clients sent to a second node.
+    /// Hedged requests: gets that a client also sent to a second node.
     HedgesSent = "hedges.sent" as "hedges sent",
         Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder,
         Operations, Unaffected;
-    /// Hedges whose response was the result of their get.
+    /// Hedged requests whose response the client used.
     HedgesWon = "hedges.won" as "hedges that won",
         Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder,
         Operations, Unaffected;
-    /// Retries and hedges that the budget denied.
+    /// Retries and hedged requests denied by the retry budget.
     RetriesDenied = "retries.denied" as "retries denied",
         Count, Count, Windows, Client, Descriptive, Unknown, With(RetryBudget), Recorder,
         Operations, Unaffected;
-    /// Requests that a full storage queue refused.
+    /// Requests rejected because a storage queue was full.
     QueueRefused = "queue.refused" as "requests refused by a queue",
         Count, Count, Windows, Node, Descriptive, Unknown, With(QueueLimit), Recorder,
         Resources, Unaffected;
@@ -481,64 +482,64 @@ metrics! {
     QueueExpired = "queue.expired" as "requests expired in a queue",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Expiry), Recorder,
         Resources, Unaffected;
-    /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
+    /// Acknowledged writes overwritten by a concurrent put or delete. They do not count as lost.
     OverwrittenWrites = "overwritten.writes" as "overwritten writes",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Overwrites), Judge,
         Mechanism(Clocks), OfKeys;
-    /// Operations that succeeded in the window, per second, whenever they began.
+    /// Operations per second that succeeded in the window, regardless of when they started.
     Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
         Operations, Shared(SamplingErrorGroup::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
         drawn if *op == MetricOp::Ops => "throughput of successful operations";
-    /// Utilization of the CPU of the busiest node, where requests cost any.
+    /// CPU utilization of the busiest node, if requests have a CPU cost.
     CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected, compared as Utilization.rank(2);
-    /// Bytes between racks of one region per client operation, those of clients in a rack included.
+    /// Bytes sent between racks of one region per client operation, including traffic of clients placed in a rack.
     BytesAcrossRacks = "bytes.across_racks" as "bytes between racks",
         Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder,
         Resources, Unaffected, moved by Spares;
-    /// Bytes between regions per client operation, those of clients in a region included.
+    /// Bytes sent between regions per client operation, including traffic of clients placed in a region.
     BytesAcrossRegions = "bytes.across_regions" as "bytes between regions",
         Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder,
         Resources, Unaffected, compared as Traffic.rank(1), moved by Spares;
-    /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
+    /// A risk that `nines` computes for a setting from the failure rates. Runs do not measure it.
     Nines(risk: RiskKind) = "{}" as "{risk}",
         PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
         Durability, Unaffected;
-    /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
+    /// Time from the end of a fault or membership change until its nodes are considered up and have their hints.
     RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder,
         Durability, Shared(SamplingErrorGroup::Recovery), moved by VoidFault | LateFault;
-    /// The real keys and operations that a simulated one stands for.
+    /// Number of real keys and operations that each simulated key or operation represents.
     RunSample = "run.sample" as "real operations per simulated one",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder,
         Simulation, Unaffected;
-    /// Share of a level among the choices of policies for reads or for writes.
+    /// Fraction of reads or writes for which a policy chose this consistency level.
     LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}" as "{side} at level {level}",
         Share, Fraction, Windows, Client, Descriptive, Same, WithLevel(*side, *level), Recorder,
         Mechanism(Quorum), Unaffected;
-    /// Reads of several keys that were started in the window.
+    /// Multi-key reads started in the window.
     MultiGetCount = "multi_get.count" as "number of multi-gets",
         Count, Count, Windows, Client, MoreIsBetter, Sampled, With(MultiGets), Recorder,
         Operations, OfOperations;
-    /// Share of started multi-gets whose gets all succeeded.
+    /// Fraction of started multi-gets whose gets all succeeded.
     MultiGetSuccess = "multi_get.success" as "success rate of multi-gets",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder,
         Operations, Shared(SamplingErrorGroup::Failures);
-    /// From the intended start of a multi-get to the end of its last get.
+    /// Time from the intended start of a multi-get to the end of its last get.
     MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder,
         Operations, Unaffected;
-    /// Multi-gets with a get that had not ended when the run did.
+    /// Multi-gets with a get that was still in flight when the run ended.
     MultiGetUnfinished = "multi_get.unfinished" as "unfinished multi-gets",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, With(MultiGets), Recorder,
         Operations, OfOperations;
-    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
+    /// Set items and counter updates that a client's merge dropped, although no write had removed them.
     LostItems = "lost.items" as "items lost in merges",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys, compared as Items.rank(2);
-    /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
+    /// Keys whose replicas differ at the end. Omitted if the run ended too early to tell whether they will converge.
     DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
@@ -550,51 +551,51 @@ metrics! {
     AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission",
         Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected, given Metric::AdmissionWaited;
-    /// Requests that a coordinator refused, because its queue was full or their time had run out in it.
+    /// Requests that a coordinator rejected because its admission queue was full or they timed out in that queue.
     AdmissionRefused = "admission.refused" as "requests refused admission",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
-    /// The mean share of its places that the busiest coordinator had in use.
+    /// Mean fraction of admission slots in use at the busiest coordinator.
     AdmissionUtilization = "admission.utilization" as "utilization of admission",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
-    /// Acknowledged writes that lose to the timestamp of a write which was acknowledged before they began.
+    /// Acknowledged writes with no effect, because a write that ended before they started has a winning timestamp.
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Mechanism(Clocks), OfKeys;
-    /// Share of the acknowledged writes that are shadowed.
+    /// Fraction of acknowledged writes that are shadowed (see `shadowed.writes`).
     ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
         Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge,
         Mechanism(Clocks), Unaffected, compared as Shadowing.rank(1);
-    /// Shadowed writes that no later write stands for, so that they are also among the lost writes.
+    /// Shadowed writes that no later write supersedes, so they also count in `lost.writes`.
     ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge,
         Mechanism(Clocks), OfKeys;
-    /// Acknowledged writes that no node held when a later write began, which stands for them in the end.
+    /// Acknowledged writes that were lost, but whose loss is hidden because a later write superseded them.
     MaskedWrites = "masked.writes" as "masked writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// The share of the running members that know all announced changes.
+    /// Fraction of running members that know all announced membership changes.
     GossipInformed = "gossip.informed" as "nodes that know the last change",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder,
         Mechanism(Gossip), Unaffected;
-    /// The keys of the masked writes.
+    /// Keys with at least one masked write (see `masked.writes`).
     MaskedKeys = "masked.keys" as "keys with masked writes",
         Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Acknowledged writes that only a replaced node holds, which the cluster has banned.
+    /// Acknowledged writes stored only on a replaced node that the cluster has banned.
     LostByBan = "lost.banned" as "lost writes: banned node",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
-    /// Deleted items that the cluster as a whole has again, and not only some stale replicas.
+    /// Deleted items that reappear cluster-wide, not just on some stale replicas.
     ResurrectedLasting = "resurrected.lasting" as "deleted items that came back to stay",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys, compared as Items.rank(1);
-    /// Share of the coordinated gets and puts that asked a stand-in.
+    /// Fraction of coordinated gets and puts that contacted a stand-in.
     StandInsFraction = "stand_ins.fraction" as "requests with a stand-in",
         Share, Fraction, Windows, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Quorum), Unaffected, compared as StandIns.rank(1);
-    /// Hints stored for the writes of clients.
+    /// Hints stored for client writes.
     HintsForWrites = "hints.for_writes" as "hints for writes",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
@@ -602,19 +603,19 @@ metrics! {
     HintsByReadRepair = "hints.by_read_repair" as "hints by read repair",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// Rounds that began no exchange, because earlier ones went on or peers were suspected.
+    /// Anti-entropy rounds skipped because earlier exchanges were still running or peers were suspected.
     AntiEntropySkipped = "anti_entropy.skipped" as "anti-entropy rounds skipped",
         Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
-    /// Share of all copies that got a new owner, however often each was sent.
+    /// Fraction of all key replicas that changed owner, not counting resends.
     MovementReassigned = "movement.reassigned" as "share of copies moved",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as MoveSize.rank(1);
-    /// Suspicions of a member during its crash, or up to 2 s later.
+    /// Suspicions of a member while it was crashed, or up to 2 s later.
     SuspicionsCrashed = "suspicions.crashed" as "suspicions due to crashes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, moved by LateFault;
-    /// Suspicions of a member during its pause, or up to 2 s later.
+    /// Suspicions of a member while it was paused, or up to 2 s later.
     SuspicionsPaused = "suspicions.paused" as "suspicions due to pauses",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
@@ -634,23 +635,23 @@ metrics! {
     SyncTime = "sync.time" as "time to sync acknowledged writes",
         PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
-    /// Keys of which an owner lacks an acknowledged write at the end of a run with a fault, without writes in flight.
+    /// Keys for which an owner lacks an acknowledged write at the end of a run with a fault, ignoring in-flight writes.
     SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys), moved by VoidFault | LateFault;
-    /// Requests served by the busiest node over the mean. If the members change, it covers the window `before`.
+    /// Requests served by the busiest node divided by the mean. If membership changes, only the window `before` counts.
     RequestImbalance = "imbalance.requests" as "request imbalance: maximum / mean",
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as Balance.rank(1);
-    /// As `imbalance.requests`, with each node's requests divided by its capacity.
+    /// Like `imbalance.requests`, but with each node's requests divided by its capacity.
     RequestImbalanceByCapacity = "imbalance.by_capacity" as "request imbalance by capacity",
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, With(Capacities), Recorder,
         Mechanism(Ring), Unaffected;
-    /// Copies that the completed membership changes gave a new owner.
+    /// Key replicas that changed owner in completed membership changes.
     MovementCopies = "movement.total.reassigned" as "copies with a new owner",
         Count, Count, WholeRun, Run, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
-    /// Copies sent for joins and leaves in the whole run, as often as they were sent.
+    /// Key replicas streamed for joins and leaves in the whole run, including resends.
     MovementTotalKeys = "movement.total.keys" as "total copies sent",
         Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveSize.rank(3);
@@ -676,11 +677,11 @@ metrics! {
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints),
         compared as Hints.ranks(what, &[(HintTotal::Dropped, 1), (HintTotal::Expired, 2), (HintTotal::PastWindow, 3),
             (HintTotal::ForWrites, 5), (HintTotal::ByReadRepair, 6)]);
-    /// Hints that are held when the warm-up ends.
+    /// Hints still stored when the warm-up ends.
     HintsFromWarmup = "hints.from_warmup" as "hints left from the warm-up",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
-    /// Hints that are held when the run ends, after `settle`.
+    /// Hints still stored when the run ends, after `settle`.
     HintsPendingEnd = "hints.pending_end" as "hints pending at the end",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
@@ -699,7 +700,7 @@ metrics! {
     AntiEntropyTotalBytes = "anti_entropy.total.bytes" as "total anti-entropy traffic",
         Count, Bytes, WholeRun, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected, compared as AntiEntropy.rank(1), moved by Settle | LateFault;
-    /// Fraction of the running members that suspected a crashed or paused node before it was back, over all outages.
+    /// Fraction of running members that suspected a crashed or paused node before it recovered, over all outages.
     DetectionNoticed = "detection.noticed" as "nodes that detected an outage",
         Share, Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as DetectionCoverage.rank(1), moved by LateFault;

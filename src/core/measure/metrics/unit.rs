@@ -50,13 +50,13 @@ impl Unit {
     pub fn allowed(self) -> &'static str {
         match self {
             Unit::Count => "a number",
-            Unit::Fraction => "a fraction like 0.99",
-            Unit::Ms => "a duration like \"5ms\"",
-            Unit::Bytes => "a size like \"4kB\"",
-            Unit::PerSecond => "a rate like \"10/s\"",
+            Unit::Fraction => "a fraction such as 0.99",
+            Unit::Ms => "a duration such as \"5ms\"",
+            Unit::Bytes => "a size such as \"4kB\"",
+            Unit::PerSecond => "a rate such as \"10/s\"",
             Unit::PerOp => "a number per operation",
-            Unit::Ratio => "a ratio like 1.5",
-            Unit::Risk => "a number like 1e-6",
+            Unit::Ratio => "a ratio such as 1.5",
+            Unit::Risk => "a number such as 1e-6",
         }
     }
 

@@ -70,19 +70,22 @@ pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
     if config.groups.iter().any(|group| group.levels.is_some()) {
-        Some("its R and W are fixed, and here a policy chooses them")
+        Some("it assumes fixed R and W, but a policy chooses them")
     } else if profiles.any(|profile| profile.read_level.is_some() || profile.write_level.is_some()) {
-        Some("it waits for any R or W replicas, and here a level says whose responses count")
+        Some(
+            "it assumes that any R or W replicas form a quorum, but a consistency level determines which responses \
+             count",
+        )
     } else if node.reads.ask != Fanout::All {
-        Some("its reads ask all N replicas, and here `cluster.reads.ask` has them ask fewer")
+        Some("it assumes that reads contact all N replicas, but `cluster.reads.ask` selects fewer")
     } else if config.groups.iter().any(|group| group.driver.hedge != Hedge::Never) {
-        Some("its clients send each read once, and here their `hedge` sends a second")
+        Some("it assumes that clients send each read once, but `hedge` can send a second request")
     } else if node.reads.digests {
-        Some("its reads take one round, and here `cluster.reads.digests` can add a second")
+        Some("it assumes that reads take one round trip, but `cluster.reads.digests` can add a second")
     } else if node.reads.not_found != NotFoundPolicy::Counts {
-        Some("it counts every response, and here `cluster.reads.not_found` does not")
+        Some("it assumes that every response counts, but `cluster.reads.not_found` treats \"not found\" differently")
     } else if node.coordination.remote_writes == RemoteWriteMode::Relayed && config.network.regions > 1 {
-        Some("its writes go to each replica directly, and here `cluster.coordination.remote_writes` relays them")
+        Some("it assumes that writes go directly to each replica, but `cluster.coordination.remote_writes` relays them")
     } else {
         None
     }
@@ -126,10 +129,10 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     }
     let seats = seats(&mut locations, question);
     if seats.iter().all(|seat| seat.writes == 0.0) {
-        return Err("no client writes".into());
+        return Err("no client sends writes".into());
     }
     if seats.iter().all(|seat| seat.reads == 0.0 && seat.follows == 0.0) {
-        return Err("no client reads".into());
+        return Err("no client sends reads".into());
     }
     let layout = config.layout();
     let ring = layout.initial_ring(&config.ring.initial_members);
@@ -145,11 +148,11 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     }
     let endpoints = locations.endpoints;
     if endpoints.len() * config.node_names.len() > MAX_PAIRS {
-        return Err(format!("too many distinct locations of coordinators and nodes ({})", endpoints.len()));
+        return Err(format!("coordinators and nodes are in too many distinct locations ({})", endpoints.len()));
     }
     let (legs, between) = legs(&network, config, &endpoints);
     if legs.iter().all(|legs| [&legs.write, &legs.ack, &legs.read, &legs.response].iter().all(|leg| leg.is_zero())) {
-        return Err("there is no delay between coordinators and replicas – give `network` a delay".into());
+        return Err("there is no delay between coordinators and replicas; set a delay in `network`".into());
     }
     let (min_loss, loss) = loss_range(&network, &endpoints, &seats, &lists);
     if min_loss >= 1.0 {

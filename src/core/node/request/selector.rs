@@ -84,7 +84,7 @@ impl Selector {
         self.policy.call(now, |policy, cx| policy.rank(cx, &mut replicas));
         for (position, replica) in replicas.iter().enumerate() {
             let Some(offset) = targets[position..].iter().position(|target| target.node == replica.node) else {
-                self.policy.fail("ranked a replica twice, or one that it was not given")
+                self.policy.fail("returned a ranking with a duplicate or unknown replica")
             };
             targets.swap(position, position + offset);
         }

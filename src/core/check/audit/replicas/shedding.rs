@@ -61,7 +61,7 @@ impl ReplicaAudit {
                 step,
                 LifetimesAreKept,
                 !request.has_expired(step, waited),
-                "served a read that had waited {}",
+                "served an expired read that had been queued for {}",
                 span(waited)
             );
         }
@@ -88,7 +88,7 @@ impl ReplicaAudit {
         let is_full =
             storage.queue.limit.is_some_and(|limit| self.foreground_requests(step, pool).count() >= limit as usize)
                 && (storage.stage_workers(pool) == Some(self.accesses[pool as usize]) || storage.workers_per_partition);
-        require!(step, FailuresAreExplained, is_full, "refused a request although its queue had room");
+        require!(step, FailuresAreExplained, is_full, "rejected a request although its queue was not full");
     }
 
     /// Checks and removes requests shed without a response: expired requests and rejected repairs.
@@ -99,7 +99,7 @@ impl ReplicaAudit {
             let is_match =
                 |request: &PendingRequest| request.id() == Some(id) && step.now.since(request.arrived_at) == waited;
             let Some(index) = self.pending.iter().rposition(is_match) else {
-                return require!(step, ReplicasAnswerHonestly, false, "shed a request that it did not have");
+                return require!(step, ReplicasAnswerHonestly, false, "shed a request that was not in its queue");
             };
             if expired_after.is_some() {
                 let has_expired = self.pending[index].has_expired(step, waited);
@@ -107,7 +107,7 @@ impl ReplicaAudit {
                 self.pending.remove(index);
             } else {
                 let is_repair = matches!(self.pending[index].message, Message::Repair { .. });
-                require!(step, ReplicasAnswerHonestly, is_repair, "refused a request without an answer");
+                require!(step, ReplicasAnswerHonestly, is_repair, "rejected a request without sending a response");
                 self.check_rejection(step, index);
             }
         }
@@ -118,7 +118,12 @@ impl ReplicaAudit {
         for pool in [Stage::Reads, Stage::Writes] {
             let pending_count = self.foreground_requests(step, pool).filter(|request| !request.may_be_lost).count();
             let capacity = limit as usize + self.accesses[pool as usize] as usize;
-            require!(step, LimitsAreKept, pending_count <= capacity, "queues more requests than its limit");
+            require!(
+                step,
+                LimitsAreKept,
+                pending_count <= capacity,
+                "queued more requests than the queue limit allows"
+            );
         }
     }
 }

@@ -76,11 +76,21 @@ impl InFlightRequest {
         let name = step.names().key(self.key);
         if part == ReadPart::Digest {
             let is_allowed = step.protocol().reads.digests && !self.partial.is_second_round;
-            require!(step, RequestsReachReplicas, is_allowed, "asked for a digest of {name} out of turn");
+            require!(
+                step,
+                RequestsReachReplicas,
+                is_allowed,
+                "requested a digest of {name} when it should have requested the data"
+            );
             self.partial.digests.push(replica);
         } else if part == ReadPart::DataAfterMismatch && !std::mem::replace(&mut self.partial.is_second_round, true) {
             let has_cause = self.is_undecided() && self.targets.has_quorum(step);
-            require!(step, RequestsReachReplicas, has_cause, "read {name} a second time without a cause");
+            require!(
+                step,
+                RequestsReachReplicas,
+                has_cause,
+                "started a second read round for {name} without a digest mismatch"
+            );
             self.responses.clear();
             self.partial.digests.clear();
             self.targets.start_second_round(step.now);
@@ -95,7 +105,13 @@ impl InFlightRequest {
             Hedge::Percentile(rules) => waited < rules.at_most.map_or(rules.at_least, |max| max.min(rules.at_least)),
             Hedge::Never | Hedge::Always => true,
         };
-        require!(step, TimeoutsAreKept, !is_early && self.may_hedge(), "retried a read after only {}", span(waited));
+        require!(
+            step,
+            TimeoutsAreKept,
+            !is_early && self.may_hedge(),
+            "sent a speculative retry that was not due, after {}",
+            span(waited)
+        );
         self.partial.hedge_deadline = None;
         self.is_undecided() && !self.partial.is_second_round && self.spare_replicas().next().is_some()
     }
@@ -137,11 +153,21 @@ impl InFlightRequest {
         let min_contacted = fanout_for(quota_counts().max().unwrap_or(0)).min(self.partial.candidates.len());
         let is_valid =
             contacted <= fanout_for(quota_counts().sum()) && (contacted >= min_contacted || self.reply.is_some());
-        require!(step, RequestsReachReplicas, is_valid, "asked {contacted} replicas for {name}");
+        require!(
+            step,
+            RequestsReachReplicas,
+            is_valid,
+            "contacted the wrong number of replicas ({contacted}) for a read of {name}"
+        );
         if reads.digests {
             let value_count = contacted - self.partial.digests.len();
             let is_valid = (1..=1 + hedges).contains(&value_count);
-            require!(step, RequestsReachReplicas, is_valid, "asked {value_count} replicas for the value of {name}");
+            require!(
+                step,
+                RequestsReachReplicas,
+                is_valid,
+                "requested the full value of {name} from the wrong number of replicas ({value_count})"
+            );
         }
     }
 
@@ -150,7 +176,13 @@ impl InFlightRequest {
         if self.targets.quotas.len() == 1 {
             for spare in self.spare_replicas() {
                 let is_skipped = self.targets.iter().any(|target| self.ranks_behind(step, target.node, spare));
-                require!(step, RequestsReachReplicas, !is_skipped, "passed over {}", step.names().node(spare));
+                require!(
+                    step,
+                    RequestsReachReplicas,
+                    !is_skipped,
+                    "skipped {} and read from a lower-ranked replica",
+                    step.names().node(spare)
+                );
             }
         }
     }
@@ -178,7 +210,12 @@ impl InFlightRequest {
     pub(super) fn after_read_step(&self, step: &AuditedStep<'_>, previous_target_count: usize, must_hedge: bool) {
         let name = step.names().key(self.key);
         let has_new_target = self.targets.iter().len() > previous_target_count;
-        require!(step, RequestsReachReplicas, has_new_target || !must_hedge, "made no speculative retry of {name}");
+        require!(
+            step,
+            RequestsReachReplicas,
+            has_new_target || !must_hedge,
+            "did not send a speculative retry for {name} when it was due"
+        );
         let has_cause = matches!(step.background_timer, Some(BackgroundTimer::Hedge(_)))
             || self.partial.is_second_round
             || self.targets.iter().any(|target| !matches!(target.state, TargetState::Waiting | TargetState::Responded));
@@ -186,19 +223,24 @@ impl InFlightRequest {
             step,
             RequestsReachReplicas,
             !has_new_target || has_cause,
-            "asked another replica for {name} without a cause"
+            "contacted an extra replica for {name} for no valid reason"
         );
         if !self.is_undecided() {
             return;
         }
         let has_mismatch = self.targets.has_quorum(step) && self.value_count() > 0;
-        require!(step, RepliesFollowAnswers, !has_mismatch, "ignored that the digests of {name} differ");
+        require!(step, RepliesFollowAnswers, !has_mismatch, "ignored a digest mismatch for {name}");
         let skips_spares =
             step.protocol().reads.on_error == ReadErrorPolicy::Fail && self.targets.count(TargetState::Failed) > 0;
         let needs_spare = self.targets.quotas.len() == 1
             && !skips_spares
             && !self.targets.satisfy_level(step, &[TargetState::Waiting, TargetState::Responded])
             && self.spare_replicas().next().is_some();
-        require!(step, RequestsReachReplicas, !needs_spare, "did not ask a spare replica for {name}");
+        require!(
+            step,
+            RequestsReachReplicas,
+            !needs_spare,
+            "did not contact a spare replica for {name} although the read needed one"
+        );
     }
 }

@@ -58,7 +58,7 @@ impl InFlightRequest {
             step,
             StaleReplicasAreRepaired,
             has_correct_role,
-            "repaired {} in the wrong role",
+            "sent a read repair to {} with the wrong role (owner or stand-in)",
             step.names().node(to)
         );
         self.repairs.sent.push((to, versions.to_vec()));
@@ -68,7 +68,7 @@ impl InFlightRequest {
                 step,
                 StaleReplicasAreRepaired,
                 is_blocking,
-                "repaired {} before its reply",
+                "repaired {} before replying although read repair is not blocking",
                 step.names().key(self.key)
             );
             self.repairs.unacknowledged.push((to, versions[0].clone()));
@@ -82,7 +82,7 @@ impl InFlightRequest {
             step,
             StaleReplicasAreRepaired,
             !self.repairs.is_awaiting_acks(),
-            "replied for {name} before its repairs were done"
+            "replied to a read of {name} before the blocking read repair had finished"
         );
         let count = self.responses_in_reply.unwrap_or(0);
         let is_blocking = step.protocol().read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
@@ -101,7 +101,12 @@ impl InFlightRequest {
         let Some((Outcome::Ok, replied_at)) = self.reply else { return };
         let name = step.names().key(self.key);
         if is_pending {
-            return require!(step, StaleReplicasAreRepaired, self.repairs.sent.is_empty(), "repaired {name} too early");
+            return require!(
+                step,
+                StaleReplicasAreRepaired,
+                self.repairs.sent.is_empty(),
+                "repaired {name} while still waiting for late responses"
+            );
         }
         if !self.are_roles_known() {
             return;
@@ -119,7 +124,7 @@ impl InFlightRequest {
                 step,
                 TimeoutsAreKept,
                 is_on_time,
-                "ended its wait for late answers on {name}, due at {}",
+                "stopped waiting for late responses for {name} at the wrong time (expected {})",
                 timestamp(due)
             );
         }
@@ -155,7 +160,13 @@ impl InFlightRequest {
         }
         for entry @ (node, _) in sent {
             let is_needed = repair.is_some() && expected_repairs.contains(entry);
-            require!(step, StaleReplicasAreRepaired, is_needed, "repaired {} without need", names.node(*node));
+            require!(
+                step,
+                StaleReplicasAreRepaired,
+                is_needed,
+                "sent an unnecessary read repair to {}",
+                names.node(*node)
+            );
         }
         if is_sampled || self.repairs.is_sampled == Some(true) {
             for entry @ (node, _) in &expected_repairs {
@@ -164,7 +175,7 @@ impl InFlightRequest {
                     step,
                     StaleReplicasAreRepaired,
                     is_sent,
-                    "left {} stale for {}",
+                    "did not repair the stale replica {} after a read of {}",
                     names.node(*node),
                     names.key(self.key)
                 );
@@ -185,7 +196,8 @@ impl SharedRequestState {
         let std_dev = (stale_reads as f64 * chance * (1.0 - chance)).sqrt();
         if (repairing_reads as f64 - stale_reads as f64 * chance).abs() > MAX_STD_DEVS * (std_dev + 1.0) {
             let text = format!(
-                "{repairing_reads} of {stale_reads} reads that found stale replicas repaired them; the chance is {chance}"
+                "{repairing_reads} of {stale_reads} reads that found stale replicas repaired them, but the \
+                 configured probability is {chance}"
             );
             ctx.report_cluster_violation(Property::StaleReplicasAreRepaired, text);
         }

@@ -275,7 +275,7 @@ impl Targets {
             step,
             RequestsReachReplicas,
             has_correct_role,
-            "read from {} in the wrong role",
+            "sent a read to {} with the wrong role (owner or stand-in)",
             step.names().node(node)
         );
     }
@@ -305,7 +305,7 @@ impl Targets {
             step,
             RequestsReachReplicas,
             target.owner == owner,
-            "wrote to {} in the wrong role",
+            "sent a write to {} with the wrong role (owner or stand-in)",
             step.names().node(node)
         );
     }
@@ -334,7 +334,7 @@ impl Targets {
             step,
             RequestsReachReplicas,
             target.is_some(),
-            "asked {} for {} out of turn",
+            "sent {} an unexpected request for {}",
             names.node(node),
             names.key(self.key)
         );
@@ -346,7 +346,8 @@ impl Targets {
     /// Checks that every expected replica request was sent.
     pub fn check_all_contacted(&mut self, step: &AuditedStep<'_>, is_first_step: bool) {
         let names = step.names();
-        let not_contacted_message = |node| format!("did not ask {} for {}", names.node(node), names.key(self.key));
+        let not_contacted_message =
+            |node| format!("did not send {} the expected request for {}", names.node(node), names.key(self.key));
         for target in &self.list {
             require!(step, RequestsReachReplicas, target.is_sent, "{}", not_contacted_message(target.node));
         }
@@ -360,7 +361,7 @@ impl Targets {
                 step,
                 RequestsReachReplicas,
                 skips_suspects,
-                "asked a suspect for {} without need",
+                "unnecessarily sent a request for {} to a suspected node",
                 names.key(self.key)
             );
         }
@@ -390,7 +391,7 @@ impl Targets {
             step,
             RequestsReachReplicas,
             has_exact_durable_count,
-            "did not send the configured number of durable copies"
+            "did not request the configured number of durable writes"
         );
     }
 

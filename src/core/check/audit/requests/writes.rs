@@ -36,7 +36,7 @@ impl InFlightRequest {
                 step,
                 RequestsReachReplicas,
                 is_valid || !self.targets.contains(msg.peer_node()),
-                "wrote to {name} by the wrong way"
+                "sent a write to {name} by the wrong route (direct or relayed)"
             );
             if is_relay {
                 relayed_regions.push(region);
@@ -59,7 +59,13 @@ impl InFlightRequest {
             let mut stored_hints = step.node.hints().iter_key(self.key).filter(|(hint_key, _)| hint_key.owner == node);
             let has_hint = step.node_events.iter().any(|event| is_about_hint_for(event, node))
                 || stored_hints.any(|(_, hint)| step.is_covered(version, std::slice::from_ref(&hint.version)));
-            require!(step, HintsAreHandedOver, has_hint, "kept no hint for {}, which missed a write", names.node(node));
+            require!(
+                step,
+                HintsAreHandedOver,
+                has_hint,
+                "did not store a hint for {}, which missed a write",
+                names.node(node)
+            );
         }
         self.hinted.extend(due);
         for node_event in &step.node_events {
@@ -69,12 +75,24 @@ impl InFlightRequest {
             let has_cause = self.hinted.contains(&owner)
                 || stands_in
                 || (is_first_step || self.writes_locally_first(step)) && !step.trusts(owner);
-            require!(step, HintsAreHandedOver, has_cause, "kept a hint for {} without a cause", names.node(owner));
+            require!(
+                step,
+                HintsAreHandedOver,
+                has_cause,
+                "stored a hint for {} for no valid reason",
+                names.node(owner)
+            );
         }
         let is_early = !is_pending
             && self.targets.count(TargetState::TimedOut) > 0
             && self.deadline.is_some_and(|due| step.now < due);
-        require!(step, TimeoutsAreKept, !is_early, "gave up a replica of {} before the timeout", names.key(self.key));
+        require!(
+            step,
+            TimeoutsAreKept,
+            !is_early,
+            "stopped waiting for a replica of {} before the timeout",
+            names.key(self.key)
+        );
     }
 }
 

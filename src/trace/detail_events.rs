@@ -18,7 +18,7 @@ impl Trace<'_> {
                     let operation = if is_write { "put" } else { "get" };
                     let fields =
                         vec![("to", json!(stand_in)), ("owner", json!(owner)), ("operation", json!(operation))];
-                    (format!("asks {stand_in} in the place of {owner}"), fields)
+                    (format!("contacts {stand_in} as a stand-in for {owner}"), fields)
                 });
             }
             TraceDetail::RoundSkipped => {
@@ -30,13 +30,14 @@ impl Trace<'_> {
                 self.emit_node_line(site, tags.detail(true), |names| {
                     let peer = names.node(with);
                     let fields = vec![("peer", json!(peer)), ("hashes", json!(hashes))];
-                    (format!("anti-entropy: compares {hashes} hashes with those of {peer}"), fields)
+                    let noun = if hashes == 1 { "hash" } else { "hashes" };
+                    (format!("anti-entropy: compares {hashes} {noun} with {peer}"), fields)
                 });
             }
             TraceDetail::KeyAlreadyInSync { key } => {
                 let tags = LineTags::new(Kind::Background, "key_was_equal").key(key);
                 self.emit_node_line(site, tags.detail(true), |names| {
-                    (format!("anti-entropy: had these versions of {} already", names.key(key)), Vec::new())
+                    (format!("anti-entropy: already has these versions of {}", names.key(key)), Vec::new())
                 });
             }
             _ => unreachable!("{work:?} has no line"),

@@ -55,7 +55,7 @@ impl Kind {
     pub fn from_name(name: &str) -> Result<Kind, String> {
         let found = Kind::ALL.iter().find(|kind| kind.name() == name);
         let hint = || suggestion(name, Kind::ALL.iter().map(|kind| kind.name()));
-        found.copied().ok_or_else(|| format!("no such kind{}", hint()))
+        found.copied().ok_or_else(|| format!("unknown event kind {name:?}{}", hint()))
     }
 
     /// Returns the name used on the command line and in JSON output.

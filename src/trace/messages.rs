@@ -131,7 +131,7 @@ impl Trace<'_> {
                 }
                 let may_be_held = self.active_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
                 let condition = match (may_be_held, self.names.config.retransmits_lost_packets()) {
-                    (true, _) => " unless the cut stops it",
+                    (true, _) => " unless the network partition blocks it",
                     (false, true) => " unless packet loss delays it",
                     (false, false) => "",
                 };
@@ -181,15 +181,15 @@ impl Trace<'_> {
         let (actor, mut fields) = self.message_fields(&tags, header);
         let to = self.names.endpoint(header.to);
         let (keyword, description) = match reception {
-            Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
+            Reception::Taken if has_waited => ("taken", format!("received after {to} resumed")),
             Reception::Taken if was_delayed => {
-                ("taken", format!("received by retransmission, sent {}", format_instant(sent_at)))
+                ("taken", format!("received after retransmission, first sent {}", format_instant(sent_at)))
             }
-            Reception::Stopped if was_delayed => ("stopped", "LOST, held by its connection for too long".to_string()),
+            Reception::Stopped if was_delayed => ("stopped", "LOST, delayed too long on its connection".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
-            Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),
+            Reception::Stopped => ("stopped", "LOST, partitioned in flight".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),
-            Reception::ReceiverPaused => ("receiver_paused", format!("waits, {to} is paused")),
+            Reception::ReceiverPaused => ("receiver_paused", format!("queued, {to} is paused")),
         };
         fields.extend([("end", json!(keyword)), ("sent_ms", json!(sent_at.as_ms()))]);
         let text = format!("{}  ({description})", self.message_text(header, message));

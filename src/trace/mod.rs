@@ -199,7 +199,7 @@ impl<'a> Trace<'a> {
                 let tags = LineTags::new(Kind::Faults, "step_broken").global();
                 let name = self.names.step(step.step);
                 let fields = vec![("step", json!(name))];
-                let text = format!("not as expected: {deviation}");
+                let text = format!("expectation failed: {deviation}");
                 self.emit_line(end.ended_at, &tags, "script".into(), Some(name), (text, fields));
             }
         }
@@ -217,7 +217,8 @@ impl<'a> Trace<'a> {
         }
         let batch = self.suspicion_batch.take().map(|batch| {
             let peers = batch.peers.join(", ");
-            let text = if batch.is_suspicion { format!("suspects {peers}") } else { format!("trusts {peers} again") };
+            let text =
+                if batch.is_suspicion { format!("suspects {peers}") } else { format!("no longer suspects {peers}") };
             Line { text, ..batch.line }
         });
         for line in batch.into_iter().chain(self.deferred_line.take().map(|(_, line)| line)) {
@@ -280,7 +281,7 @@ impl<'a> Trace<'a> {
         let tags = LineTags::new(Kind::Storage, "first_value").detail(!is_named).key(key);
         if self.is_shown(now, &tags) {
             let key = self.names.key(key);
-            let text = format!("{key} = {} at all its replicas", self.names.version(version));
+            let text = format!("{key} = {} on all its replicas", self.names.version(version));
             let fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(version)))];
             self.emit_line(now, &tags, "start".into(), None, (text, fields));
         }
@@ -291,7 +292,7 @@ impl<'a> Trace<'a> {
         let actor = self.names.session(op.session());
         let value = if let ConsistencyLevel::Count(count) = level { json!(count) } else { json!(level.to_string()) };
         let fields = vec![("client", json!(actor)), ("key", json!(self.names.key(key))), ("level", value)];
-        self.emit_line(now, &tags, actor, self.op_name(&tags), (format!("chooses the level {level}"), fields));
+        self.emit_line(now, &tags, actor, self.op_name(&tags), (format!("chooses consistency level {level}"), fields));
     }
 
     fn on_resent(&mut self, now: SimTime, (op, key): (OpId, KeyId), resend: ResendKind) {
@@ -299,11 +300,11 @@ impl<'a> Trace<'a> {
             // The line of the retried message already shows the attempt number.
             ResendKind::Retry { after: Span::ZERO } => return,
             ResendKind::Retry { after } => {
-                ("backoff", format!("backs off for {} before it retries", format_duration(after)))
+                ("backoff", format!("backs off for {} before retrying", format_duration(after)))
             }
-            ResendKind::Hedge => ("hedge", "hedges: sends the get once more".into()),
-            ResendKind::HedgeWon => ("hedge_won", "takes the response to its hedge".into()),
-            ResendKind::Denied => ("denied", "has no budget for another request".into()),
+            ResendKind::Hedge => ("hedge", "sends a hedged get".into()),
+            ResendKind::HedgeWon => ("hedge_won", "uses the response to its hedged get".into()),
+            ResendKind::Denied => ("denied", "has no retry budget left for another request".into()),
         };
         let tags = LineTags::new(Kind::Operations, event).key(key).op(Some(op));
         let actor = self.names.session(op.session());
@@ -318,7 +319,7 @@ impl<'a> Trace<'a> {
         }
         let actor = self.names.session(put.session());
         let next = self.names.op(get, None);
-        let text = format!("put refused: the update begins again as {next}, after {}", format_duration(after));
+        let text = format!("put refused: the update restarts as {next} after {}", format_duration(after));
         let fields = vec![("client", json!(actor)), ("key", json!(self.names.key(key)))];
         self.emit_line(now, &tags, actor, self.op_name(&tags), (text, fields));
     }

@@ -45,7 +45,7 @@ impl Trace<'_> {
                 let action = if *redirected {
                     "delivers its hint to the current owners instead of"
                 } else {
-                    "has delivered its hint to"
+                    "delivered its hint to"
                 };
                 self.on_hint_ended(site, (*owner, *key), ("hint_delivered", action), ("redirected", json!(redirected)));
             }
@@ -81,7 +81,7 @@ impl Trace<'_> {
             NodeEvent::Admission { op, key, step } => self.on_admission(site, (*op, *key), *step),
             NodeEvent::DigestsDiffer { op, key } => self.on_digest_mismatch(site, *op, *key),
             NodeEvent::HintPastWindow { owner, key, .. } => {
-                let action = "makes NO hint, because the window has passed, for";
+                let action = "stores NO hint (the hint window has passed) for";
                 self.on_hint_ended(site, (*owner, *key), ("hint_dropped", action), ("why", json!("window")));
             }
             NodeEvent::Reaped { key } => self.on_removed(site, *key, ("reaped", "removes the tombstone of")),
@@ -89,7 +89,7 @@ impl Trace<'_> {
             NodeEvent::Flushed { .. } => self.on_flushed(site, None),
             NodeEvent::RepairSent { to, key, version } => self.on_repair_sent(site, *to, *key, version),
             NodeEvent::DiskFailed => self.emit_node_line(site, LineTags::new(Kind::Faults, "disk_failed"), |_| {
-                ("has a disk error, for which it shuts down".into(), Vec::new())
+                ("shuts down because of a disk error".into(), Vec::new())
             }),
             NodeEvent::QuietWork(work) => self.on_trace_detail(site, *work),
             NodeEvent::CommandAnnounced { command } => self.pending_command = Some(*command),
@@ -120,28 +120,25 @@ impl Trace<'_> {
     fn on_local_response(&mut self, site: EventSite, op: OpId, nodes: Inspector<'_>) {
         let Some((key, node)) = self.recent.read_key(op).zip(nodes.get(site.1)) else {
             let tags = LineTags::new(Kind::Messages, "own_ack").detail(true).op(Some(op));
-            return self.emit_node_line(site, tags, |_| ("counts its own copy".into(), Vec::new()));
+            return self.emit_node_line(site, tags, |_| ("counts its local replica's response".into(), Vec::new()));
         };
         let tags = LineTags::new(Kind::Messages, "own_answer").key(key).op(Some(op));
         let style = self.style;
         self.emit_node_line(site, tags, |names| {
-            let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
+            let hints = node.hints().iter_key(key).next().map_or("", |_| ", plus its hints");
             let versions = || node.versions(key).iter().map(|version| names.export_version(version)).collect();
             // A fallback vnode's response can differ from what the node stores as an owner.
             let may_stand_in = names.config.ring.has_vnodes() && node.suspects().next().is_some();
-            let qualifier = if may_stand_in { " from one of its vnodes; as an owner it has" } else { ":" };
-            let text = format!("answers itself{qualifier} {}{hints}", names.versions(node.versions(key)));
+            let qualifier = if may_stand_in { " from one of its vnodes; as an owner it stores" } else { ":" };
+            let text = format!("reads locally{qualifier} {}{hints}", names.versions(node.versions(key)));
             (text, style.json_fields(|| vec![("versions", versions())]))
         });
     }
 
     fn on_range_arrived(&mut self, site: EventSite, keys: u64, bytes: u64) {
         self.emit_node_line(site, LineTags::new(Kind::Membership, "range_arrived").detail(true), |_| {
-            let text = format!(
-                "has received a range: {}, {}",
-                pluralize(keys as usize, "key"),
-                pluralize(bytes as usize, "byte")
-            );
+            let text =
+                format!("received a range: {}, {}", pluralize(keys as usize, "key"), pluralize(bytes as usize, "byte"));
             (text, vec![("keys_moved", json!(keys)), ("bytes", json!(bytes))])
         });
     }
@@ -159,11 +156,11 @@ impl Trace<'_> {
             let from = names.node(from);
             let key = names.key(key);
             let text = match expired_after {
-                Some(Span::ZERO) => format!("drops the request of {from} for {key}: its deadline has passed"),
+                Some(Span::ZERO) => format!("drops the request from {from} for {key}: deadline exceeded"),
                 Some(waited) => {
-                    format!("drops the request of {from} for {key} after {} in its queue", format_duration(waited))
+                    format!("drops the request from {from} for {key} after {} in the queue", format_duration(waited))
                 }
-                None => format!("refuses the request of {from} for {key}: its queue is full"),
+                None => format!("refuses the request from {from} for {key}: the queue is full"),
             };
             (text, vec![("from", json!(from))])
         });
@@ -172,13 +169,13 @@ impl Trace<'_> {
     fn on_admission(&mut self, site: EventSite, (op, key): (OpId, KeyId), step: AdmissionEvent) {
         let (event, description) = match step {
             AdmissionEvent::Queued { ahead } => {
-                ("awaits_admission", format!("waits for admission, with {ahead} before it"))
+                ("awaits_admission", format!("waits for admission, with {ahead} ahead in the queue"))
             }
             AdmissionEvent::Admitted { waited } => {
                 ("admitted", format!("is admitted after {}", format_duration(waited)))
             }
             AdmissionEvent::Expired { waited } => {
-                ("not_admitted", format!("is refused after {} without admission", format_duration(waited)))
+                ("not_admitted", format!("is refused after waiting {} for admission", format_duration(waited)))
             }
             AdmissionEvent::Stopping => ("not_admitted", "is refused: the node is shutting down".into()),
             _ => ("not_admitted", "is refused: the admission queue is full".into()),
@@ -190,7 +187,7 @@ impl Trace<'_> {
 
     fn on_digest_mismatch(&mut self, site: EventSite, op: OpId, key: KeyId) {
         self.emit_node_line(site, LineTags::new(Kind::Messages, "digests_differ").key(key).op(Some(op)), |names| {
-            (format!("the digests of {} differ: asks for the values", names.key(key)), Vec::new())
+            (format!("digest mismatch for {}: requests the full values", names.key(key)), Vec::new())
         });
     }
 
@@ -217,15 +214,15 @@ impl Trace<'_> {
         let mut tags = LineTags::new(Kind::Storage, "flushed").detail(true);
         tags.keys.extend(key);
         self.emit_node_line(site, tags, |names| {
-            let written_out = |key| format!("has written {} from its buffer to disk", names.key(key));
-            (key.map_or("has flushed all its data to disk".into(), written_out), Vec::new())
+            let written_out = |key| format!("flushed {} from its buffer to disk", names.key(key));
+            (key.map_or("flushed all its data to disk".into(), written_out), Vec::new())
         });
     }
 
     fn on_change_completed(&mut self, site: EventSite, change: u32) {
         let description = self.change_descriptions.get(&change).cloned().unwrap_or_else(|| format!("change {change}"));
         self.emit_node_line(site, LineTags::new(Kind::Membership, "change_in_place"), |_| {
-            (format!("has completed: {description}"), vec![("change", json!(change))])
+            (format!("completed: {description}"), vec![("change", json!(change))])
         });
     }
 
@@ -247,7 +244,7 @@ impl Trace<'_> {
             let owner = names.node(owner);
             let replaced_suffix = match replaced {
                 0 => String::new(),
-                replaced => format!(", replacing {}", pluralize(replaced, "older one")),
+                replaced => format!(", replacing {}", pluralize(replaced, "older hint")),
             };
             let (source, source_suffix) =
                 applied_by_labels(if by_read_repair { AppliedBy::ReadRepair } else { AppliedBy::Write });
@@ -298,8 +295,8 @@ impl Trace<'_> {
             let others = others.iter().map(|other| names.node(*other));
             let list = join_truncated(others.clone(), ", ");
             let text = match (event, others.len()) {
-                ("waits_for_hints", _) => format!("serves no reads yet: {list} may hold hints for it"),
-                (_, 0) => "serves reads again: it has received its hints".into(),
+                ("waits_for_hints", _) => format!("does not serve reads yet: {list} may hold hints for it"),
+                (_, 0) => "serves reads again: received its hints".into(),
                 _ => format!("serves reads again: timed out waiting for hints from {list}"),
             };
             (text, vec![("others", others.collect())])
@@ -315,7 +312,7 @@ impl Trace<'_> {
         }
         let actor = self.names.node(node);
         let peer = self.names.node(peer);
-        let text = if suspects { format!("suspects {peer}") } else { format!("trusts {peer} again") };
+        let text = if suspects { format!("suspects {peer}") } else { format!("no longer suspects {peer}") };
         let fields = vec![("node", json!(actor)), ("peer", json!(peer))];
         if !self.merges_lines {
             self.emit_line(now, &tags, actor, None, (text, fields));

@@ -122,7 +122,7 @@ impl TraceFilter {
         let mut description = describe_highlights(&highlights, recording, names);
         if let (Some(first), Some(next)) = (highlights.first(), highlights.get(highlight_filter.limit)) {
             let next = Some(next.at).filter(|next| *next > first.at);
-            let next = next.map_or(String::new(), |next| format!("; --from {}ms shows the next", next.as_ms()));
+            let next = next.map_or(String::new(), |next| format!("; use --from {}ms to see the next", next.as_ms()));
             description.push_str(&format!(" (the first is shown{next})"));
         }
         if highlights.is_empty() {

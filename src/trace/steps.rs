@@ -58,7 +58,7 @@ impl Trace<'_> {
             return;
         }
         self.emit_node_line(site, LineTags::new(Kind::Faults, "down").global(), |_| {
-            let (text, state) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };
+            let (text, state) = if is_paused { ("is paused", "paused") } else { ("CRASHES", "crashed") };
             (text.into(), vec![("how", json!(state))])
         });
     }

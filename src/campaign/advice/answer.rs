@@ -185,9 +185,9 @@ pub(in crate::campaign) fn build_answer(
         }
     }
 
-    let confidence_note = "95 % confidence; a failed operation counts as slow";
+    let confidence_note = "95 % confidence; failed operations count as slow";
     let unranked = if ranking.by.is_none() { rank_by.and_then(RankBy::query) } else { None };
-    let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", format_query(query)));
+    let unranked = unranked.map(|query| format!("cannot rank settings by {}: no data", format_query(query)));
     let mut answer = Answer {
         statement: String::new(),
         best,
@@ -226,7 +226,7 @@ pub(in crate::campaign) fn build_answer(
     };
     if let Some(query) = undersampled_query {
         let needed = with_commas(query.metric.samples_needed());
-        answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", format_query(query));
+        answer.statement += &format!("; no winner: too few samples for {} (needs {needed})", format_query(query));
     }
     answer.warnings.extend(fewest_measured_runs(&answer, test, evidence).and_then(few_seeds_warning));
     answer
@@ -291,7 +291,7 @@ fn failing_group_warnings(
 
         let name = &contenders[setting].name;
         let groups = groups.join("; ");
-        Some(format!("with {name}, {groups}. To bound one group alone, write an expectation with `client`"))
+        Some(format!("with {name}, {groups}. To set a bound for one client group, write an expectation with `client`"))
     };
     best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
 }
@@ -320,13 +320,13 @@ fn format_statement(
         count => format!("all {count} bounds"),
     };
     let bounds = if cases > 1 { format!("{bounds} in all {cases} cases") } else { bounds };
-    let bounds = if is_guaranteed { format!("{bounds}, by a guarantee") } else { bounds };
+    let bounds = if is_guaranteed { format!("{bounds}, guaranteed by configuration") } else { bounds };
     let [passing, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
     let has_order = !answer.order.is_empty() && !load_varies;
     // `choose` confirms only one setting per load, so it cannot say how many settings meet the bounds.
     if test.is_choice() && load_varies && !answer.best.is_empty() {
         let names = truncated_list(answer.with(Fit::Meets).map(|entry| entry.name.as_str()), 4);
-        return format!("The first setting that meets {bounds}, for each load that has one: {names}");
+        return format!("Best-ranked setting that meets {bounds}, at each load where any does: {names}");
     }
     if let Some(best) = answer.choice()
         && (has_order || test.is_choice())
@@ -340,7 +340,7 @@ fn format_statement(
     match (passing, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < MIN_SEEDS => {
-            format!("No recommendation from {}, {MIN_SEEDS} are needed{so_far}", pluralize(seeds, "seed"))
+            format!("No recommendation from {} (needs at least {MIN_SEEDS}){so_far}", pluralize(seeds, "seed"))
         }
         (0, _) => {
             format!("Undecided: {} of {total} may meet {bounds}{so_far}", with_commas(undecided as u64))
@@ -365,10 +365,10 @@ fn format_recommendation(
         if names.is_empty() { names } else { format!("; {label}: {names}") }
     };
     let (claim, tied, ahead) = match ranking.by {
-        Some(by) if by.is_count_axis() => (by.winner_phrase(best.setting, &best.name), "as few", "fewer"),
-        Some(by) => (by.winner_phrase(best.setting, &best.name), "as good", "better"),
-        None if answer.order.is_empty() => (format!("{} meets", best.name), "as cheap", ""),
-        None => (format!("{} is the cheapest setting that meets", best.name), "as cheap", "cheaper"),
+        Some(by) if by.is_count_axis() => (by.winner_phrase(best.setting, &best.name), "tied", "fewer"),
+        Some(by) => (by.winner_phrase(best.setting, &best.name), "tied", "better"),
+        None if answer.order.is_empty() => (format!("{} meets", best.name), "equally cheap", ""),
+        None => (format!("{} is the cheapest setting that meets", best.name), "equally cheap", "cheaper"),
     };
     let unconfirmed = is_choice.then(|| others(Fit::Undecided, Ordering::Equal, &format!("{tied} but not confirmed")));
     let tied = others(Fit::Meets, Ordering::Equal, tied) + &unconfirmed.unwrap_or_default();
@@ -389,7 +389,7 @@ fn propagate_worst_case(contenders: &[Contender], fits: &mut [SettingFit]) {
         let worst = *settings.iter().max_by_key(severity).expect("a candidate has a setting");
         let SettingFit { fit, text, first_reason, unconfirmed, .. } = fits[worst].clone();
         let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
-        let others = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let others = if others > 0 { format!(" and {}", pluralize(others, "other case")) } else { String::new() };
         let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
         let with_case_prefix = |text: String| {
             if text.is_empty() || fits[worst].is_unconfirmed() { text } else { format!("{case}{others}: {text}") }

@@ -304,10 +304,10 @@ impl ComparedLatencies {
             compared.notes.extend(match stat {
                 Some(Stat::P999) => None,
                 Some(stat) => Some(format!(
-                    "{} of {op_name}s is used: single runs have too few samples for P99.9",
+                    "comparing {} of {op_name}s because individual runs have too few samples for P99.9",
                     percentile_label(stat)
                 )),
-                None => Some(format!("the latency of {op_name}s is not compared: too few samples in some runs")),
+                None => Some(format!("{op_name} latency is not compared because some runs have too few samples")),
             });
         }
         compared
@@ -335,7 +335,7 @@ pub(crate) fn recovery_warnings(evidence: &Evidence) -> Vec<String> {
     let prefix = if faults.len() == runs().count() {
         String::new()
     } else {
-        format!("in {} of {} ", with_commas(faults.len() as u64), pluralize(runs().count(), "run"))
+        format!("in {} of {}, ", with_commas(faults.len() as u64), pluralize(runs().count(), "run"))
     };
     faults.first().map(|fault| prefix + &recovery::notice(fault)).into_iter().collect()
 }

@@ -117,7 +117,7 @@ impl Frontier {
         let obstacle = if latencies.metrics.is_empty() {
             Some("the runs have too few operations to compare latency".into())
         } else if seeds < MIN_SEEDS {
-            Some(format!("it takes {MIN_SEEDS} seeds to compare settings, not {seeds}"))
+            Some(format!("comparing settings requires at least {MIN_SEEDS} seeds, got {seeds}"))
         } else {
             None
         };
@@ -135,9 +135,10 @@ impl Frontier {
             }
             frontier.notes = comparison_notes(&latencies, seeds);
             if cites_unavailability {
-                frontier
-                    .notes
-                    .insert(1, format!("{UNAVAILABILITY} is the share of operations that fail in the worst fault"));
+                frontier.notes.insert(
+                    1,
+                    format!("{UNAVAILABILITY} is the fraction of operations that fail during the worst fault"),
+                );
             }
         }
         sort::ascending(&mut frontier.best);
@@ -149,8 +150,8 @@ impl Frontier {
 
 fn comparison_notes(latencies: &ComparedLatencies, seeds: usize) -> Vec<String> {
     let rule = format!(
-        "a setting dominates another if it promises as much, did no more harm, is not slower, and is more than 5% better \
-         in something, at 95 % confidence over {}",
+        "a setting dominates another if it is no worse in guarantees, harms and latency, and over 5% better in at \
+         least one metric, at 95 % confidence over {}",
         pluralize(seeds, "seed")
     );
     [vec![format!("latency is compared {}", latencies.window_phrase())], latencies.notes.clone(), vec![rule]].concat()
@@ -251,9 +252,9 @@ impl SettingTotals<'_> {
         } else if self.other_permanent_harm > MARGIN * other.other_permanent_harm {
             Some("lost or resurrected more data")
         } else if pooled.any(|(latency, theirs)| latency > MARGIN * theirs) {
-            Some("is slower over all runs together")
+            Some("is slower when all runs are pooled")
         } else if self.rank_key > other.rank_key {
-            Some("costs more by what settings are ranked by")
+            Some("is worse by the ranking criterion")
         } else {
             None
         }
@@ -349,9 +350,9 @@ impl<'a> CompetingGroup<'a> {
         let conditions = &members[0].contender.conditions;
         let qualifier = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
         frontier.statements.push(match best.len() {
-            0 => format!("On the frontier{qualifier}: none, each is dominated by another"),
+            0 => format!("On the frontier{qualifier}: none (every setting is dominated by another)"),
             count if count == members.len() => {
-                format!("On the frontier{qualifier}: all settings, none dominates another")
+                format!("On the frontier{qualifier}: all settings (none dominates another)")
             }
             _ => format!(
                 "On the frontier{qualifier}: {}",
@@ -385,7 +386,8 @@ impl<'a> CompetingGroup<'a> {
         let reason = |advantage: Advantage| match &self.measures[advantage.criterion] {
             ComparisonMetric::Latency(_, metric) => {
                 let (op, stat) = &OpClass::from_latency_metric(metric).expect("settings are compared by percentiles");
-                let name = format!("in a typical run its {} {} with failures", op.as_str(), percentile_label(*stat));
+                let name =
+                    format!("in a typical run its {} {} (including failures)", op.as_str(), percentile_label(*stat));
                 let ratio = exp(advantage.log_ratio);
                 if ratio < 2.0 {
                     format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
@@ -399,11 +401,11 @@ impl<'a> CompetingGroup<'a> {
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
                 let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < MIN_RUNS_WITH_EVENTS;
                 let caveat = if is_uncertain { " (these seeds may have missed a rare large loss)" } else { "" };
-                format!("{worse_count} {} against {better_count}{caveat}", kind.words())
+                format!("{worse_count} {} vs {better_count}{caveat}", kind.words())
             }
             ComparisonMetric::Unavailability => {
                 format!(
-                    "{UNAVAILABILITY} {} against {}",
+                    "{UNAVAILABILITY} {} vs {}",
                     precise_percent(worse.unavailability),
                     precise_percent(better.unavailability)
                 )

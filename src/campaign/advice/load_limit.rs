@@ -88,14 +88,14 @@ fn find_limit(steps: &[LoadStep<'_>], index: usize, bound: &Bound) -> Option<Loa
             format!("is met only at {}", labels(steps, Fit::Meets))
         }
         (Some(within), Some(beyond)) => {
-            format!("breaks between {} and {}", steps[within].point.label, steps[beyond].point.label)
+            format!("is first violated between {} and {}", steps[within].point.label, steps[beyond].point.label)
         }
         (Some(within), None) if within + 1 == steps.len() => {
             format!("is met up to the highest load, {}", steps[within].point.label)
         }
         (Some(within), None) => format!("is met up to {}", steps[within].point.label),
         (None, Some(0)) => format!("is violated even at the lowest load, {}", steps[0].point.label),
-        (None, Some(beyond)) => format!("is violated from {}", steps[beyond].point.label),
+        (None, Some(beyond)) => format!("is violated starting at {}", steps[beyond].point.label),
     };
     let caveat = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
         _ if is_provisional => " in the runs so far".into(),
@@ -154,14 +154,14 @@ mod tests {
     fn limit_text_matches_verdicts() {
         let (met, undecided, violated) = ((Meets, 10.0), (Undecided, 21.0), (Fails, 30.0));
         for (verdicts, text) in [
-            (&[met, met, violated, violated][..], "b breaks between 2/s and 3/s"),
-            (&[met, undecided, violated], "b breaks between 1/s and 3/s; undecided at 2/s"),
+            (&[met, met, violated, violated][..], "b is first violated between 2/s and 3/s"),
+            (&[met, undecided, violated], "b is first violated between 1/s and 3/s; undecided at 2/s"),
             (&[met, met], "b is met up to the highest load, 2/s"),
             (&[met, undecided], "b is met up to 1/s; undecided at 2/s"),
             (&[violated, violated], "b is violated even at the lowest load, 1/s"),
-            (&[undecided, violated], "b is violated from 2/s; undecided at 1/s"),
+            (&[undecided, violated], "b is violated starting at 2/s; undecided at 1/s"),
             (&[violated, met, violated], "b is met only at 2/s"),
-            (&[(Undecided, 19.0), undecided], "b breaks between 1/s and 2/s in the runs so far"),
+            (&[(Undecided, 19.0), undecided], "b is first violated between 1/s and 2/s in the runs so far"),
         ] {
             assert_eq!(limit_text(verdicts).as_deref(), Some(text));
         }

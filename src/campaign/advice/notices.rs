@@ -13,6 +13,7 @@ use crate::campaign::runs::notices::load::{
     utilization_subject,
 };
 use crate::measure::Metric;
+use crate::measure::humanize::pluralize;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 
@@ -42,7 +43,11 @@ pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut
         let (utilization, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
         let setting =
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
-        let others = if strained.len() > 1 { format!(" and {} more", strained.len() - 1) } else { String::new() };
+        let others = if strained.len() > 1 {
+            format!(" (worst of {} heavily loaded settings)", strained.len())
+        } else {
+            String::new()
+        };
         let up_to = if strained.len() > 1 { "up to " } else { "" };
         let percent = format_whole_percent(*utilization);
         let text = format!("the busiest {resource} was in use {up_to}{percent} of the time{setting}{others}");
@@ -54,7 +59,7 @@ pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut
         }
         let windows = Vec::from_iter(BTreeSet::from_iter(by_setting.into_iter().flatten().cloned()));
         // Older journals do not name the windows.
-        let when = if windows.is_empty() { "in the worst window".into() } else { format_windows(&windows) };
+        let when = if windows.is_empty() { "in the busiest window".into() } else { format_windows(&windows) };
         let text = format!("{text}: {} {when}", describe_saturation(resource, SATURATED_UTILIZATION));
         Some(Notice::new(kind, text).with_subject(utilization_subject(resource, SATURATED_UTILIZATION, windows)))
     };
@@ -111,11 +116,18 @@ fn warn_if_recommendation_is_busy(Advice { answer, contenders, .. }: &mut Advice
             setting.fit != Fit::Fails && contenders[setting.setting].load == contenders[best.setting].load
         });
         let alternative = match others.find(|other| high_utilizations[other.setting].is_none()) {
-            Some(other) => format!("the first under {} is {}", format_whole_percent(HIGH_UTILIZATION), other.name),
-            None => format!("no setting that may meet the bounds is under {}", format_whole_percent(HIGH_UTILIZATION)),
+            Some(other) => format!(
+                "the best-ranked setting below {} utilisation is {}",
+                format_whole_percent(HIGH_UTILIZATION),
+                other.name
+            ),
+            None => format!(
+                "no setting that may meet the bounds is below {} utilisation",
+                format_whole_percent(HIGH_UTILIZATION)
+            ),
         };
         Some(format!(
-            "with {} the busiest {resource} is {} busy; {alternative}",
+            "with {}, the busiest {resource} is at {} utilisation; {alternative}",
             best.name,
             format_whole_percent(utilization)
         ))
@@ -132,8 +144,8 @@ fn incomplete_membership_notice(aggregate: &Aggregate) -> io::Result<Option<Stri
     })?;
     Ok((runs > 0).then(|| {
         format!(
-            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf)",
-            aggregate.count()
+            "a join, leave or replace had not completed by the end of {runs} of {} (`movement.time` is inf)",
+            pluralize(aggregate.count(), "run")
         )
     }))
 }

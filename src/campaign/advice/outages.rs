@@ -41,15 +41,15 @@ pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Res
     let when = match outage.window.as_deref() {
         None => String::new(),
         Some("during") => " during faults".into(),
-        Some(window) => format!(" in the window `{window}`"),
+        Some(window) => format!(" in window `{window}`"),
     };
     let name = &advice.contenders[outage.setting].name;
     let op = outage.op.word();
-    answer.statement += &format!("; but {} of {op}s fail{when} with {name}", precise_percent(outage.failure_rate));
+    answer.statement += &format!("; however, {} of {op}s fail{when} with {name}", precise_percent(outage.failure_rate));
 
     let window = outage.window;
     let query = Query { metric: Metric::Success(outage.op), narrow: Narrow { window, ..Narrow::default() } };
-    answer.warnings.insert(0, format!("no bound limits failed {op}s{when}; add one, like '{query}>=99%'"));
+    answer.warnings.insert(0, format!("no bound limits {op} failures{when}; add a bound such as '{query}>=99%'"));
     Ok(())
 }
 

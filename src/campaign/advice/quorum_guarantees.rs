@@ -121,9 +121,11 @@ impl QuorumGuarantees {
     /// Describes the first guarantee in which `self` is weaker than `other`, if any.
     pub fn first_weakness(self, other: QuorumGuarantees) -> Option<&'static str> {
         match self {
-            _ if self.replicas < other.replicas => Some("has fewer copies"),
-            _ if self.write_acks < other.write_acks => Some("has fewer copies at the acknowledgement"),
-            _ if other.overlaps_within_region && !self.overlaps_within_region => Some("has no overlapping quorums"),
+            _ if self.replicas < other.replicas => Some("has fewer replicas"),
+            _ if self.write_acks < other.write_acks => Some("waits for fewer write acknowledgements"),
+            _ if other.overlaps_within_region && !self.overlaps_within_region => {
+                Some("has read and write quorums that need not overlap")
+            }
             _ if other.overlaps && !self.overlaps => Some("has quorums that overlap only within a region"),
             _ => None,
         }
@@ -183,7 +185,7 @@ mod tests {
         let local = (quorum, Scope::Local);
         let (never, within) = (guarantees((one, Scope::Local), local), guarantees(local, local));
         let always = guarantees(local, (quorum, Scope::EachRegion));
-        assert_eq!(never.first_weakness(within), Some("has no overlapping quorums"));
+        assert_eq!(never.first_weakness(within), Some("has read and write quorums that need not overlap"));
         assert_eq!(within.first_weakness(always), Some("has quorums that overlap only within a region"));
         assert_eq!((always.first_weakness(within), within.first_weakness(never)), (None, None));
         // A write to any four of the six replicas may reach only one of a region's three. A local read of the other two

@@ -85,9 +85,9 @@ impl RankBy {
                     && values[setting] > 1.0
                     && setting_name == format!("{name}={}", values[setting]) =>
             {
-                format!("{} {name} are the fewest that meet", values[setting])
+                format!("{} {name} is the minimum that meets", values[setting])
             }
-            _ => format!("{setting_name} has the {} of the settings that meet", self.describe()),
+            _ => format!("{setting_name} has the {} among the settings that meet", self.describe()),
         }
     }
 

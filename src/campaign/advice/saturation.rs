@@ -46,7 +46,7 @@ fn mean_utilizations(runs: &[RunMeasurements]) -> impl Iterator<Item = (&'static
 /// Describes a resource that is so busy that runs differ widely, if there is one.
 pub(super) fn high_utilization_note(runs: &[RunMeasurements]) -> Option<String> {
     let (resource, utilization) = mean_utilizations(runs).find(|(_, utilization)| *utilization >= HIGH_UTILIZATION)?;
-    Some(format!("the {resource} is {} busy", format_whole_percent(utilization)))
+    Some(format!("the {resource} is at {} utilisation", format_whole_percent(utilization)))
 }
 
 /// Returns why longer runs would perform worse, if they would. Growth is tested only once, at the last analysis.
@@ -69,5 +69,6 @@ pub(super) fn non_steady_state_reason(runs: &[RunMeasurements], is_last: bool) -
     }
     let (lower_limit, _) = mean(&growth, FALSE_POSITIVE_RATE).interval?;
     let is_growing = lower_limit > 0.0 && mean_and_error(&growth).0 >= MIN_GROWTH;
-    is_growing.then(|| "queues still grow when the load ends, so longer runs would be slower: raise `duration`".into())
+    is_growing
+        .then(|| "queues are still growing when the load ends, so longer runs would be slower; raise `duration`".into())
 }

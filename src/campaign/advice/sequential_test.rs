@@ -195,7 +195,7 @@ impl<'a> SequentialTest<'a> {
         let name = self.short_name(requirement) + &clients;
         let violated = format!("violated in {} of {}", with_commas(*violated_runs as u64), pluralize(seeds, "run"));
         if *fit == Fit::Meets {
-            return (*violated_runs > 0).then(|| format!("{name}: met when pooled, but {violated}"));
+            return (*violated_runs > 0).then(|| format!("{name}: met with all runs pooled, but {violated}"));
         }
         if analysis.is_undecidable && (*fit != Fit::Fails || value.or(*failed).is_none()) {
             return Some(format!("{name}: {note}"));
@@ -211,8 +211,8 @@ impl<'a> SequentialTest<'a> {
         let limit = exact_with_unit(bound, unit);
         if requirement.applies_to_each_run() {
             let worst = match if requirement.bound.is_upper { *high } else { *low } {
-                Some(worst) if worst.is_finite() => format!(", at worst {}", format_value(worst)),
-                _ => format!(", and {}", cause.unwrap_or("not over when some ended")),
+                Some(worst) if worst.is_finite() => format!(", worst value {}", format_value(worst)),
+                _ => format!(", and {}", cause.unwrap_or("still in progress when some runs ended")),
             };
             return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}{worst}", requirement.bound.text));
         }
@@ -228,8 +228,8 @@ impl<'a> SequentialTest<'a> {
                 return Some(format!("{name}: {}", bound_rule::failed_mean_reason(*failed)));
             }
             (None, None, Some(minimum)) if requirement.percentile().is_none() => {
-                let reason = cause.unwrap_or("not over when some runs ended");
-                return Some(format!("{name} is at least {}, and {reason}", format_value(*minimum)));
+                let reason = cause.unwrap_or("still in progress when some runs ended");
+                return Some(format!("{name} is at least {} ({reason})", format_value(*minimum)));
             }
             _ => {}
         }
@@ -239,7 +239,7 @@ impl<'a> SequentialTest<'a> {
         let saw_no_slow_run = *high == Some(bound)
             || high.is_none() && analysis.percentile_range.is_some_and(|(_, maximum)| maximum < CLOSE_TO_LIMIT * bound);
         match fit {
-            Fit::Fails if value == f64::INFINITY => Some(format!("{name}: not over when some runs ended")),
+            Fit::Fails if value == f64::INFINITY => Some(format!("{name}: still in progress when some runs ended")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
             Fit::Fails => Some(format!("{name} {} is {side} {limit}", format_value(value))),
             _ if straddles_limit
@@ -257,16 +257,16 @@ impl<'a> SequentialTest<'a> {
                 && !(CLOSE_TO_LIMIT * bound..=bound / CLOSE_TO_LIMIT).contains(&value) =>
             {
                 let (minimum, maximum) = analysis.percentile_range?;
-                let maximum = if maximum.is_finite() { format_value(maximum) } else { "failures".into() };
-                Some(format!("{name}: the runs scatter from {} to {maximum}", format_value(minimum)))
+                let maximum = if maximum.is_finite() { format_value(maximum) } else { "infinity (failures)".into() };
+                Some(format!("{name}: runs range from {} to {maximum}", format_value(minimum)))
             }
             _ if straddles_limit && [*low, *high].contains(&Some(bound)) => {
-                Some(format!("{name} {} is too close to {limit} to tell", format_value(value)))
+                Some(format!("{name} {} is too close to the limit of {limit} to decide", format_value(value)))
             }
             _ if straddles_limit => {
                 let interval =
                     confidence_interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &format_value);
-                Some(format!("{name} {} {interval} may be on either side of {limit}", format_value(value)))
+                Some(format!("{name} {} {interval} may be above or below {limit}", format_value(value)))
             }
             _ if requirement.allows(value) => None,
             _ => Some(format!("{name} {} is {side} {limit} so far", format_value(value))),

@@ -68,7 +68,7 @@ pub trait Rows: fmt::Debug + Send + Sync {
     /// # Errors
     /// Fails if the entry cannot be read.
     fn text(&self, _at: u64) -> io::Result<String> {
-        Err(io::Error::other("only the numbers of the run are stored"))
+        Err(io::Error::other("only the run's metrics are stored, not its journal entry"))
     }
 }
 
@@ -272,7 +272,7 @@ impl Aggregate {
     /// Returns each run's journal entry, ordered by setting and then by seed. A run held in memory yields an error.
     pub(crate) fn journal_entries(&self) -> impl Iterator<Item = io::Result<String>> {
         self.runs.values().map(|(_, location)| match location {
-            Place::Here(_) => Err(io::Error::other("the run is in no journal")),
+            Place::Here(_) => Err(io::Error::other("the run is not stored in a journal")),
             Place::There(rows, position) => rows.text(*position),
         })
     }

@@ -49,8 +49,10 @@ pub(super) fn configuration_weaknesses(
     let needs_repair = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
     let is_failure = kind == FailedOperations;
     let versioning_cause = match cluster.versioning {
-        Versioning::LastWriteWins(_) => "last write wins keeps the higher timestamp, whatever a write had seen",
-        Versioning::NewestSibling => "nodes keep only the newest of two concurrent writes",
+        Versioning::LastWriteWins(_) => {
+            "last-write-wins keeps the write with the higher timestamp, regardless of causal order"
+        }
+        Versioning::NewestSibling => "nodes keep only the newer of two concurrent writes",
         _ => "vector clocks can mistake a concurrent write for an older one",
     };
     let changes = [
@@ -64,16 +66,12 @@ pub(super) fn configuration_weaknesses(
             "reads or writes wait for more than a quorum of replicas",
             quorum_levels(spec, |responses, n| responses > n / 2 + 1),
         ),
-        (affects_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
-        (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", or_set_merges(spec)),
+        (affects_writes, "the quorum is sloppy, so stand-ins respond in place of owners", strict_quorums(spec)),
+        (kind == ReturningDeletes, "clients merge sets by union, which restores removed items", or_set_merges(spec)),
         (matches!(kind, LostItems | ReturningDeletes), "clients keep only one sibling", lossless_merges(spec)),
         (affects_writes || kind == Divergence, "tombstones are discarded", permanent_tombstones(spec, is_reached)),
         (affects_writes, versioning_cause, dotted_versions(spec)),
-        (
-            !is_failure && is_reached(CoveragePoint::UnflushedLost),
-            "nodes lose writes that they have not flushed",
-            durable_writes(spec),
-        ),
+        (!is_failure && is_reached(CoveragePoint::UnflushedLost), "nodes lose unflushed writes", durable_writes(spec)),
         (needs_repair, "anti-entropy (repair) is off", enable_anti_entropy(spec)),
         (
             !is_failure && cluster.hints == Mechanism::Off,
@@ -86,8 +84,8 @@ pub(super) fn configuration_weaknesses(
             "read repair is off",
             single_override("cluster.read_repair", "on"),
         ),
-        (is_failure, "requests wait for storage or the CPU", unlimited_capacity(spec)),
-        (spec.network.loss.0 > 0.0, "the network loses messages", single_override("network.loss", "0")),
+        (is_failure, "requests queue for storage or CPU", unlimited_capacity(spec)),
+        (spec.network.loss.0 > 0.0, "the network drops messages", single_override("network.loss", "0")),
     ];
     let possible = changes.into_iter().filter(|(applies, _, overrides)| *applies && !overrides.is_empty());
     possible.map(|(_, description, overrides)| CandidateCause { description: description.into(), overrides }).collect()
@@ -99,7 +97,7 @@ pub(super) fn short_timeouts(spec: &Spec) -> CandidateCause {
     let client_timeouts =
         spec.clients.iter().flat_map(|group| single_override(&format!("clients.{}.timeout", group.name), "1min"));
     let overrides = client_timeouts.chain(single_override("cluster.coordination.timeout", "1min")).collect();
-    CandidateCause { description: "healthy nodes take longer than a timeout allows".into(), overrides }
+    CandidateCause { description: "healthy nodes take longer to respond than the timeout allows".into(), overrides }
 }
 
 fn single_override(path: &str, value: &str) -> Overrides {

@@ -20,27 +20,39 @@ impl Cause {
     /// Describes the cause. Returns `None` for a mere symptom such as a timeout, which explains nothing.
     pub const fn description(self) -> Option<&'static str> {
         Some(match self {
-            Cause::Loss(LossCause::LastWriteWins) => "last write wins kept another write, which had a higher timestamp",
-            Cause::Loss(LossCause::ClockCollision) => "the vector clock of a concurrent write covered theirs",
-            Cause::Loss(LossCause::Truncation) => "a truncated or merged vector clock hid them",
-            Cause::Loss(LossCause::StandInCrash) => "a stand-in lost its hints with its disk",
-            Cause::Loss(LossCause::HintExpired) => "their hints were discarded",
-            Cause::Loss(LossCause::DiskLoss) => "the disks that held them were lost",
-            Cause::Loss(LossCause::Unflushed) => "the nodes that held them went down before they had flushed them",
-            Cause::Loss(LossCause::Tombstone) => "the tombstone of a delete that had not seen them replaced them",
-            Cause::Loss(LossCause::Cleanup) => "a cleanup deleted their last copy",
-            Cause::Loss(LossCause::Banned) => "the only node that holds them was replaced, and is banned",
-            Cause::Loss(LossCause::Stranded) => "only non-owners hold them, and nothing delivers them to an owner",
-            Cause::Loss(LossCause::NeverStored) => "the level `any` acknowledged them without a copy",
-            Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
+            Cause::Loss(LossCause::LastWriteWins) => "last-write-wins kept another write with a higher timestamp",
+            Cause::Loss(LossCause::ClockCollision) => {
+                "a concurrent write's vector clock wrongly superseded these writes"
+            }
+            Cause::Loss(LossCause::Truncation) => "a truncated or merged vector clock hid these writes",
+            Cause::Loss(LossCause::StandInCrash) => "a stand-in lost its disk, including the hints stored on it",
+            Cause::Loss(LossCause::HintExpired) => "the hints for these writes were discarded",
+            Cause::Loss(LossCause::DiskLoss) => "the disks that stored these writes were lost",
+            Cause::Loss(LossCause::Unflushed) => "the nodes that held these writes went down before flushing them",
+            Cause::Loss(LossCause::Tombstone) => {
+                "these writes were replaced by the tombstone of a delete that had not seen them"
+            }
+            Cause::Loss(LossCause::Cleanup) => "a cleanup deleted the last copy of these writes",
+            Cause::Loss(LossCause::Banned) => {
+                "the only node that stores these writes was replaced and is banned from the cluster"
+            }
+            Cause::Loss(LossCause::Stranded) => {
+                "these writes are stored only on non-owners, and no mechanism delivers them to an owner"
+            }
+            Cause::Loss(LossCause::NeverStored) => {
+                "consistency level `any` acknowledged these writes before any copy was stored"
+            }
+            Cause::Loss(LossCause::Unexplained) => "the cause is unknown, which is a bug in the simulator",
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
-            Cause::Failure(FailureReason::NoCoordinator) => "no coordinator took the request",
+            Cause::Failure(FailureReason::NoCoordinator) => "no coordinator accepted the request",
             Cause::Failure(FailureReason::Refused) => "the write was refused",
-            Cause::SiblingUnion => "the union of siblings keeps an item that one of them removed, as in Dynamo's cart",
-            Cause::LossyMerge => "the clients' merge discards what only some siblings have",
-            Cause::Shadowed => "an earlier write had a higher timestamp, as when clocks differ",
-            Cause::HoldersDown => "the nodes that hold them are down at the end",
+            Cause::SiblingUnion => {
+                "merging siblings by union restores an item that one sibling removed, as in Dynamo's shopping cart"
+            }
+            Cause::LossyMerge => "the clients' merge discards items that are present in only some siblings",
+            Cause::Shadowed => "an earlier write had a higher timestamp, for example due to clock skew",
+            Cause::HoldersDown => "the nodes that store these writes are down at the end of the run",
         })
     }
 }

@@ -138,7 +138,7 @@ impl Check<'_> {
             experiments.best_candidate(case, changes)
         });
         for case in cases.iter_mut().filter(|case| case.is_unresolved) {
-            case.resolve(Err("no change that was tried removes it"));
+            case.resolve(Err("none of the tested changes removes this harm"));
         }
         experiments.results.len() as u64
     }
@@ -241,7 +241,7 @@ impl HarmUnderTest<'_> {
             (Some(fault), Ok(mechanism)) => format!("{fault}: {mechanism}"),
             (Some(fault), Err(_)) => fault.clone(),
             (None, Ok(mechanism)) => mechanism.into(),
-            (None, Err(reason)) => format!("not known: {reason}"),
+            (None, Err(reason)) => format!("unknown: {reason}"),
         };
     }
 }
@@ -298,7 +298,7 @@ impl Experiments<'_> {
             match &mut best {
                 // Removing either kind removes the harm, so it needs both.
                 Some(description) if remaining == 0 && max_remaining == 0 => {
-                    *description = format!("{description} with {}", kind.label())
+                    *description = format!("{description} combined with {}", kind.label())
                 }
                 _ if remaining <= max_remaining => (best, max_remaining) = (Some(kind.label().to_string()), remaining),
                 _ => {}
@@ -311,7 +311,7 @@ impl Experiments<'_> {
             } else {
                 format!("mostly {description}")
             }),
-            None => (kinds.len() > 1 && is_only_with_faults).then(|| "faults of several kinds".into()),
+            None => (kinds.len() > 1 && is_only_with_faults).then(|| "several kinds of fault".into()),
         })
     }
 
@@ -323,8 +323,8 @@ impl Experiments<'_> {
     ) {
         for case in cases.iter_mut().filter(|case| case.is_unresolved) {
             match self.recurs(case, 0).and_then(|recurs| recurs.then(|| step(self, case)).transpose()) {
-                Err(OverBudget) => case.resolve(Err("the experiments used up their runs")),
-                Ok(None) => case.resolve(Err("too rare for an experiment; try more --seeds")),
+                Err(OverBudget) => case.resolve(Err("the experiments to find the cause exhausted their run budget")),
+                Ok(None) => case.resolve(Err("too rare to isolate by experiment; try more --seeds")),
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
                     case.resolve(Ok(&candidate.description));

@@ -145,7 +145,7 @@ impl TriedFaults {
                 self.runs.keys().filter(|kind| !exposed_to.contains(kind) && **kind != FaultKind::MembershipChange);
             let missed: Vec<&str> = missed.map(|kind| kind.label()).collect();
             if !missed.is_empty() {
-                let description = format!("{} while `{}` runs", missed.join(", "), period.group);
+                let description = format!("{} while client group `{}` is active", missed.join(", "), period.group);
                 faults.push(untried(
                     &format!("clients.{}", period.group),
                     &description,
@@ -158,14 +158,15 @@ impl TriedFaults {
             faults.push(untried(kind.key(), kind.label(), remedy));
         }
         if self.has(FaultKind::Cut) && !self.has_detectable_cut {
-            let description = format!("cuts that outlast the failure detector ({})", span(self.detection_time));
+            let description =
+                format!("network partitions longer than the failure detection time ({})", span(self.detection_time));
             faults.push(untried("long_cut", &description, swarm.remedy_for_long_cut(self.detection_time)));
         }
         let never_down = self.downtime.domains.iter().filter(|(_, was_down)| !**was_down);
         faults.extend(never_down.map(|(domain, _)| match domain {
-            FailureDomain::Rack(..) => untried("rack", "each whole rack", Remedy::Drill("rack-down")),
-            FailureDomain::Region(_) => untried("region", "each whole region", Remedy::Drill("region-down")),
-            FailureDomain::Cluster => untried("outage", "all nodes together", swarm.remedy_for_outage()),
+            FailureDomain::Rack(..) => untried("rack", "an outage of each rack", Remedy::Drill("rack-down")),
+            FailureDomain::Region(_) => untried("region", "an outage of each region", Remedy::Drill("region-down")),
+            FailureDomain::Cluster => untried("outage", "a full cluster outage", swarm.remedy_for_outage()),
         }));
         faults.dedup();
         faults

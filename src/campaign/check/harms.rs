@@ -187,7 +187,7 @@ impl HarmTotals {
                 total: tally.amount.events,
                 operations: Some(tally.amount.operations).filter(|operations| *operations > 0),
                 has_recorded_cause: cause.is_some(),
-                cause: cause.unwrap_or_else(|| "not known: only the worst setting gets experiments".into()),
+                cause: cause.unwrap_or_else(|| "unknown: causes are investigated only for the worst setting".into()),
                 seed,
                 command: command(seed),
                 assertion: kind.assertion(),

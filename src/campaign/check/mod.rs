@@ -42,7 +42,7 @@ pub(crate) use totals::Failure;
 pub use totals::{Outcome, Row, Seeds};
 
 pub(crate) const ADDED_FAULTS_NOTICE: &str =
-    "the scenario has no faults, so random ones are added; --as-is runs it unchanged";
+    "the scenario has no faults, so random faults are added; pass --as-is to run it unchanged";
 
 /// The default range of seeds.
 pub const SEEDS: (u64, u64) = (1, 1_000);

@@ -30,7 +30,8 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be checked.
-const NO_QUORUM_REASON: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
+const NO_QUORUM_REASON: &str =
+    "too few nodes are up at the end of the run to serve a read and a write; add `for` to their faults";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -171,7 +172,7 @@ pub(super) fn evaluate_seed(
 impl SeedResult {
     /// Creates the result of a run in which the simulator failed with the message `error`.
     pub fn failed(seed: u64, setting_number: u32, setting: String, error: String) -> SeedResult {
-        let what = if plugin::is_policy_failure(&error) { "a failure of a policy" } else { "a bug of the program" };
+        let what = if plugin::is_policy_failure(&error) { "a policy failure" } else { "a bug in the simulator" };
         SeedResult {
             seed,
             setting,

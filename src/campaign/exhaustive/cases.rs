@@ -109,7 +109,9 @@ impl CaseBuilder<'_> {
     fn distinct_keys(&self, clients: &[Clients]) -> Result<Vec<KeyPlacement>, InputError> {
         let members = &self.config.ring.initial_members;
         if members.is_empty() {
-            return Err(InputError::new("the stories need a ring that has members from the start"));
+            return Err(InputError::new(
+                "exhaustive search requires at least one node to be in the ring from the start",
+            ));
         }
         let layout = self.config.layout();
         let ring = layout.initial_ring(members);
@@ -179,7 +181,7 @@ impl CaseBuilder<'_> {
         nodes.extend(self.joiner);
         if nodes.len() > MAX_PROBED_NODES {
             return Err(InputError::new(format!(
-                "a story has at most {MAX_PROBED_NODES} owners and stand-ins; lower `n`"
+                "exhaustive search supports at most {MAX_PROBED_NODES} owners and stand-ins per key; lower `n`"
             )));
         }
         // Nodes learn of a join in a particular order, which breaks the symmetry.

@@ -74,9 +74,9 @@ impl<'a> GoalTracker<'a> {
         let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(goal_schedules).collect();
         let outcomes = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| {
             if schedules.iter().all(Vec::is_empty) {
-                Some(GoalOutcome::NotTested("the clients have no operations for it"))
+                Some(GoalOutcome::NotTested("the clients issue no operations that exercise this property"))
             } else if scope.needs_longer_settle.contains(&goal.property) {
-                Some(GoalOutcome::NotTested("repairs take too long; raise `settle`"))
+                Some(GoalOutcome::NotTested("repair does not finish in time; raise `settle`"))
             } else {
                 None
             }

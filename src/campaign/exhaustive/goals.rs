@@ -26,7 +26,7 @@ const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [
 ];
 
 const UNSUPPORTED_METRIC_REASON: &str =
-    "stories judge only properties, and bounds of 0 on the harms that these cover; `run` judges it";
+    "exhaustive search checks only properties and zero bounds on the harms that they cover; use `run` to check it";
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -144,7 +144,7 @@ impl Scope {
             uncovered.push("the outage of a whole region");
         }
         if has_more_keys {
-            uncovered.push("keys with yet other owners");
+            uncovered.push("keys with other sets of owners");
         }
         let files = loaded.files;
         let settle = user_spec.settle;
@@ -239,19 +239,19 @@ fn uncovered_behaviours(spec: &Spec, timing: Timing, kinds: FaultKindSet, joiner
         timing.time_past_hint_window.is_none() && hints.is_some_and(|hints| hints.window.is_some());
     let behaviours = [
         (kinds.contains(FaultKind::Cut), "one-way and partial partitions"),
-        (kinds.contains(FaultKind::Cut), "clients that are cut off"),
+        (kinds.contains(FaultKind::Cut), "partitioned clients"),
         (kinds.contains(FaultKind::Link), "duplicated messages"),
         (joiners > 1, "a second join"),
-        (joiners > 0, "leaves, other orders in which nodes learn of a join"),
-        (any(|group| group.retries > 0), "retries of clients"),
+        (joiners > 0, "nodes leaving, other orders in which nodes learn of a join"),
+        (any(|group| group.retries > 0), "client retries"),
         (any(|group| group.normalized_mix().remove > 0.0), "removals from sets"),
-        (any(ClientGroup::deletes) && has_long_lived_tombstones, "outages that outlast tombstones"),
-        (has_untested_window, "outages that outlast hints"),
+        (any(ClientGroup::deletes) && has_long_lived_tombstones, "outages longer than the tombstone lifetime"),
+        (has_untested_window, "outages longer than the hint window"),
         (
             !has_untested_window && hints.is_some_and(|hints| hints.ttl > Some(MAX_EXPIRY_WAIT)),
             "expiry of stored hints",
         ),
-        (matches!(cluster.versioning, Versioning::VectorClock(_)), "clocks that grow until they are truncated"),
+        (matches!(cluster.versioning, Versioning::VectorClock(_)), "vector clock truncation"),
     ];
     behaviours.into_iter().filter_map(|(applies, description)| applies.then_some(description)).collect()
 }
@@ -274,7 +274,8 @@ fn with_random_faults(spec: &Spec, draft: &Draft<'_>, base_workload: &[(String, 
             draft.clone().with_overrides(if base_workload.is_empty() { &default_clients } else { base_workload }).ok();
         sets_disk |= with_clients.as_ref().is_some_and(|draft| draft.says("chaos.crash.disk"));
         let loaded = with_clients.and_then(|draft| draft.decode_with_all_defaults());
-        let Spec { clients, chaos, .. } = loaded.ok_or_else(|| InputError::new("the stories need `clients`"))?;
+        let Spec { clients, chaos, .. } =
+            loaded.ok_or_else(|| InputError::new("exhaustive search requires `clients`; add them to the scenario"))?;
         spec.clients = clients;
         spec.chaos = spec.chaos.or(chaos);
     }

@@ -34,8 +34,8 @@ fn assumed_delays_warning(problem: &Problem<'_>) -> Option<Warning> {
     let assumed: Vec<String> =
         fixed_paths.filter(|path| problem.spec.value_origin(path) == Some(ValueOrigin::Assumed)).collect();
     let text = format!(
-        "the ranges do not cover these assumed delays, so the truth may lie far outside them: {}. Add them to --free, \
-         or measure them and pass them with --set",
+        "the uncertainty ranges ignore these assumed delays, so the true values may be far outside the ranges: {}. \
+         Add the delays to --free, or measure them and pass them with --set",
         assumed.join(", ")
     );
     (!assumed.is_empty()).then(|| new_warning(WarningKind::Assumed, text))
@@ -70,7 +70,8 @@ fn assumed_conditions_warning(problem: &Problem<'_>) -> Option<Warning> {
     let assumed = problem.spec.origins.iter().filter(|(_, origin)| **origin == ValueOrigin::Assumed);
     let assumed: Vec<&str> = assumed.map(|(path, _)| path).filter(is_used).collect();
     let text = format!(
-        "the fitted delays are right only if these assumed values held during the measurement: {}. Pass the real ones with --set",
+        "the fitted delays are valid only if these assumed values applied during the measurement: {}. Pass the \
+         actual values with --set",
         assumed.join(", ")
     );
     (!assumed.is_empty()).then(|| new_warning(WarningKind::Assumed, text))
@@ -96,8 +97,9 @@ fn region_spread_warning(problem: &Problem<'_>, search_result: &SearchResult) ->
         (slow_ms > MIN_RATIO * fast_ms).then(|| {
             let names = NameTable::of(problem.spec).regions;
             let text = format!(
-                "with the scenario's own delays, {} takes about {} ms in {} and {} ms in {}, but {} is compared with all \
-                 regions together. If it was measured in one, give that region a group of clients and pass client:NAME=FILE",
+                "with the scenario's initial delays, {} takes about {} ms in {} and {} ms in {}, but {} is compared \
+                 with all regions combined. If it was measured in one region, add a client group for that region and \
+                 pass client:NAME=FILE",
                 problem.series_name(series),
                 compact_number(fast_ms),
                 names[fast],

@@ -78,7 +78,8 @@ impl Problem<'_> {
             if simulated < MIN_SAMPLES {
                 let name = self.series_name(series_index);
                 let source = &series.source;
-                let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
+                let reason =
+                    format!("the scenario issues too few requests to compare with the {name} latencies in {source}");
                 return Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`, or raise --samples"));
             }
             let inverse_count = 1.0 / simulated as f64 + series.count.map_or(0.0, |count| 1.0 / count.max(1) as f64);
@@ -163,24 +164,28 @@ impl Problem<'_> {
         let mut notes = Vec::new();
         if !self.free.is_empty() {
             notes.push(format!(
-                "the fit ends at {}: higher percentiles of this model are assumptions, and its ranges cover only the \
-                 free delays. It took {}",
+                "the fit covers percentiles up to {}: higher percentiles are model assumptions, and the ranges \
+                 reflect only the free delays. The search took {}",
                 percentile_label(self.max_common_quantile()),
                 pluralize(evaluations, "evaluation")
             ));
         }
         if self.free.iter().any(|(delay, _)| *delay == Delay::Client) {
-            let note = "network.client includes the overhead of the load generator. To hold it fixed, leave it out of \
-                        --free and give it the origin \"measured\" in the scenario";
+            let note = "network.client includes the overhead of the load generator. To keep it fixed, omit it from --free \
+                 and set its origin to \"measured\" in the scenario";
             notes.push(note.into());
         }
         if self.measured.iter().any(|series| series.measured_at == MeasurementPoint::Coordinator) {
-            let note = "proxyhistograms times requests at the coordinator, and so do these tables; `run` times them at \
-                        the client, which adds network.client twice";
+            let note = "proxyhistograms and these tables measure latency at the coordinator; `run` measures it at the \
+                 client, which adds network.client twice";
             notes.push(note.into());
         }
         if self.measured.iter().any(|series| series.resolution == Resolution::Buckets) {
-            notes.push("Cassandra prints the upper edge of a bucket; errors count from its middle".into());
+            notes.push(
+                "Cassandra reports the upper edge of each histogram bucket; errors are relative to the bucket's \
+                 midpoint"
+                    .into(),
+            );
         }
         notes
     }

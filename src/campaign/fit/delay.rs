@@ -52,7 +52,7 @@ impl Delay {
         let delays: Vec<Delay> = Delay::all_in(spec).collect();
         match delays.iter().find(|delay| delay.to_string() == name) {
             Some(Delay::BetweenRegions) if network.round_trips.is_some() => {
-                Err(InputError::new(format!("{name} cannot be free, since network.round_trips gives these delays")))
+                Err(InputError::new(format!("cannot fit {name} because network.round_trips defines these delays")))
             }
             Some(delay) => Ok(vec![*delay]),
             None if name == "storage" => Ok(vec![Delay::Read, Delay::Write]),
@@ -66,7 +66,7 @@ impl Delay {
             None => {
                 let paths: Vec<String> = delays.iter().map(Delay::to_string).collect();
                 let known = GROUPS.into_iter().chain(paths.iter().map(String::as_str));
-                Err(InputError::new(format!("{name:?} is no delay that can be free")).suggest(name, known))
+                Err(InputError::new(format!("{name:?} is not a delay that can be fitted")).suggest(name, known))
             }
         }
     }

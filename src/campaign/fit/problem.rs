@@ -87,7 +87,9 @@ impl<'a> Problem<'a> {
         FitLimits { samples, budget }: FitLimits,
     ) -> Result<Problem<'a>, InputError> {
         if spec.clients.is_empty() {
-            return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
+            return Err(InputError::new(
+                "the scenario has no `clients`, so there are no simulated latencies to compare",
+            ));
         }
         let mut conditions = Vec::<MeasurementCondition>::new();
         let mut series_indices = Vec::new();
@@ -189,9 +191,7 @@ fn free_delays(
         free.extend(resolved.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
     }
     if free.len() > MAX_FREE_DELAYS {
-        return Err(
-            InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {MAX_FREE_DELAYS}"))
-        );
+        return Err(InputError::new(format!("at most {MAX_FREE_DELAYS} delays can be fitted, got {}", free.len())));
     }
     // A load generator's latencies include its own overhead, which the other free delays would otherwise absorb.
     let is_timed_at_client = measured.iter().any(|series| series.measured_at == MeasurementPoint::Client);
@@ -229,7 +229,7 @@ fn select_requests(series: &LatencySeries, spec: &Spec) -> Result<RequestFilter,
     if let Some(client) = series.client.as_deref() {
         group = names.clone().position(|name| name == client);
         if group.is_none() {
-            let error = InputError::new(format!("the scenario has no group of clients {client:?}"));
+            let error = InputError::new(format!("the scenario has no client group named {client:?}"));
             return Err(error.in_file(source).suggest(client, names));
         }
     }
@@ -255,13 +255,14 @@ fn select_requests(series: &LatencySeries, spec: &Spec) -> Result<RequestFilter,
         None if issues(OpKind::Get) && !issues(OpKind::Put) => OpKind::Get,
         None if issues(OpKind::Put) && !issues(OpKind::Get) => OpKind::Put,
         None => {
-            return Err(
-                InputError::new("are these reads or writes? Name the file as get=FILE or put=FILE").in_file(source)
-            );
+            return Err(InputError::new(
+                "cannot tell whether the file contains reads or writes; pass it as get=FILE or put=FILE",
+            )
+            .in_file(source));
         }
     };
     if !issues(kind) {
-        let error = InputError::new(format!("{source} has {}s, and the scenario makes none", op_kind_name(kind)));
+        let error = InputError::new(format!("{source} contains {}s, but the scenario issues none", op_kind_name(kind)));
         return Err(error.hint(format!("add `{}` to the clients' `mix`", op_kind_name(kind))));
     }
     Ok(RequestFilter { kind, group, measured_at: series.measured_at })

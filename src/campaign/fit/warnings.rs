@@ -90,7 +90,10 @@ pub(super) fn collect_warnings(
     let failure_rate =
         latencies.iter().map(|latency| latency.failures as f64 / latency.requests.max(1) as f64).fold(0.0, f64::max);
     if failure_rate > 0.01 {
-        let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failure_rate);
+        let text = format!(
+            "{:.0}% of the simulated requests fail, and their latencies are included in the comparison",
+            100.0 * failure_rate
+        );
         warnings.push(new_warning(WarningKind::Failures, text));
     }
     warnings.extend(measured_failures_warning(problem));
@@ -104,8 +107,8 @@ pub(super) fn collect_warnings(
     }
     warnings.extend(problem.measured.iter().find(|series| series.has_synthetic_samples).map(|series| {
         let text = format!(
-            "the percentiles of {} are too high, above all in the tail: wrk has added samples for the time that its slow \
-             requests took, which wrk2, hey and vegeta do not",
+            "the percentiles in {} are too high, especially in the tail, because wrk adds synthetic samples for the \
+             duration of slow requests (wrk2, hey and vegeta do not)",
             series.source
         );
         new_warning(WarningKind::SyntheticSamples, text)
@@ -113,8 +116,8 @@ pub(super) fn collect_warnings(
     warnings.extend(assumptions::assumption_warnings(problem, search_result));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
-            "at level {level} a node is over 95% busy in {count} of {} fits. Its queue may grow without end, so the true \
-             latencies may be far above the forecast",
+            "at level {level}, a node exceeds 95% utilisation in {count} of {} fits. Its queue may grow without \
+             bound, so actual latencies may be far above the forecast",
             search_result.fits.len()
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
@@ -135,8 +138,8 @@ fn measured_failures_warning(problem: &Problem<'_>) -> Option<Warning> {
     });
     let failure_rates = Vec::from_iter(failure_rates).join(", ");
     let text = format!(
-        "measured requests failed, or waited behind failed ones: up to {failure_rates}. The percentiles that they may decide are \
-         left out, and the others may be off too"
+        "some measured requests failed or queued behind failed requests: up to {failure_rates}. Percentiles that \
+         could fall among these requests are omitted, and the rest may also be inaccurate"
     );
     if failure_rates.is_empty() {
         return None;
@@ -146,13 +149,15 @@ fn measured_failures_warning(problem: &Problem<'_>) -> Option<Warning> {
 
 fn early_stop_warning(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
     let has_range = search_result.fits.len() > 1 || problem.free.is_empty();
-    let range = if has_range { "" } else { ", and it has no range" };
+    let range = if has_range { "" } else { ", with no uncertainty range" };
     let text = match search_result.stop_reason {
         StopReason::Converged if has_range => return None,
-        StopReason::Converged => format!("the budget of {} is too small for a range. Raise --budget", problem.budget),
+        StopReason::Converged => {
+            format!("the budget of {} is too small to estimate an uncertainty range. Raise --budget", problem.budget)
+        }
         StopReason::BudgetExhausted => {
             format!(
-                "the budget of {} has ended the search: this is the best fit so far{range}. Raise --budget",
+                "the search exhausted its budget of {}: this is the best fit so far{range}. Raise --budget",
                 problem.budget
             )
         }
@@ -172,21 +177,27 @@ fn mismatch_warning(problem: &Problem<'_>, search_result: &SearchResult, fitted:
     });
     let misses: Vec<String> = misses.collect();
     let advice = match (problem.free.is_empty(), problem.free.iter().any(|(delay, _)| delay.is_storage())) {
-        (true, _) => ". Name the delays that may be adjusted: --free network,storage",
-        (false, false) => ". Storage in --free may close the gap; it then also stands for the coordinator's own work",
+        (true, _) => ". Specify which delays to fit: --free network,storage",
+        (false, false) => {
+            ". Adding storage to --free may improve the fit; the storage delay then also includes the coordinator's \
+             processing time"
+        }
         (false, true) => "",
     };
     if misses.is_empty() {
         return None;
     }
-    Some(new_warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
+    Some(new_warning(
+        WarningKind::Mismatch,
+        format!("the model deviates from the measured {}{advice}", misses.join(", ")),
+    ))
 }
 
 fn unscripted_pauses_warning(problem: &Problem<'_>, fitted: &FitResult) -> Option<Warning> {
     let has_scripted_pauses = problem.spec.script.iter().any(|step| step.for_.is_some());
-    let text = "forecasts with hedges (speculative retry) are unknown: the slowest requests wait for pauses, which the fit \
-                takes for those of single accesses or messages. If whole nodes pause, as a GC log shows, add `pause` steps \
-                to the script and fit again";
+    let text = "cannot forecast the effect of hedging (speculative retry): the slowest requests are delayed by pauses, \
+         which the fit attributes to individual disk accesses or messages. If whole nodes pause (check the GC log), \
+         add `pause` steps to the script and fit again";
     if has_scripted_pauses || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
         return None;
     }
@@ -223,15 +234,16 @@ fn undetermined_delay_warnings(
     if !confounded.is_empty() {
         let paths: Vec<&str> = confounded.iter().map(|delay| fitted.delays[*delay].path.as_str()).collect();
         let text = format!(
-            "these measurements cannot tell network from storage: other splits between {} fit as well. `nodetool \
-             tablehistograms` measures the storage, and `ping` the round trip between nodes",
+            "these measurements cannot distinguish network delay from storage delay: other splits between {} fit \
+             equally well. Measure storage with `nodetool tablehistograms` and the round trip between nodes with \
+             `ping`",
             paths.join(", ")
         );
         warnings.push(new_warning(WarningKind::NetworkOrStorage, text));
     }
     for index in (0..free.len()).filter(|delay| is_uncertain(*delay) && !confounded.contains(delay)) {
         let delay = free[index].0;
-        let finding = if matters(index) { "do not decide" } else { "hardly depend on" };
+        let finding = if matters(index) { "do not determine" } else { "are insensitive to" };
         warnings.push(new_warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
     }
     warnings
@@ -253,7 +265,9 @@ fn uncertain_forecast_warning(forecasts: &[Forecast]) -> Option<Warning> {
         .filter(|forecast| is_wide(forecast))
         .max_by(|left, right| factor(left).total_cmp(&factor(right)))?;
     let Forecast { level, operation, fraction, .. } = *worst;
-    let text =
-        format!("a forecast at level {level} is uncertain, most of all {operation} {}", percentile_label(fraction));
+    let text = format!(
+        "the forecast at level {level} is uncertain, especially for {operation} {}",
+        percentile_label(fraction)
+    );
     Some(Warning { kind: WarningKind::Forecast, text, level: Some(level) })
 }

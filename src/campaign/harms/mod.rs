@@ -81,7 +81,7 @@ harms! {
         metric: Metric::LostWrites, related: Some(Metric::LostFraction), denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost",
         is_permanent: true, needs_settle: false, is_special_case: false,
-        sentence: ("acknowledged write", "got lost"),
+        sentence: ("acknowledged write", "lost"),
     }
     /// Values from before the run that no node holds at the end, although no write replaced them.
     LostInitialValues {
@@ -89,13 +89,13 @@ harms! {
         metric: Metric::LostInitialValues, related: None, denominator: Denominator::StoredData,
         ruled_out_by: None, risk: "existing data can be lost",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("initial value", "got lost"),
+        sentence: ("initial value", "lost"),
     }
     /// Acknowledged writes that only crashed or paused nodes hold at the end.
     UnreachableWrites {
         key: "unreachable_writes", label: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
         metric: Metric::UnreachableWrites, related: None, denominator: Denominator::AcknowledgedWrites,
-        ruled_out_by: None, risk: "writes can be left only on nodes that are down",
+        ruled_out_by: None, risk: "writes can end up only on nodes that are down",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("write", "ended up only on nodes that are down or paused"),
     }
@@ -122,15 +122,15 @@ harms! {
         key: "returning_deletes", label: "deletes that return", noun: ["undone delete", "undone deletes"],
         metric: Metric::ResurrectedLasting, related: Some(Metric::ResurrectedItems), denominator: Denominator::StoredData,
         // `no_resurrected_deletes` covers only whole keys, not the items of a set.
-        ruled_out_by: None, risk: "deleted data can come back",
+        ruled_out_by: None, risk: "deleted data can reappear",
         is_permanent: true, needs_settle: false, is_special_case: false,
-        sentence: ("removed item", "came back"),
+        sentence: ("removed item", "reappeared"),
     }
     /// Keys whose replicas differ at the end, after time to recover.
     Divergence {
         key: "divergence", label: "replicas that stay different", noun: ["divergent key", "divergent keys"],
         metric: Metric::DivergentKeysLasting, related: Some(Metric::DivergentKeysEnd), denominator: Denominator::StoredData,
-        ruled_out_by: Some(Property::Convergence), risk: "replicas can stay different",
+        ruled_out_by: Some(Property::Convergence), risk: "replicas can remain divergent",
         is_permanent: false, needs_settle: true, is_special_case: false,
         sentence: ("key", "differed between replicas at the end"),
     }
@@ -148,24 +148,24 @@ harms! {
         metric: Metric::LostItems, related: None, denominator: Denominator::StoredData,
         ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
         is_permanent: true, needs_settle: false, is_special_case: false,
-        sentence: ("item", "got lost in merges of siblings"),
+        sentence: ("item", "lost in sibling merges"),
     }
     /// Acknowledged writes that lose to an earlier write's timestamp, excluding those counted as lost writes.
     ShadowedWrites {
         key: "shadowed_writes", label: "shadowed writes", noun: ["shadowed write", "shadowed writes"],
         metric: Metric::ShadowedWrites, related: Some(Metric::ShadowedFraction), denominator: Denominator::AcknowledgedWrites,
-        ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be without effect",
+        ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can have no effect",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("shadowed write", "had no effect, since an earlier write had a higher timestamp"),
+        sentence: ("shadowed write", "had no effect because an earlier write had a higher timestamp"),
     }
     /// Acknowledged writes that were lost, but that a later write replaced, so that the final state does not show the
     /// loss. Excludes those counted as shadowed writes.
     MaskedWrites {
         key: "masked_writes", label: "masked writes", noun: ["masked write", "masked writes"],
         metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
-        ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost for a time",
+        ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost until a later write masks the loss",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("masked write", "got lost before a later write covered that up"),
+        sentence: ("masked write", "lost before a later write hid the loss"),
     }
 }
 
@@ -206,7 +206,7 @@ impl CheckHarmKind {
         format!("{} {}", with_commas(total), self.declaration().noun[usize::from(total != 1)])
     }
 
-    /// Reports a count of this harm, without a full stop: `280 removed items came back`.
+    /// Reports a count of this harm, without a full stop: `280 removed items reappeared`.
     pub(crate) fn sentence(self, total: u64) -> String {
         let (subject, predicate) = self.declaration().sentence;
         format!("{} {predicate}", pluralize(total, subject))
@@ -305,16 +305,16 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
 pub(crate) fn uncounted_losses_note(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
     let hidden: u64 = CheckHarmKind::HIDDEN_LOSSES.into_iter().map(total).sum();
     let (omitted, explanation) = match CheckHarmKind::from_metric(metric)? {
-        CheckHarmKind::LostWrites => (hidden, "sees only the final state, and omits"),
+        CheckHarmKind::LostWrites => (hidden, "reflects only the final state, so it omits"),
         CheckHarmKind::LostItems => {
-            (hidden + total(CheckHarmKind::LostWrites), "sees only merges, and omits the items of")
+            (hidden + total(CheckHarmKind::LostWrites), "counts only losses in merges, so it omits the items of")
         }
         _ => return None,
     };
     let writes = pluralize(omitted, "lost write");
     let property = Property::NoLostAcknowledgedWrites.name();
     if omitted > 0 {
-        Some(format!("`{metric}` {explanation} {writes}; the property `{property}` sees all"))
+        Some(format!("`{metric}` {explanation} {writes}; the property `{property}` detects all lost writes"))
     } else {
         None
     }

@@ -8,7 +8,7 @@ use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::Metric;
 use crate::measure::metrics::SessionGuarantee;
 
-const VIOLATED_REASON: &str = "a run has violated it";
+const VIOLATED_REASON: &str = "a run violated it";
 
 /// Returns pairs of a property and a count metric, where a count above zero proves that the property was violated. Runs
 /// record most of these counts even if the property is not checked.
@@ -46,7 +46,8 @@ pub(crate) fn wrong_rule_message(property: Property) -> String {
     match property {
         // Guarantees are derived without modelling queueing delays, which can slow down repair in a run.
         Property::Convergence => {
-            "replicas still differed at the end, although `settle` usually suffices for anti-entropy".into()
+            "replicas still differed at the end of the run, although `settle` is usually long enough for anti-entropy"
+                .into()
         }
         _ => format!("a run violated `{}`, which the simulator wrongly expected to hold here", property.name()),
     }

@@ -84,7 +84,7 @@ impl Harm {
         match self.total {
             // A single run gives no useful upper bound.
             0 if self.runs == 1 => format!("0 in {runs}"),
-            0 => format!("0 in {runs}{qualifier}; up to {} of runs may have some", precise_percent(self.high)),
+            0 => format!("0 in {runs}{qualifier}; up to {} of runs may be affected", precise_percent(self.high)),
             total => {
                 let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
                 format!("{} in {} of {runs}{rough}", self.kind.format_count(total), with_commas(self.runs_with as u64))
@@ -110,5 +110,5 @@ pub(crate) fn few_seeds_warning(runs: usize) -> Option<String> {
 pub fn missed_problem_note(runs: usize) -> String {
     let basis = pluralize(runs, "run");
     let one_in = (1.0 / unseen_upper_limit(runs)).round() as u64;
-    format!("based on {basis}, a problem in under 1 run of {} could be missed", with_commas(one_in))
+    format!("based on {basis}; a problem that affects fewer than 1 in {} could be missed", pluralize(one_in, "run"))
 }

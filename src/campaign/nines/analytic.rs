@@ -24,15 +24,16 @@ const BURST_OVERLAP_THRESHOLD: f64 = 0.1;
 /// The number of nodes sampled to estimate the mean number of neighbours.
 const SAMPLED_NODES: usize = 16;
 
-pub const SLOW_REPAIR: &str = "copying takes most of a repair, and a second failure slows it, so losses may be twice as \
-                               frequent";
-const STALLED_REPLACEMENT: &str = "a replacement without a source waits for the others, so the time without a quorum may \
-                                   be several times as long";
-const OVERLAPPING_BURSTS: &str = "bursts overlap often, and the sum counts no more than two together";
-const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one at a time; the sum takes an average place in \
-                          that queue, so losses and outages may be three times as frequent";
+pub const SLOW_REPAIR: &str =
+    "copying data dominates the repair time and a second failure slows it down, so losses may be twice as frequent";
+const STALLED_REPLACEMENT: &str = "a replacement node with no live source waits for the other replicas, so the time without a quorum may be \
+     several times longer";
+const OVERLAPPING_BURSTS: &str =
+    "failure bursts often overlap, but the analytic estimate ignores overlaps of more than two";
+const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one at a time; the analytic estimate assumes the average \
+     wait, so losses and outages may be three times as frequent";
 pub const SMALLER_CLIENT_N: &str =
-    "clients with a smaller `n` of their own use only some owners of a key, so their risks may be far higher";
+    "clients that set a smaller `n` use only some of a key's owners, so their risks may be far higher";
 /// The factor by which the failures of `Perturbation::frozen_class` are made both rarer and longer. They then cover the
 /// same fraction of time, but almost never start.
 const FREEZE_FACTOR: f64 = 1e12;
@@ -234,7 +235,8 @@ impl FaultTree {
             is_upper_bound: classes_contributing(SIGNIFICANT_FRACTION).any(|class| overlap(class) > OVERLAP_THRESHOLD),
             underestimate_reason: too_low.iter().find(|(applies, _)| *applies).map(|(_, reason)| *reason),
             is_only_lower_bound: case.skips_owners,
-            inconclusive_reason: (has_bursts && burst_load > 1.0).then_some("bursts come faster than they end"),
+            inconclusive_reason: (has_bursts && burst_load > 1.0)
+                .then_some("failure bursts start faster than the cluster recovers from them"),
         }
     }
 

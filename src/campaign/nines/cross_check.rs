@@ -18,9 +18,9 @@ use crate::scenario::build::failures::{FailureClass, YEAR};
 /// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.
 const SCALED_REPAIR_BASE_NS: f64 = 60e9;
 
-pub const NOTHING_TO_CHECK: &str =
-    "a precision or a budget has no effect: episodes check the losses by `failures.disk`, and there are none";
-const EPISODES_EXCEED_SUM: &str = "the episodes lose more than the sum says";
+pub const NOTHING_TO_CHECK: &str = "precision and budget have no effect: episodes only cross-check losses caused by `failures.disk`, and there are \
+     no such losses";
+const EPISODES_EXCEED_SUM: &str = "the simulated episodes lose more data than the analytic estimate predicts";
 
 /// The loss risks estimated from simulated episodes, and their analytic counterparts.
 #[derive(Clone, Debug, Default)]
@@ -96,13 +96,16 @@ pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &E
              repairs stall, or disks fail faster than they are repaired"
         ))
     } else if effective == 0.0 {
-        Some(format!("no loss was seen in {episodes} episodes; {BUDGET_HINT}"))
+        Some(format!("no loss occurred in {episodes} episodes; {BUDGET_HINT}"))
     } else if effective < MIN_EFFECTIVE_SAMPLES {
         Some(format!(
-            "too few episodes or too uneven weights, the effective sample size is below {MIN_EFFECTIVE_SAMPLES}; {BUDGET_HINT}"
+            "the effective sample size is below {MIN_EFFECTIVE_SAMPLES} because there are too few episodes or their \
+             sampling weights are too uneven; {BUDGET_HINT}"
         ))
     } else if !estimator.has_unit_mean_weight() {
-        Some(format!("the weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {BUDGET_HINT}"))
+        Some(format!(
+            "the sampling weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {BUDGET_HINT}"
+        ))
     } else {
         None
     };
@@ -121,7 +124,7 @@ pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &E
         })
     });
     if inconclusive_reason.is_none() && rates.iter().flatten().any(|rate| rate.relative_error > options.precision) {
-        row.notes.push("the budget was spent before the precision was reached".into());
+        row.notes.push("the budget ran out before the requested precision was reached".into());
     }
     row.inconclusive_reasons.extend(inconclusive_reason);
     for (loss_index, simulated) in risks.iter().enumerate() {

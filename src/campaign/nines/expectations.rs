@@ -16,8 +16,8 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::input_error::InputError;
 
-const IGNORES_W_NOTE: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
-                         bound `loss.write_chance` to cover every acknowledged write";
+const IGNORES_W_NOTE: &str = "`loss.chance` and `loss.share` cover only data stored on all N owners, but clients write with W < N; set a \
+     bound on `loss.write_chance` to cover every acknowledged write";
 /// The computed risks of each setting that expectations about nines refer to, by setting number.
 #[derive(Clone, Debug, Default)]
 pub struct Risks(BTreeMap<u32, SettingRisks>);

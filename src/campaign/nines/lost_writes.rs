@@ -24,16 +24,16 @@ const MAX_UNHINTED_FRACTION: f64 = 1e-3;
 /// The estimate is flagged as too low if a backlog of hints makes losses more likely by this factor.
 const SIGNIFICANT_BACKLOG_FACTOR: f64 = 1.25;
 
-const SLOW_HINTS: &str = "at this load, `cluster.hints.throttle` keeps a node behind long after it is back, so writes have too \
-                          few copies for longer than the sum counts";
-const NEVER_CATCHES_UP: &str = "some outages get no hints or outlast them, and no repair is scheduled, so the writes that they \
-                                miss keep too few copies and may be lost far more often; see `cluster.hints` and \
-                                `cluster.anti_entropy.every`";
+const SLOW_HINTS: &str = "at this load, `cluster.hints.throttle` makes a restarted node slow to catch up, so writes stay \
+     under-replicated for longer than the analytic estimate assumes";
+const NEVER_CATCHES_UP: &str = "hints do not fully cover some outages and no repair is scheduled, so missed writes stay under-replicated and \
+     may be lost far more often; see `cluster.hints` and `cluster.anti_entropy.every`";
 const BUFFERED_WRITES: &str =
-    "a node that stops loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
-const TOO_MANY_SEQUENCES: &str = "too many ways to lose a write with so many copies, racks or regions";
-const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive without a backlog, and a repair to follow \
-                              each replacement; otherwise they are likelier";
+    "a node that goes down loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
+const TOO_MANY_SEQUENCES: &str =
+    "with this many replicas, racks or regions, too many failure sequences can lose a write to enumerate them";
+const PROMPT_REPAIRS: &str = "the estimate of lost writes assumes that hints have no backlog and that a repair follows each replacement; \
+     otherwise losses are more likely";
 
 /// A model of how a setting loses acknowledged writes.
 pub struct WriteLossModel {

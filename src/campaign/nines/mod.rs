@@ -78,11 +78,11 @@ impl<'a> RiskAnalysis<'a> {
     /// Fails if the setting has no failure rates, or uses a feature that `nines` does not support.
     pub fn new(setting: &'a Setting, files: &'a Files, seed: u64, requested: &[RiskKind]) -> Result<Self, InputError> {
         let Some(failures) = &setting.spec.failures else {
-            return Err(InputError::new(format!("`nines` needs failure rates, such as {}", Failures::EXAMPLE)));
+            return Err(InputError::new(format!("`nines` requires failure rates, such as {}", Failures::EXAMPLE)));
         };
         let classes = FailureClass::all_from_section(failures, files)?;
         if let Some(index) = classes.iter().position(|class| !class.down_for.mean().is_finite()) {
-            let error = InputError::new("`nines` needs a distribution with a finite mean");
+            let error = InputError::new("`nines` requires a distribution with a finite mean");
             return Err(error.field(failures.entries()[index].downtime_path()));
         }
         let model = RepairModel::new(&setting.spec, seed, files)?;
@@ -157,9 +157,9 @@ impl<'a> RiskAnalysis<'a> {
             } else {
                 None
             };
-            risks.notes.extend(
-                group.map(|group| format!("the quorum of {requests} is that of the clients `{group}`, who fare worst")),
-            );
+            risks.notes.extend(group.map(|group| {
+                format!("the quorum for {requests} is taken from client group `{group}`, which has the highest risk")
+            }));
         }
         for (estimate, _) in worst {
             risks.record_estimate(estimate);
@@ -263,26 +263,27 @@ impl<'a> RiskAnalysis<'a> {
             || (&storage.read, &storage.write) != (&default_storage.read, &default_storage.write);
         let mechanism = if self.model.replaces_nodes() { "transfer" } else { "anti_entropy" };
         let unthrottled = format!(
-            "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying the data takes no time"
+            "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying data is assumed to be \
+             instantaneous"
         );
         let has_stand_ins =
             ranges.has_stand_ins && self.queries.iter().any(|query| query.case.quorum == Quorum::Sloppy);
         let notes = [
-            (loses_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
+            (loses_disks && !has_data, "without `cluster.data`, copying data is assumed to be instantaneous"),
             (loses_disks && has_data && model::refill_rate(spec).is_none(), unthrottled.as_str()),
             (
                 loses_disks && has_data && has_limits,
-                "only the throttle and `failures.receiver_limit` pace a repair here; bandwidth, lost messages and the \
-                 service times of storage do not",
+                "only the throttle and `failures.receiver_limit` limit the repair speed here; bandwidth, message \
+                 loss and storage service times are ignored",
             ),
             (
                 has_stand_ins,
-                "quorums are counted among a key's owners; with this sloppy quorum stand-ins answer in their place, so \
-                 requests succeed but reads may miss data",
+                "only a key's owners are counted towards quorums here; with this sloppy quorum, stand-ins respond \
+                 in their place, so requests succeed but reads may miss data",
             ),
             (
                 spec.chaos.is_some() || spec.script.iter().any(|step| step.action.is_fault()),
-                "the nines leave out the faults of `script` and `chaos`",
+                "the nines exclude the faults in `script` and `chaos`",
             ),
         ];
         let notes = notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note);
@@ -291,7 +292,11 @@ impl<'a> RiskAnalysis<'a> {
 }
 
 fn too_many_cut_sets_error() -> InputError {
-    let reason =
-        format!("too many ways to fail (`nines` allows {MAX_OWNERS} copies and {MAX_CUT_SETS} cuts of the ring)");
-    InputError::new(reason).field("cluster.replication.n").hint("use fewer copies or tokens, or a local level")
+    let reason = format!(
+        "too many failure combinations (`nines` supports at most {MAX_OWNERS} replicas and {MAX_CUT_SETS} cut \
+             sets)"
+    );
+    InputError::new(reason)
+        .field("cluster.replication.n")
+        .hint("use fewer replicas or tokens, or a local consistency level")
 }

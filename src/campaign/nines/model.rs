@@ -66,14 +66,15 @@ impl<'a> RepairModel<'a> {
     /// Fails if the setting cannot be turned into a run, or `nines` does not support its ring.
     pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<RepairModel<'a>, InputError> {
         if spec.cluster.ring == Ring::Modulo {
-            return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
+            return Err(InputError::new("`nines` evaluates key ranges, but a \"modulo\" ring has no ranges")
+                .field("cluster.ring"));
         }
         let original_spec = spec;
         let spec = strip_workload(spec, seed);
         let mut config = build_run_config(&spec, seed, files)?;
         let layout = config.layout();
         if layout.segments() > MAX_RANGES {
-            let reason = format!("{} ranges (`nines` allows at most {MAX_RANGES})", layout.segments());
+            let reason = format!("`nines` supports at most {MAX_RANGES} key ranges, got {}", layout.segments());
             return Err(InputError::new(reason).field("cluster.ring"));
         }
         let ranges = RangeTable::new(&layout, data_bytes(&spec) > 0.0);

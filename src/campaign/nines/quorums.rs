@@ -41,8 +41,10 @@ impl QuorumRequirements {
     /// Fails if a level cannot be met even while all nodes are up.
     pub fn new(spec: &Spec, config: &RunConfig, ranges: &RangeTable) -> Result<QuorumRequirements, InputError> {
         if let Some(group) = spec.clients.iter().find(|group| group.levels.is_some()) {
-            let reason =
-                format!("clients.{}.levels: nines need a fixed R and W, and here a policy chooses them", group.name);
+            let reason = format!(
+                "clients.{}.levels: nines require a fixed R and W, but these clients choose them with a policy",
+                group.name
+            );
             return Err(InputError::new(reason));
         }
         let regions: Vec<u32> = config.ring.nodes.iter().map(|node| node.region).collect();

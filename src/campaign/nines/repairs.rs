@@ -68,14 +68,16 @@ pub(super) enum RepairError {
 
 impl std::fmt::Display for RepairError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        const STALLS: &str = "a pilot with a single failure did not end: its copies were not restored";
+        const STALLS: &str = "a pilot run with a single failure never restored the lost replicas";
         match self {
             RepairError::ReplacementStalls => {
-                write!(f, "{STALLS}; a replacement needs `cluster.membership.gossip_every`")
+                write!(f, "{STALLS}; replacing a node requires `cluster.membership.gossip_every`")
             }
-            RepairError::RefillStalls => write!(f, "{STALLS}; an empty node needs `cluster.anti_entropy.every`"),
+            RepairError::RefillStalls => {
+                write!(f, "{STALLS}; refilling an empty node requires `cluster.anti_entropy.every`")
+            }
             RepairError::FailuresTooFrequent => {
-                f.write_str("disks fail faster than the cluster can replace them, one at a time")
+                f.write_str("disks fail faster than the cluster can replace them one at a time")
             }
         }
     }

@@ -198,12 +198,12 @@ pub fn independence_note(rows: &[SettingRisks]) -> Option<String> {
     let burst = format_nines_lost(rows, &[(0, RiskKind::AnyLoss)])
         .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
     let racks = format_nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
-        .map(|cost| format!("an hour's outage of each rack in ten years would cost {cost} nines of availability"));
+        .map(|cost| format!("a one-hour outage of each rack every ten years would cost {cost} nines of availability"));
     let costs: Vec<String> = burst.into_iter().chain(racks).collect();
     if costs.is_empty() {
         return None;
     }
-    Some(format!("failures are taken as independent: {}", costs.join(", and ")))
+    Some(format!("failures are assumed to be independent; {}", costs.join(", and ")))
 }
 
 /// Returns the distinct `texts` of all rows, each prefixed with the numbers of its settings unless all settings have
@@ -224,7 +224,7 @@ pub fn distinct_messages(rows: &[SettingRisks], texts: impl Fn(&SettingRisks) ->
     messages.into_iter().map(line).collect()
 }
 
-pub const NEAR_LIMIT_MESSAGE: &str = "the sum may be too low, and is near the limit";
+pub const NEAR_LIMIT_MESSAGE: &str = "the analytic estimate is close to the limit and may understate the risk";
 
 /// Returns the margin for a risk that may be underestimated: it meets a limit only if it still does when multiplied by
 /// this factor. Outages get the larger margin, because replacements that wait for each other lengthen an outage N times

@@ -66,9 +66,9 @@ impl Campaign {
             }
             if answer.is_met(index, judgement.setting as usize) {
                 judgement.verdict = Verdict::Held;
-                judgement.because = "met by all runs together; single runs have too few samples".into();
+                judgement.because = "met with all runs pooled; individual runs have too few samples".into();
             } else if !answer.is_violated(index, judgement.setting as usize) {
-                judgement.because += "; with more --seeds, the runs may meet it together";
+                judgement.because += "; with more --seeds, the pooled runs may meet the bound";
             }
         }
     }
@@ -100,8 +100,8 @@ impl Campaign {
 
     /// Builds the checklist for the runs that produced these judgements.
     pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
-        const NO_BOUND: &str =
-            "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
+        const NO_BOUND: &str = "`choose` supports only limits and properties that apply to every setting and seed; use `sweep` to \
+             check it";
         let is_choice = self.sampling == Sampling::Choice;
         let sweep_handling = handling_from_judgements(judgements);
         let handling = |index: usize, setting: u32| match &self.expectations[index].subject {
@@ -163,8 +163,8 @@ impl Campaign {
 
     /// Returns why this run may differ from the one that `shrink` saw.
     fn shrink_caveat(&self, seed: u64, digest: u128) -> Option<String> {
-        const ADVICE: &str =
-            "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
+        const ADVICE: &str = "so this run does not prove that the failure is fixed; search for it with `check` on the original \
+             scenario";
         let spec = &self.loaded.base;
         // With an override, an axis or another seed, the user expects a different run anyway.
         if seed != spec.seed.0 || self.loaded.is_overridden() || !spec.sweep.axes.is_empty() {
@@ -173,12 +173,12 @@ impl Campaign {
         match spec.digest {
             Some(shrunk) if shrunk.0 == digest => None,
             Some(shrunk) => Some(format!(
-                "the file was shrunk by another build, or edited since (it was shrunk with digest {shrunk}, this run has \
-                 {digest:032x}), {ADVICE}"
+                "the file was shrunk by another build or has been edited since (digest {shrunk} when shrunk, \
+                 {digest:032x} in this run), {ADVICE}"
             )),
             None if is_legacy_seed_dependent_shrink(spec) => Some(format!(
-                "the file relies on random draws and has no digest; if it was shrunk by another build, the draws differ \
-                 here, {ADVICE}"
+                "the file depends on random values and has no digest; if it was shrunk by another build, these \
+                 values now differ, {ADVICE}"
             )),
             None => None,
         }

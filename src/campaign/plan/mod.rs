@@ -138,7 +138,7 @@ impl Campaign {
         let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
         if runs > MAX_RUNS {
-            return Err(format!("{runs} runs are more than {MAX_RUNS}"));
+            return Err(format!("the number of runs must be at most {MAX_RUNS}, got {runs}"));
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {

@@ -142,7 +142,7 @@ impl LadderRunner<'_> {
         let mut setting_rows = rows.iter_mut().filter(|row| row.setting == setting.number);
         let Some(row) = setting_rows.next() else { return Ok(()) };
         if setting_rows.next().is_some() {
-            row.notes.push("no ladder: client groups differ in N, R or W".into());
+            row.notes.push("--ladder is skipped because client groups differ in N, R or W".into());
             return Ok(());
         }
         let Campaign { loaded, seeds: (first, last), .. } = self.campaign;
@@ -158,7 +158,7 @@ impl LadderRunner<'_> {
             let configs = match self.variant_configs(&text, first, last) {
                 Ok(configs) => configs,
                 Err(reason) => {
-                    row.notes.push(format!("the ladder skips \"{label}\": {}", reason.trim()));
+                    row.notes.push(format!("--ladder skips \"{label}\": {}", reason.trim()));
                     continue;
                 }
             };

@@ -46,7 +46,7 @@ fn fault_label(fault: &Fault) -> &'static str {
         Fault::DiskError { .. } => "disk error",
         Fault::Skew { .. } => "clock skew",
         Fault::Link { .. } => "bad link",
-        Fault::Load(_) => "change of the load",
+        Fault::Load(_) => "load change",
         Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Cut(_) => fault.name(),
     }
 }

@@ -58,7 +58,7 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
         return None;
     }
     Some(
-        Notice::new(kind, format!("sample: too small for more than a rough measure of {labels}"))
+        Notice::new(kind, format!("sample: too small to measure {labels} precisely"))
             .with_subject(NoticeSubject::SampleSize),
     )
 }

@@ -252,12 +252,13 @@ fn with_expected_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateR
         Target::Property(_) => {}
         Target::Metric => {
             let judgement = result.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
-            let judgement = judgement.ok_or_else(|| InputError::new("the expectation holds"))?;
+            let judgement =
+                judgement.ok_or_else(|| InputError::new("the shrunk scenario no longer violates the expectation"))?;
             // A duration that never ended has no finite value to expect, so the file keeps its violated bound.
             let Some(observed) = judgement.value.filter(|observed| observed.is_finite()) else { return Ok(spec) };
             spec.expect
                 .first_mut()
-                .ok_or_else(|| InputError::new("the expectation is gone"))?
+                .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the expectation"))?
                 .expect_value(observed, judgement.unit);
         }
         Target::Step(name) => {
@@ -265,7 +266,7 @@ fn with_expected_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateR
                 .script
                 .iter_mut()
                 .find(|step| is_named(step, name))
-                .ok_or_else(|| InputError::new("the step is gone"))?;
+                .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the step"))?;
             step.expect = Some(expectation_from_result(step, name, result)?);
         }
     }
@@ -278,8 +279,8 @@ fn is_named(step: &Step, name: &str) -> bool {
 
 /// Converts a step's actual result into an expectation, with the fields that its old expectation checked.
 fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
-    let result =
-        case::step_result(&run.candidate, &run.outcome.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
+    let result = case::step_result(&run.candidate, &run.outcome.end, name)
+        .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the step"))?;
     let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
     let node = |node: crate::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
     let old_expect = step.expect.clone().unwrap_or_else(defaults);
@@ -325,7 +326,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
 pub(crate) fn no_violation_message(wanted: Option<Property>) -> String {
     match wanted {
         Some(property) => format!("{} is not violated in this run", property.name()),
-        None => "nothing is violated in this run".into(),
+        None => "this run violates no property or expectation".into(),
     }
 }
 
@@ -381,7 +382,7 @@ pub(crate) fn find_violation(
         };
         match found {
             Some(found) => return Ok(Some(found)),
-            None => reasons.push(format!("{}: it compares settings or seeds", judgement.text)),
+            None => reasons.push(format!("{}: the expectation compares multiple settings or seeds", judgement.text)),
         }
     }
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {
@@ -389,7 +390,7 @@ pub(crate) fn find_violation(
             .filter(|result| !case::broken(result).is_empty())
         {
             Some(result) if result.outcome.is_none() => {
-                reasons.push(format!("step {name}: only the expectations of operations can be shrunk"));
+                reasons.push(format!("step {name}: only expectations on operations can be shrunk"));
             }
             Some(_) => {
                 if let Some(found) = try_target(Target::Step(name.to_string()), Vec::new()) {

@@ -81,11 +81,13 @@ pub(crate) fn client_subsets(loaded: &Loaded, expectation: &Expectation) -> Vec<
                 .iter()
                 .map(|name| client_subset(query, format!("{REGION_PREFIX}{name}"), format!("in region {name}"), true)),
         );
-        subsets.push(client_subset(query, REGION_PREFIX.into(), "of clients in no region".into(), true));
+        subsets.push(client_subset(query, REGION_PREFIX.into(), "for clients without a region".into(), true));
     }
     if loaded.base.clients.len() > 1 {
         let groups = loaded.base.clients.iter().map(|group| &group.name);
-        subsets.extend(groups.map(|name| client_subset(query, name.to_string(), format!("of clients {name}"), false)));
+        subsets.extend(
+            groups.map(|name| client_subset(query, name.to_string(), format!("for client group {name}"), false)),
+        );
     }
     subsets
 }
@@ -269,7 +271,7 @@ impl ClientRuns<'_> {
             // These judgements are on a mean or median over the runs, so there is no single run whose values would
             // supply the reason.
             if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.query).is_some() {
-                judgement.because = "failed operations reach the percentile".into();
+                judgement.because = "the percentile falls among failed operations".into();
             };
         }
         judgements
@@ -328,7 +330,8 @@ impl Runs for ClientRuns<'_> {
             let needed = pluralize(needed, "read");
             let reads = with_commas(reads);
             return format!(
-                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}",
+                "too few samples: the limit needs {needed} at that delay after a write, but one run had only \
+                 {reads}; {}",
                 self.query.narrow.advice_for_more_samples()
             );
         }
@@ -348,14 +351,14 @@ impl Runs for ClientRuns<'_> {
                 let needed = pluralize(metric.samples_needed(), operation_noun(op));
                 let advice = self.query.narrow.advice_for_more_samples();
                 format!(
-                    "too few samples: each run needs {needed}, and one had {}; {advice}",
+                    "too few samples: each run needs {needed}, but one had only {}; {advice}",
                     with_commas(actual as u64)
                 )
             }),
             (MetricValue::Never, Some(failed)) => failed_percentile_reason(&percentile, failed, ""),
-            (MetricValue::Never, None) => "failed operations reach the percentile".into(),
+            (MetricValue::Never, None) => "the percentile falls among failed operations".into(),
             (MetricValue::Number(_), Some(failed)) => {
-                format!("{reason}, with the {} that failed counted as slowest", precise_percent(failed))
+                format!("{reason}, counting the {} that failed as slowest", precise_percent(failed))
             }
             _ => reason,
         }
@@ -368,15 +371,15 @@ fn operation_noun(op: OpClass) -> &'static str {
 
 /// Explains why a mean latency meets no limit, given the failure rate.
 pub(crate) fn failed_mean_reason(failed: f64) -> String {
-    format!("{} failed, and a failure counts as slow", precise_percent(failed))
+    format!("{} failed, and failures count as slow", precise_percent(failed))
 }
 
-/// Formats a reason such as `6% of gets failed, and it allows 1%`. `when` is inserted after the verb.
+/// Formats a reason such as `6% of gets failed, but this percentile tolerates only 1%`. `when` follows "failed".
 pub(crate) fn failed_percentile_reason(percentile: &Percentile, failed: f64, when: &str) -> String {
     let operation = operation_noun(percentile.population.class());
     let allowed = 1.0 - percentile.q;
     format!(
-        "{} of {operation}s failed{when}, and it allows {}",
+        "{} of {operation}s failed{when}, but this percentile tolerates only {}",
         distinct_from_limit(failed, allowed, Unit::Fraction),
         precise_percent(allowed)
     )

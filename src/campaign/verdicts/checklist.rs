@@ -203,10 +203,10 @@ impl Checklist {
     }
 }
 
-const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may have other replicas; \
-    generate the test again, or remove `regression.ring` to accept this ring";
+const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may have different replicas; regenerate the test, or remove \
+     `regression.ring` to accept this ring";
 
-const NO_RULE_REASON: &str = "no rule gives it a verdict, which is a bug of the program";
+const NO_RULE_REASON: &str = "no rule produced a verdict, which is a bug in the simulator";
 
 /// Returns the handling function of a command that supports every expectation and produced these judgements.
 pub(crate) fn handling_from_judgements(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
@@ -248,12 +248,13 @@ impl ExpectationEntries<'_> {
     /// Returns why the expectation does not apply to a setting that its `where` matches.
     fn inapplicable_reason(&self, setting: &Setting) -> Option<&'static str> {
         let Some(index) = self.setting_index(setting) else {
-            return (case_name(self.loaded, setting.number) == BASELINE).then_some("it is about a fault");
+            return (case_name(self.loaded, setting.number) == BASELINE)
+                .then_some("it applies only to cases with a fault");
         };
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {
             _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, index).is_none()) => {
-                Some("it has no bound for any setting that runs")
+                Some("it has no bound for any of the settings being run")
             }
             Some(versus) if versus.settings[index] == Some(setting.number) && versus.query == *query => {
                 Some("it would compare a setting with itself")
@@ -266,8 +267,8 @@ impl ExpectationEntries<'_> {
     fn unsupported_reason(&self, setting: &Setting) -> Option<String> {
         let Some(index) = self.setting_index(setting) else {
             return exemption(self.declared, &setting.spec).map(|(field, _)| match field {
-                "window" => "there is no such window".into(),
-                _ => "no fault there gives it a value".into(),
+                "window" => "the window does not exist".into(),
+                _ => "there is no fault for the metric to measure".into(),
             });
         };
         match &self.expectation.subject {

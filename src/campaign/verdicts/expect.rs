@@ -133,7 +133,7 @@ fn resolve_metric(
 ) -> Result<Subject, InputError> {
     let resolved = written::resolve(expectation).map_err(|error| InputError::new(format!("{error:?}")))?;
     let Resolved { metric, versus: other, bounds, within } =
-        resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
+        resolved.ok_or_else(|| InputError::new("expected a metric or a property"))?;
     let region = expectation.region.as_ref().map(|region| format!("{REGION_PREFIX}{region}"));
     let narrow = Narrow {
         window: expectation.window.as_ref().map(ToString::to_string),
@@ -185,9 +185,9 @@ fn resolve_nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<
     // Settings may have different nodes. A name that a run does not know selects nothing in that run.
     for setting in &loaded.settings {
         let name_table = NameTable::of(&setting.spec);
-        let selected = name_table
-            .nodes_of(selector)
-            .ok_or_else(|| InputError::new("`node` is decided by chance or by the ring"))?;
+        let selected = name_table.nodes_of(selector).ok_or_else(|| {
+            InputError::new("`node` must select fixed nodes, not nodes chosen at random or by the ring")
+        })?;
         for (index, node) in name_table.nodes.into_iter().enumerate() {
             if !selected.contains(&index) {
                 unselected.insert(node.name);

@@ -13,9 +13,9 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
 pub(crate) const NO_FAULT_REASON: &str =
-    "no data, as no run had a fault for it to measure; add one to `script` or `chaos`";
+    "no data, because no run had a fault to measure; add a fault to `script` or `chaos`";
 const ENDLESS_FAULTS_REASON: &str =
-    "no data, as none of a run's faults ended; give a fault a `for` that ends within the run";
+    "no data, because no fault ended during the run; set `for` so that a fault ends within the run";
 
 /// A metric that has a value if and only if the run had a fault.
 const FAULT_INDICATOR: Metric = Metric::FaultsUnhit;

@@ -78,15 +78,17 @@ impl SamplingCaveat {
 
     pub const fn message(self) -> &'static str {
         match self {
-            SamplingCaveat::NoQueues => "a sample does not measure latency or load",
-            SamplingCaveat::NoneSeen => "none seen in a sample",
-            SamplingCaveat::PossibleOverload => "a sample does not show whether the full load is too much",
-            SamplingCaveat::Imprecise => "only a rough number in a sample",
+            SamplingCaveat::NoQueues => "a sampled run does not measure latency or load",
+            SamplingCaveat::NoneSeen => "none observed in a sampled run",
+            SamplingCaveat::PossibleOverload => {
+                "a sampled run does not show whether the full load overloads the cluster"
+            }
+            SamplingCaveat::Imprecise => "only a rough estimate in a sampled run",
         }
     }
 
     pub fn message_with_advice(self) -> String {
-        format!("{}; `--set sample=null` simulates all operations", self.message())
+        format!("{}; use `--set sample=null` to simulate all operations", self.message())
     }
 }
 

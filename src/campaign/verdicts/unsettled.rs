@@ -8,7 +8,7 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::spec::Spec;
 
-pub(crate) const UNSETTLED_REASON: &str = "the cluster had not settled at the end; raise `settle`";
+pub(crate) const UNSETTLED_REASON: &str = "the cluster had not settled by the end of the run; raise `settle`";
 
 fn is_replica_property(property: Property) -> bool {
     matches!(property, Property::Convergence | Property::NewestWriteWins)

@@ -50,7 +50,7 @@ impl OpportunityCheck<'_> {
         for judgement in judgements {
             let Some(untested) = self.untested_reason(judgement) else { continue };
             let (verdict, cause) = match loaded.settings[judgement.setting as usize].spec.untested {
-                _ if untested.is_due_to_failures => (Verdict::NotJudged, ", since the operations failed"),
+                _ if untested.is_due_to_failures => (Verdict::NotJudged, ", because the operations failed"),
                 UntestedVerdict::Inconclusive => (Verdict::NotJudged, ""),
                 UntestedVerdict::Passes => (Verdict::Held, ""),
             };

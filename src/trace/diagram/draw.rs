@@ -94,7 +94,10 @@ impl<'a> Layout<'a> {
                 (MIN_COLUMN_SPACING * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
             let count = diagram.participants.len();
             let mm = (min_width * 25.4 / 96.0).ceil();
-            return Err(InputError::new(format!("{count} columns need {mm}mm with this size of text")).field("--width"));
+            return Err(InputError::new(format!(
+                "{count} columns require a width of at least {mm}mm at this font size"
+            ))
+            .field("--width"));
         }
         let columns = (0..diagram.participants.len()).map(|index| left + spacing * (index as f64 + 0.5)).collect();
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());

@@ -155,7 +155,7 @@ fn request_label(recording: &Recording, names: TraceFormatter<'_>, operation: &O
     let seen = created.parents.iter().filter_map(|write| recording.write_index(*write));
     let seen: Vec<Version> = seen.map(|index| recording.versions[index as usize].version.clone()).collect();
     let shows_context = !seen.is_empty() && names.config.node.versioning.scheme != Scheme::LastWriteWins;
-    let after = if shows_context { format!(", after {}", version_ids(names, &seen)) } else { String::new() };
+    let after = if shows_context { format!(", has seen {}", version_ids(names, &seen)) } else { String::new() };
     match operation.kind {
         OpKind::Delete => format!("{label}{after}"),
         _ => format!("{label} = {}{after}", value_label(names, &created.version)),
@@ -176,5 +176,5 @@ pub fn outcome_note(recording: &Recording, names: TraceFormatter<'_>, operation:
     }
     // If a response reported the timeout, its arrow already shows that.
     let is_unanswered = operation.outcome == Some(Outcome::Timeout) && operation.coordinator.is_none();
-    is_unanswered.then(|| "gives up: timeout".into())
+    is_unanswered.then(|| "times out".into())
 }

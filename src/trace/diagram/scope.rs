@@ -106,7 +106,7 @@ impl Scope {
         }
         scope.select_nodes(recording, names, filter)?;
         if scope.messages.is_empty() && (scope.violations.is_empty() || scope.nodes.is_empty()) {
-            return Err(InputError::new("there is no message to draw"));
+            return Err(InputError::new("there are no messages to draw"));
         }
         Ok(scope)
     }
@@ -259,8 +259,9 @@ fn too_many_messages_error(
 ) -> InputError {
     let recorded = operations.iter().map(|index| &recording.operations[*index as usize]);
     let first = recorded.map(|operation| names.op(operation.id, operation.step)).next();
-    let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
+    let example = first.map_or(String::new(), |name| format!(", for example --op {name}"));
     InputError::new(format!(
-        "{count} messages, but a diagram has room for {MAX_MESSAGES}: narrow it with --op, --key, --node, --kind, --from and --to{example}"
+        "a diagram can show at most {MAX_MESSAGES} messages, got {count}; narrow the selection with --op, --key, \
+         --node, --kind, --from or --to{example}"
     ))
 }

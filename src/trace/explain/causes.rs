@@ -28,19 +28,17 @@ pub(crate) enum StaleReadCause {
 impl StaleReadCause {
     pub const fn description(self) -> &'static str {
         match self {
-            StaleReadCause::NoOverlap => "the replicas that a read and a write wait for need not overlap",
+            StaleReadCause::NoOverlap => "the read and write quorums need not overlap",
             StaleReadCause::StandIn => {
                 "a stand-in counted towards a sloppy quorum, so the two quorums need not overlap"
             }
             StaleReadCause::OwnersChanged => "the owners of the key changed between the write and the read",
-            StaleReadCause::Unflushed => {
-                "each replica that is in both quorums went down before it had flushed the write"
-            }
-            StaleReadCause::LostDisk => "each replica that is in both quorums has lost its disk",
-            StaleReadCause::Discarded => "each replica that is in both quorums has discarded the write",
-            StaleReadCause::Hidden => "the timestamp or the clock of another write hides it",
-            StaleReadCause::NotAcknowledged => "a write that is under way or has failed is on only some replicas",
-            StaleReadCause::LostOutsideOverlap => "a replica that answered had stored the write, but has lost it since",
+            StaleReadCause::Unflushed => "every replica common to both quorums went down before flushing the write",
+            StaleReadCause::LostDisk => "every replica common to both quorums lost its disk",
+            StaleReadCause::Discarded => "every replica common to both quorums discarded the write",
+            StaleReadCause::Hidden => "the write is hidden by another write's timestamp or vector clock",
+            StaleReadCause::NotAcknowledged => "an in-flight or failed write reached only some replicas",
+            StaleReadCause::LostOutsideOverlap => "a replica that responded had stored the write but later lost it",
         }
     }
 }

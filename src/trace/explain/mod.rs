@@ -77,7 +77,8 @@ impl WriteTracker<'_> {
             let is_held = write.involved_nodes().any(|node| write.is_held_by(node, time));
             if is_held && let Some(node) = replicas.iter().find(|node| !write.is_held_by(**node, time)) {
                 let events = vec![self.write_event(write), self.absence_event(write, *node, time)];
-                let cause = "no hint, read repair or anti-entropy has brought the write to that replica by the end";
+                let cause =
+                    "no hint, read repair or anti-entropy delivered the write to that replica before the run ended";
                 return Some(Explanation::new(events, cause.into()));
             }
         }
@@ -91,7 +92,7 @@ impl WriteTracker<'_> {
         }
         let mut events: Vec<_> = delete.involved_nodes().map(|node| self.absence_event(delete, node, time)).collect();
         events.push(self.write_event(delete));
-        let cause = "the tombstones were discarded while a replica still had the old value, which then spreads again";
+        let cause = "the tombstones were discarded while a replica still had the old value, which then spread again";
         Some(Explanation::new(events, cause.into()))
     }
 
@@ -101,7 +102,10 @@ impl WriteTracker<'_> {
         let (write, _) = self.find_missed_write(read, Property::Regular)?;
         let write_quorum = self.describe_quorum(write);
         let read_quorum = self.describe_quorum(read);
-        Some(format!("{write_quorum} acknowledged it and {read_quorum} answered; {}", self.describe_cause(read, write)))
+        Some(format!(
+            "{write_quorum} acknowledged the write and {read_quorum} served the read; {}",
+            self.describe_cause(read, write)
+        ))
     }
 
     fn explain_read(&self, read: &TrackedOp, property: Property) -> Option<Explanation> {
@@ -140,7 +144,7 @@ impl WriteTracker<'_> {
             format!("{}; it replaces the first version of the write", self.write_event(successor).1),
         ));
         events.push((read.ended_at(), format!("{}, and returns the write again", self.describe_operation(read))));
-        let cause = "one write was coordinated twice after a timeout, and its second version brings the value back";
+        let cause = "a write was coordinated twice after a timeout, and its second version restored the old value";
         Some(Explanation::new(events, cause.into()))
     }
 
@@ -150,7 +154,7 @@ impl WriteTracker<'_> {
         let mut events: Vec<_> =
             losses.map(|(time, node)| (time, format!("{} loses its disk", self.node_name(node)))).collect();
         events.push((read.ended_at(), format!("{}, and misses the initial value", self.describe_operation(read))));
-        let cause = "each replica that answered has lost the key's initial value, or has never held it";
+        let cause = "every replica that responded had lost the key's initial value or never stored it";
         read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))
     }
 
@@ -166,7 +170,7 @@ impl WriteTracker<'_> {
         if last.id != write.id {
             events.push((
                 last.started_at,
-                format!("{}; it has the right to replace the first", self.write_event(last).1),
+                format!("{}; it legitimately supersedes the first write", self.write_event(last).1),
             ));
         }
         let Some(replacement) = self.replacing_write(last) else {
@@ -202,7 +206,7 @@ impl WriteTracker<'_> {
         Some(Explanation::new(
             events,
             format!(
-                "{} stores the later write without the earlier one, which it does not replace",
+                "{} stores the later write without the earlier write, although the later write does not supersede it",
                 self.node_name(node)
             ),
         ))

@@ -116,19 +116,26 @@ impl WriteTracker<'_> {
 
     /// Describes how an operation ended, and through which coordinator and replicas.
     fn describe_outcome(&self, operation: &TrackedOp) -> String {
-        let through = operation.coordinator.map_or(String::new(), |node| format!(" through {}", self.node_name(node)));
-        let result = match (operation.outcome(), operation.kind) {
-            (Some(Outcome::Ok), OpKind::Get) => format!("is answered by {}", self.describe_quorum(operation)),
-            (Some(Outcome::Ok), _) => format!("is acknowledged by {}", self.describe_quorum(operation)),
-            (Some(Outcome::Timeout), _) => "times out".into(),
-            (Some(outcome), _) => format!("fails as `{}`", outcome.word()),
-            (None, _) => "is under way".into(),
-        };
+        let (through, result) = self.outcome_phrases(operation);
         format!("{through} {result}")
     }
 
+    /// Returns the phrase that names an operation's coordinator, and the phrase that says how the operation ended.
+    fn outcome_phrases(&self, operation: &TrackedOp) -> (String, String) {
+        let through = operation.coordinator.map_or(String::new(), |node| format!(" via {}", self.node_name(node)));
+        let result = match (operation.outcome(), operation.kind) {
+            (Some(Outcome::Ok), OpKind::Get) => format!("is served by {}", self.describe_quorum(operation)),
+            (Some(Outcome::Ok), _) => format!("is acknowledged by {}", self.describe_quorum(operation)),
+            (Some(Outcome::Timeout), _) => "times out".into(),
+            (Some(outcome), _) => format!("fails with `{}`", outcome.word()),
+            (None, _) => "is still in flight".into(),
+        };
+        (through, result)
+    }
+
     pub(super) fn write_event(&self, write: &TrackedOp) -> TimedClause {
-        (write.started_at, format!("{} is sent, and{}", self.subject(write), self.describe_outcome(write)))
+        let (through, result) = self.outcome_phrases(write);
+        (write.started_at, format!("{} is sent{through} and {result}", self.subject(write)))
     }
 
     /// Describes why `node` lacks a write at time `until`.
@@ -137,41 +144,42 @@ impl WriteTracker<'_> {
         let Some((time, fate)) = write.last_event(node, until) else {
             let reason = match write.coordinator {
                 Some(coordinator) if write.suspected.contains(&node) => {
-                    format!("{} suspects it of being down", self.node_name(coordinator))
+                    format!("{} suspects that it is down", self.node_name(coordinator))
                 }
-                _ if !write.owners.contains(&node) => "it does not own the key at that time".into(),
-                _ => "no message to it gets under way".into(),
+                _ if !write.owners.contains(&node) => "it is not an owner of the key at that time".into(),
+                _ => "no message is sent to it".into(),
             };
-            return (write.started_at, format!("{name} does not get the write, since {reason}"));
+            return (write.started_at, format!("{name} does not receive the write because {reason}"));
         };
         let later = write
             .replica_events
             .iter()
             .find(|(time, replica, fate)| *replica == node && *time > until && *fate == ReplicaEvent::Stored);
-        let later = later.map_or(String::new(), |(time, ..)| format!("; it has it only at {}", timestamp(*time)));
+        let later = later
+            .map_or(String::new(), |(time, ..)| format!("; the write is not stored there until {}", timestamp(*time)));
         let clause = match fate {
-            ReplicaEvent::Sent => format!("the write to {name} is still on its way"),
-            ReplicaEvent::Dropped(DropReason::Cut) => format!("a network cut keeps the write from {name}"),
+            ReplicaEvent::Sent => format!("the write to {name} is still in flight"),
+            ReplicaEvent::Dropped(DropReason::Cut) => format!("a network partition blocks the write to {name}"),
             ReplicaEvent::Dropped(_) => format!("the write to {name} is lost in the network"),
-            ReplicaEvent::ReceiverDown => format!("{name} is down, and misses the write"),
-            ReplicaEvent::ReceiverPaused => format!("{name} is paused, and does not handle the write yet"),
-            ReplicaEvent::Received => format!("{name} has received the write, but has not stored it"),
-            ReplicaEvent::Shed => format!("{name} is overloaded or too late, and drops the write"),
+            ReplicaEvent::ReceiverDown => format!("{name} is down and misses the write"),
+            ReplicaEvent::ReceiverPaused => format!("{name} is paused and has not processed the write yet"),
+            ReplicaEvent::Received => format!("{name} has received the write but not stored it"),
+            ReplicaEvent::Shed => format!("{name} drops the write due to overload or an expired deadline"),
             ReplicaEvent::Stored => format!("{name} stores the write"),
             ReplicaEvent::Hinted(owner) => format!("{name} keeps the write as a hint for {}", self.node_name(owner)),
             ReplicaEvent::Displaced(winner) => {
-                format!("{name} keeps {} in the place of the write", self.describe_replacement(winner, write))
+                format!("{name} keeps {} instead of the write", self.describe_replacement(winner, write))
             }
-            ReplicaEvent::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, and the write with it"),
+            ReplicaEvent::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, including the write"),
             ReplicaEvent::Destroyed(DiskFate::TailLost) => {
-                format!("{name} loses power before it has flushed the write")
+                format!("{name} loses power before flushing the write")
             }
-            ReplicaEvent::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in its memory"),
+            ReplicaEvent::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in memory"),
             ReplicaEvent::Discarded if write.is_delete() => format!("{name} discards the tombstone"),
             ReplicaEvent::Discarded => format!("{name} discards the write"),
-            ReplicaEvent::HintDropped => format!("the hint in which {name} has kept the write expires"),
-            ReplicaEvent::HandedOff => format!("{name} hands the write over to an owner, and deletes its own copy"),
-            ReplicaEvent::CleanedUp => format!("a cleanup of {name} deletes the write"),
+            ReplicaEvent::HintDropped => format!("the hint for the write expires on {name}"),
+            ReplicaEvent::HandedOff => format!("{name} hands the write off to an owner and deletes its own copy"),
+            ReplicaEvent::CleanedUp => format!("a cleanup on {name} deletes the write"),
         };
         let is_pending = matches!(fate, ReplicaEvent::Sent | ReplicaEvent::Received) && until != SimTime::MAX;
         (if is_pending { until } else { time }, clause + &later)
@@ -186,7 +194,7 @@ impl WriteTracker<'_> {
         let (time, ..) = write.replica_events.iter().rfind(|(.., fate)| matches!(fate, ReplicaEvent::Displaced(_)))?;
         let kept = self.distinct_subject(winner, write);
         let dropped = self.distinct_subject(write, winner);
-        Some((*time, format!("the last replica keeps {kept}, and drops {dropped}")))
+        Some((*time, format!("the last replica keeps {kept} and drops {dropped}")))
     }
 
     pub(super) fn describe_cause(&self, read: &TrackedOp, write: &TrackedOp) -> String {
@@ -199,7 +207,8 @@ impl WriteTracker<'_> {
             None if cause == StaleReadCause::OwnersChanged
                 && read.owners.iter().all(|node| write.owners.contains(node)) =>
             {
-                "the owners of the key are changing, and only one of the two coordinators knows of the latest step"
+                "the key's owners are changing, and only one of the two coordinators has seen the latest membership \
+                 change"
                     .into()
             }
             None if cause == StaleReadCause::NoOverlap && r + w <= n => {
@@ -208,10 +217,10 @@ impl WriteTracker<'_> {
             None if cause == StaleReadCause::NoOverlap
                 && read.quorum_replicas.iter().all(|node| !write.quorum_replicas.contains(node)) =>
             {
-                "the read and the write were answered by different replicas".into()
+                "the read and the write were served by different replicas".into()
             }
             None if cause == StaleReadCause::NoOverlap => {
-                "no replica that answered had the write at that moment".into()
+                "none of the replicas that responded had the write at that time".into()
             }
             None => cause.description().into(),
         }
@@ -226,7 +235,7 @@ impl WriteTracker<'_> {
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
             let description = self.names.action(&self.names.config.steps[skew.step as usize].action);
             if skew.has_ended {
-                format!("{description} until shortly before, and its timestamps never go back")
+                format!("{description} until shortly before, and that clock's timestamps never decrease")
             } else {
                 description
             }
@@ -242,16 +251,22 @@ impl WriteTracker<'_> {
                 format!("{winner} came first but has the higher timestamp{skew_suffix}, so it wins over {loser}")
             }
             Scheme::LastWriteWins => format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
-            _ if is_truncated => format!("a truncated vector clock makes {winner} seem to have seen {loser}"),
+            _ if is_truncated => format!("a truncated vector clock makes {winner} appear to supersede {loser}"),
             Scheme::VectorClock { .. } if hiding_write.ended_at() <= write.started_at => {
                 format!(
-                    "{loser} gets a vector clock that is not above that of {winner}, which came first, so replicas ignore it"
+                    "{loser} gets a vector clock that is not greater than that of {winner}, which came first, so \
+                     replicas ignore it"
                 )
             }
             Scheme::VectorClock { .. } => {
-                format!("{winner} had not seen {loser}, but replaces it, since a vector clock counts per coordinator")
+                format!(
+                    "{winner} had not seen {loser} but replaces it, because vector clocks have one counter per \
+                     coordinator"
+                )
             }
-            Scheme::Dotted => format!("{winner} had not seen {loser}, but its clock has that dot from another write"),
+            Scheme::Dotted => {
+                format!("{winner} had not seen {loser}, but its clock contains the same dot from another write")
+            }
         }
     }
 
@@ -262,8 +277,8 @@ impl WriteTracker<'_> {
             ReplicaEvent::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             ReplicaEvent::Discarded | ReplicaEvent::CleanedUp => Some("discarded"),
             ReplicaEvent::HintDropped => Some("a hint that expired before it was delivered"),
-            ReplicaEvent::Stored => Some("left on a non-owner that never hands it off"),
-            ReplicaEvent::Hinted(_) => Some("a hint that never reaches an owner"),
+            ReplicaEvent::Stored => Some("left on a non-owner that never handed it off"),
+            ReplicaEvent::Hinted(_) => Some("a hint that never reached an owner"),
             _ => None,
         });
         match Vec::from_iter(std::collections::BTreeSet::from_iter(reasons)) {

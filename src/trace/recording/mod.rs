@@ -202,9 +202,9 @@ impl MessageRole {
         match self {
             MessageRole::Digest => "digest",
             MessageRole::SecondRound => "second round",
-            MessageRole::Relay => "to relay",
+            MessageRole::Relay => "to forward",
             MessageRole::Refusal => "connection refused",
-            MessageRole::Reap => "remove the tombstone",
+            MessageRole::Reap => "remove tombstone",
             MessageRole::Shutdown => "shutting down",
             MessageRole::ConnectionClosed => "connection closed",
         }

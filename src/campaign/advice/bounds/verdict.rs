@@ -173,7 +173,7 @@ impl Requirement {
         let (fit, note) = match [value, worst_case].map(|end| end.map(|end| self.allows(end))) {
             [Some(true), Some(true)] => (Fit::Meets, ""),
             [Some(false), Some(false)] => (Fit::Fails, ""),
-            [None, _] => (Fit::Undecided, "the nines are inconclusive"),
+            [None, _] => (Fit::Undecided, "the `nines` estimate is inconclusive"),
             _ => (Fit::Undecided, NEAR_LIMIT_MESSAGE),
         };
         let verdict =
@@ -396,13 +396,15 @@ impl Requirement {
         let reason = readings.iter().find_map(|reading| match *reading {
             Reading::Impossible => Some("cannot hold with this configuration".into()),
             Reading::TooFewSamples if !estimate.pools_samples => {
-                Some(format!("too few samples: a run needs {}", humanize::with_commas(needed)))
+                Some(format!("too few samples: each run needs {}", humanize::with_commas(needed)))
             }
             Reading::AtLeast(minimum) if self.applies_to_each_run() && is_undecided(minimum) => {
                 Some(self.unfinished_note())
             }
-            Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
-            Reading::Unknown => Some("some runs have no value for it".into()),
+            Reading::NotStored => {
+                Some("results in an older format lack the required latencies; run the sweep again".into())
+            }
+            Reading::Unknown => Some("some runs have no value for this metric".into()),
             _ => None,
         });
         if reason.is_some() {
@@ -434,7 +436,7 @@ impl Requirement {
             "add seeds".into()
         };
         Some(format!(
-            "too few samples: {} of {}; {remedy}",
+            "too few samples: got {}, need {}; {remedy}",
             humanize::with_commas(operations),
             humanize::with_commas(needed)
         ))
@@ -442,10 +444,10 @@ impl Requirement {
 
     fn unfinished_note(&self) -> String {
         match self.query().and_then(|query| query.metric.distribution()?.op_class()) {
-            Some(_) => "operations that never ended decide it".into(),
+            Some(_) => "the result depends on operations that never finished".into(),
             None => {
                 let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());
-                cause.unwrap_or("not over when some runs ended").into()
+                cause.unwrap_or("still in progress when some runs ended").into()
             }
         }
     }
@@ -546,7 +548,7 @@ mod tests {
             // If 20 runs show no problem, the upper confidence limit for the fraction of runs with one is 1 −
             // 0.025^(1/20) = 0.168, or about 1 in 6.
             let note = bound.analyze(&event_readings(&[1; 20]), TAIL_95, true).verdict.note;
-            assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
+            assert_eq!(note, "based on 20 runs; a problem that affects fewer than 1 in 6 runs could be missed");
         }
     }
 

@@ -21,8 +21,8 @@ fn packet_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String>
         return None;
     }
     Some(
-        "nothing resends lost messages, so operations time out; \
-         --set 'network.connections={\"recovers_losses\":true}' does, like TCP"
+        "lost messages are not retransmitted, so operations time out; use \
+         --set 'network.connections={\"recovers_losses\":true}' to retransmit them as TCP does"
             .into(),
     )
 }
@@ -47,7 +47,7 @@ fn default_mix_notice(config: &RunConfig, measured: &Measured) -> Option<String>
     if !is_default || !has(Metric::Lost(LossCause::LastWriteWins)) || has(Metric::ShadowedWrites) {
         return None;
     }
-    Some(r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into())
+    Some(r#"the default `mix` includes updates (read, then write), and last-write-wins loses one of two concurrent updates; use "mix": {"get": 9, "put": 1} for plain writes"#.into())
 }
 
 /// Warns if operations failed during a rolling crash that is not announced. The user probably meant a rolling restart,
@@ -65,8 +65,8 @@ fn rolling_crash_notice(config: &RunConfig, measured: &Measured) -> Option<Strin
         is_kill && step.turn.is_some() && measured.failures_during(fault) > 0
     })?;
     let name =
-        config.steps[crash.step as usize].name.as_ref().map_or("the crash in turn".into(), |name| format!("`{name}`"));
+        config.steps[crash.step as usize].name.as_ref().map_or("the rolling crash".into(), |name| format!("`{name}`"));
     Some(format!(
-        r#"{name} kills its nodes without warning, so operations fail; "crash": {{"nodes": …, "announced": true}} drains them first"#
+        r#"{name} kills nodes without warning, so operations fail; use "crash": {{"nodes": …, "announced": true}} to drain them first"#
     ))
 }

@@ -34,10 +34,11 @@ pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunEnd) -> Option<Not
     let total = pluralize(end.faults.len(), "fault");
     let remedy = match config.after_recovery {
         Some(_) => "raise `duration.at_most`",
-        None => r#""duration": { "after_recovery": "1s", "at_most": "1h" } keeps the load going"#,
+        None => r#"set "duration": { "after_recovery": "1s", "at_most": "1h" } to keep the load running"#,
     };
     let text = format!(
-        "{} of {total} began after the load had ended, first of `{first}`, which waits for an earlier step; {remedy}",
+        "{} of {total} began after the load had ended, starting with `{first}`, which waits for an earlier step; \
+         {remedy}",
         with_commas(late.len() as u64)
     );
     Some(Notice::new(NoticeKind::Untested, text))
@@ -97,14 +98,14 @@ fn explain_ineffective_skew(config: &RunConfig, fault: &FaultResult) -> Option<&
     };
     let versioning = &config.node.versioning;
     if versioning.scheme != Scheme::LastWriteWins {
-        return Some("no timestamps order the writes here");
+        return Some("this versioning scheme does not order writes by timestamp");
     }
     match versioning.stamp {
-        StampClock::Client => clients.is_empty().then_some("clients give the timestamps here, not nodes"),
+        StampClock::Client => clients.is_empty().then_some("timestamps are assigned by clients here, not by nodes"),
         StampClock::Node | StampClock::Wall => {
-            nodes.is_empty().then_some("nodes give the timestamps here, not clients")
+            nodes.is_empty().then_some("timestamps are assigned by nodes here, not by clients")
         }
-        StampClock::Lamport => Some("the timestamps are counters here"),
+        StampClock::Lamport => Some("timestamps are logical (Lamport) counters here"),
     }
 }
 

@@ -159,12 +159,16 @@ fn utilization_notice(
         windows.extend(busy_windows.into_iter().filter(|other| other != name));
     }
     if !is_busy_overall && clients_unaffected(config, measured, window) {
-        return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}: clients were not slower then")));
+        return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}, but clients were not significantly slower")));
     }
 
     text += &format!(": {}", describe_saturation(resource, utilization));
     if windows.len() > 1 {
-        text += &format!("; also over {} {}", format_whole_percent(threshold), format_windows(&windows[1..]));
+        text += &format!(
+            "; utilisation also exceeded {} {}",
+            format_whole_percent(threshold),
+            format_windows(&windows[1..])
+        );
     }
     let kind = if is_busy_overall { NoticeKind::Saturated } else { NoticeKind::Other };
     Some(Notice::new(kind, text).with_subject(utilization_subject(resource, utilization, windows)))
@@ -215,8 +219,10 @@ fn clients_unaffected(config: &RunConfig, measured: &Measured, window: u32) -> b
 /// sampled run represents. Raising the limit is not a sure remedy, since the limit may be what protects the disks.
 fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
-    let cause =
-        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", with_commas(limit.into()));
+    let cause = format!(
+        "each coordinator admits at most {} at a time (`cluster.coordination.admission.limit`)",
+        pluralize(limit, "request")
+    );
     if !measured.has_full_load() {
         let windows =
             (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= MIN_OVERLOAD_DURATION);
@@ -224,7 +230,10 @@ fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<Str
             windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
         let is_full = utilizations.any(|(_, utilization)| utilization >= HIGH_UTILIZATION);
         return is_full.then(|| {
-            format!("at the full load requests would wait for admission or be refused, which a sample does not show: {cause}")
+            format!(
+                "at full load, requests would wait for admission or be refused, which a sampled run does not show: \
+                 {cause}"
+            )
         });
     }
     let stats = measured.stats(&Scope::default());
@@ -232,10 +241,10 @@ fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<Str
     let wait = wait.map_or_else(String::new, |ms| format!(", {ms:.1} ms on average"));
     let effect = match (stats.admission_waited, stats.admission_refused) {
         (0, 0) => return None,
-        (0, refused) => format!("admission was refused to {}", pluralize(refused, "request")),
+        (0, refused) => format!("admission control refused {}", pluralize(refused, "request")),
         (waited, 0) => format!("{} waited for admission{wait}", pluralize(waited, "request")),
         (waited, refused) => format!(
-            "{} waited for admission{wait}, and it was refused to {}",
+            "{} waited for admission{wait}, and admission control refused {}",
             pluralize(waited, "request"),
             with_commas(refused)
         ),
@@ -249,7 +258,7 @@ fn idle_group_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<
     let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
     let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
     idle.map(|(group, _)| {
-        format!("clients {} began no operation in the measured time, so nothing is known of them", group.name)
+        format!("client group {} started no operations in the measured period, so it has no results", group.name)
     })
 }
 
@@ -267,13 +276,15 @@ fn stand_in_load_notice(config: &RunConfig, measured: &Measured) -> Option<Strin
     Some(match measured.value(&Metric::StandInsFraction, &whole_run).number() {
         Some(fraction) if fraction > 0.0 => {
             format!(
-                "busy replicas were late, and stand-ins added to the load in {} of the requests",
+                "busy replicas missed the peer timeout, so {} of requests also used stand-ins, which added to the \
+                 load",
                 humanize::precise_percent(fraction)
             )
         }
         _ => {
             format!(
-                "busy replicas were late, so {:.0} further nodes per 100 requests added to the load",
+                "busy replicas missed the peer timeout, so coordinators contacted {:.0} extra nodes per 100 \
+                 requests, which added to the load",
                 100.0 * extra_per_request
             )
         }
@@ -295,8 +306,8 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
     let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
-        "closed clients {} sent nothing while they waited up to {:.0} ms, so their {percentile} lacks about {omitted:.0} slow \
-         operations (coordinated omission): use an `open` arrival",
+        "closed-loop client group {} sent no requests while waiting up to {:.0} ms, so its {percentile} omits about \
+         {omitted:.0} slow operations (coordinated omission); use an `open` arrival",
         group.name,
         latency.max() as f64 / 1e6
     ))
@@ -317,8 +328,9 @@ fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &Measured) 
         return None;
     }
     Some(format!(
-        "{} of clients {} waited for their session, {:.1} ms on average, which counts as latency; if a client of the \
-             trace is a whole service, set `\"trace_overlaps\": true`",
+        "{} in the trace of client group {} waited for earlier operations of the same session, {:.1} ms on average, \
+         which counts as latency; if each client in the trace represents a whole service, set `\"trace_overlaps\": \
+         true`",
         pluralize(rows, "row"),
         group.name,
         waited.as_ms() / rows as f64
@@ -348,16 +360,16 @@ impl WorkerPool {
 
     fn name(&self) -> &'static str {
         match self.serves {
-            [true, true] => "the disks",
-            [true, false] => "the workers for reads",
-            [false, _] => "the workers for writes",
+            [true, true] => "disk capacity",
+            [true, false] => "read worker capacity",
+            [false, _] => "write worker capacity",
         }
     }
 
     /// Formats the scenario field that sets the number of workers, with its value.
     fn describe_field(&self, storage: &Storage) -> String {
         let field = if self.serves[0] || storage.workers == Some(self.workers) { "workers" } else { "write_workers" };
-        let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
+        let lanes = if storage.workers_per_partition { " across all partitions" } else { "" };
         format!("`cluster.storage.{field}` (now {}{lanes})", self.workers)
     }
 }
@@ -388,12 +400,12 @@ pub(crate) fn predict_overload(config: &RunConfig) -> Option<String> {
         None => format!(" or raise {}", pool.describe_field(storage)),
     };
     Some(format!(
-        "{}the load alone takes {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
+        "{}the client load alone needs {} of {} ({offered:.0} of {:.0} ops/s){}; lower the load{more_workers}",
         phase_prefix(config, phase),
         format_whole_percent(load),
         pool.name(),
         offered / load,
-        if calls_stand_ins { ", and hinted writes add to it" } else { "" },
+        if calls_stand_ins { ", and hinted writes add more" } else { "" },
     ))
 }
 
@@ -474,7 +486,7 @@ mod tests {
         // second, so they can serve 6 s / 4.5 ms = 1,333 operations per second.
         assert_eq!(predict_overload(&config(1_000)), None, "75%");
         let notice = predict_overload(&config(2_000)).expect("150%");
-        assert!(notice.contains("150% of the disks (2000 of 1333 ops/s)"), "{notice}");
+        assert!(notice.contains("150% of disk capacity (2000 of 1333 ops/s)"), "{notice}");
     }
 
     #[test]

@@ -52,8 +52,8 @@ fn max_over_nodes(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
 fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<String> {
     if batch_ms > MAX_BATCH_FRACTION * total_ms {
         Some(format!(
-            "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
-             arrives up to {} too early",
+            "{cause} too large for `cluster.{mechanism}.throttle` to be accurate: the first batch is not throttled, \
+             so data arrives up to {} too early",
             duration_ms(batch_ms)
         ))
     } else {

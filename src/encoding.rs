@@ -57,7 +57,7 @@ impl fmt::Display for SchemaMismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path: Vec<&str> = self.path.iter().rev().map(String::as_str).collect();
         match path[..] {
-            [] => write!(f, "it must be {}", self.expected),
+            [] => write!(f, "the value must be {}", self.expected),
             _ => write!(f, "`{}` must be {}", path.join(".").replace(char::is_control, " "), self.expected),
         }
     }
@@ -141,7 +141,7 @@ macro_rules! keyed {
                     $all.iter()
                         .copied()
                         .find(|variant| *json == $key(*variant))
-                        .ok_or(SchemaMismatch::new("one of its known words"))
+                        .ok_or(SchemaMismatch::new("one of the allowed values"))
                 }
 
                 fn schema() -> Json {
@@ -191,8 +191,8 @@ fn may_be_missing(rules: &[FieldRule]) -> bool {
 pub(crate) fn decode_field<T: Encoded>(object: &Json, name: &str, rules: &[FieldRule]) -> Result<T, SchemaMismatch> {
     let value = match object.get(name) {
         Some(json) => T::decode(json),
-        None if may_be_missing(rules) => T::empty().ok_or(SchemaMismatch::new("there")),
-        None => Err(SchemaMismatch::new("there")),
+        None if may_be_missing(rules) => T::empty().ok_or(SchemaMismatch::new("present")),
+        None => Err(SchemaMismatch::new("present")),
     };
     value.map_err(|mismatch| mismatch.with_parent(&name))
 }
@@ -232,7 +232,7 @@ macro_rules! whole_numbers {
             }
 
             fn decode(json: &Json) -> Result<$type, SchemaMismatch> {
-                json.as_u64().and_then(|whole| whole.try_into().ok()).ok_or(SchemaMismatch::new("a whole number"))
+                json.as_u64().and_then(|whole| whole.try_into().ok()).ok_or(SchemaMismatch::new("an unsigned integer"))
             }
 
             fn schema() -> Json {
@@ -294,7 +294,7 @@ impl Encoded for String {
     }
 
     fn decode(json: &Json) -> Result<String, SchemaMismatch> {
-        json.as_str().map(String::from).ok_or(SchemaMismatch::new("a text"))
+        json.as_str().map(String::from).ok_or(SchemaMismatch::new("a string"))
     }
 
     fn schema() -> Json {
@@ -370,7 +370,7 @@ impl<T: Encoded> Encoded for (T, T) {
     }
 
     fn decode(json: &Json) -> Result<(T, T), SchemaMismatch> {
-        <[T; 2]>::try_from(Vec::decode(json)?).map(Into::into).map_err(|_| SchemaMismatch::new("a list of two"))
+        <[T; 2]>::try_from(Vec::decode(json)?).map(Into::into).map_err(|_| SchemaMismatch::new("a list of two items"))
     }
 
     fn schema() -> Json {
@@ -500,11 +500,11 @@ mod tests {
     #[test]
     fn decode_error_includes_path() {
         let error_message = |json: Json| Named::<Vec<Part>>::decode(&json).expect_err("it does not fit").to_string();
-        assert_eq!(error_message(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be there");
+        assert_eq!(error_message(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be present");
         assert_eq!(
             error_message(json!({ "a": [{ "name": "", "share": 1, "notes": ["", 2] }] })),
-            "`a.0.notes.1` must be a text"
+            "`a.0.notes.1` must be a string"
         );
-        assert_eq!(error_message(json!([])), "it must be an object");
+        assert_eq!(error_message(json!([])), "the value must be an object");
     }
 }

@@ -15,7 +15,7 @@ pub fn to_py_err(py: Python<'_>, error: &Error) -> PyErr {
         Error::Output(_) | Error::Stored { .. } | Error::Bug(_) => {
             return new_exception(py, "OutputError", (error.reason(),));
         }
-        Error::SeveralSettings { count, .. } => format!("{count} settings: choose one with `setting`"),
+        Error::SeveralSettings { count, .. } => format!("found {count} settings; choose one with `setting`"),
         _ => error.reason(),
     };
     let to_tuple = |problem: Problem| {

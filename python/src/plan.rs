@@ -33,7 +33,7 @@ impl Ongoing {
         work: impl FnOnce(&mut Option<SweepWriter>) -> Option<Result<T, Error>> + Send,
     ) -> PyResult<T> {
         let result = without_gil(py, || self.0.lock().ok().and_then(|mut writer| work(&mut writer)).transpose())?;
-        result.ok_or_else(|| new_exception(py, "OutputError", ("the sweep is finished or damaged",)))
+        result.ok_or_else(|| new_exception(py, "OutputError", ("the sweep has already finished, or failed earlier",)))
     }
 }
 

@@ -145,7 +145,7 @@ impl Error {
         Error::Bug(if plugin::is_policy_failure(message) {
             message.into()
         } else {
-            format!("a bug of the program: {message}; please report it with this command")
+            format!("internal error: {message}; please report this bug and include the command you ran")
         })
     }
 

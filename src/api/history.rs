@@ -129,8 +129,12 @@ impl History {
     /// Returns [`Error::Input`] if the history has numeric values and `initial` is neither a number nor `any`.
     pub fn check_with(self, options: &HistoryOptions) -> Result<HistoryCheck, Error> {
         let number = |value: &String| {
-            let invalid =
-                || Error::input(format!("--initial: the values of {} are numbers (got {value:?})", self.name));
+            let invalid = || {
+                Error::input(format!(
+                    "--initial: expected a number because {} has numeric values, got {value:?}",
+                    self.name
+                ))
+            };
             self.history.number(value).ok_or_else(invalid)
         };
         let is_a_value = self.history.number(ANY).is_some_and(|index| index < self.history.texts.len() as i64);

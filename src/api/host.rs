@@ -66,7 +66,7 @@ pub trait Host: Send + Sync {
 
 fn panic_message(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
-    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
+    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("panic with no message")
 }
 
 /// A host that uses this number of threads. Zero means one for each CPU that the process may use.

@@ -88,7 +88,7 @@ pub fn seeds(text: &str) -> Result<Seeds, Error> {
 /// Returns [`Error::Input`] if there is no such property.
 pub fn property(name: &str) -> Result<Property, Error> {
     let names = Property::ALL.iter().map(|property| property.name());
-    Property::from_name(name).ok_or_else(|| Error::input(format!("no such property{}", suggestion(name, names))))
+    Property::from_name(name).ok_or_else(|| Error::input(format!("unknown property{}", suggestion(name, names))))
 }
 
 /// Parses a kind of trace event, such as `hints`.

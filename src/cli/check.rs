@@ -70,7 +70,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, CliError> {
     let simulated = duration_ms(check.simulated_ms());
     let seeds = pluralize(count, "seed");
     print_message(&format!(
-        "{seeds} in {seconds:.1} s, {speed:.digits$} per second: {events} events, {simulated} simulated"
+        "{seeds} in {seconds:.1} s ({speed:.digits$} per second): {events} events, {simulated} of simulated time"
     ));
     for Listing { name, about } in check.missed_coverage_points() {
         print_message(&format!("coverage point {name} was not reached: {about}"));
@@ -175,7 +175,8 @@ fn write_counterexamples(
         check.write_stories(directory)
     };
     result.unwrap_or_else(|error| {
-        check.report.output_error = Some(format!("{error}; no story was written, --out names another directory"));
+        check.report.output_error =
+            Some(format!("{error}; no counterexample was written; use --out to choose another directory"));
         Vec::new()
     })
 }
@@ -188,7 +189,7 @@ fn report_written_files(check: &ExhaustiveCheck, paths: &[PathBuf], printed_text
     for path in paths {
         let path = path.display().to_string();
         if !quiet && !printed_text.contains(&path) {
-            print_message(&format!("story in {path}"));
+            print_message(&format!("counterexample written to {path}"));
         }
     }
 }

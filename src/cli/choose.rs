@@ -9,8 +9,8 @@ use super::{CommonOptions, ResultFormat, load};
 use crate::{ChooseOptions, Destination, FolderKind, Seeds, is_same_path, parse};
 
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/choose")))]
-#[command(mut_arg("force", |arg| arg.help("Overwrite other results")))]
+#[command(mut_arg("out", |arg| arg.help("Output directory; the default is results/NAME/choose")))]
+#[command(mut_arg("force", |arg| arg.help("Overwrite existing results")))]
 pub(super) struct ChooseArguments {
     /// Scenario file, example name, or directory of a finished sweep; `-` is standard input
     file: String,
@@ -65,7 +65,7 @@ pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, CliError> {
 fn choose_from_results(arguments: ChooseArguments) -> Result<u8, CliError> {
     if let Some(option) = simulation_only_option(&arguments) {
         return input_error(format!(
-            "{option} needs a scenario: `choose` simulates nothing for a directory of results"
+            "{option} requires a scenario, because `choose` runs no simulations when given a results directory"
         ));
     }
     let ChooseArguments { file, bounds, jobs, results, format, details, .. } = arguments;
@@ -73,7 +73,7 @@ fn choose_from_results(arguments: ChooseArguments) -> Result<u8, CliError> {
     if let (Some(out), Some(source)) = (&results.out, sweep_results.path())
         && is_same_path(out, source)
     {
-        return input_error(format!("--out: {} holds the sweep itself; name another directory", out.display()));
+        return input_error(format!("--out: {} contains the input sweep; choose another directory", out.display()));
     }
 
     let options = ChooseOptions { require: bounds.require, rank_by: bounds.by, policies: load::policies().clone() };

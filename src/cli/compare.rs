@@ -32,7 +32,7 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, CliError> {
     let mut new = open_set(&arguments.new, &arguments.old)?;
     if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
         let reason =
-            "has the results of one scenario and those of a suite; write the current ones to an empty directory";
+            "contains results of both a single scenario and a suite; write the current results to an empty directory";
         return input_error(format!("{}: {reason}", mixed.display()));
     }
     new.add_later_results()?;
@@ -41,7 +41,7 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, CliError> {
         print_message(note);
     }
     if new.finished.is_empty() {
-        return input_error(format!("{}: no scenario of its last suite has finished", arguments.new.display()));
+        return input_error(format!("{}: no scenario finished in the last suite run", arguments.new.display()));
     }
     if !old.is_single() || !new.is_single() {
         let report = compare_suites(&old, &new, &options)?;
@@ -63,7 +63,7 @@ fn compare_suites(old: &ResultSet, new: &ResultSet, options: &CompareOptions) ->
     let pairings = old.pairings_with(new);
     if pairings.iter().all(|pairing| matches!(pairing.status, PairStatus::OnlyOld | PairStatus::OnlyNew)) {
         return input_error(format!(
-            "no scenario is on both sides: {}; {}. Name one directory of results on each side",
+            "the two sides have no scenario in common: {}; {}. Specify a single results directory for each side",
             old.describe_contents(),
             new.describe_contents()
         ));
@@ -99,7 +99,7 @@ fn compare_pair(name: &str, old: &Results, new: &Results, options: &CompareOptio
 fn reject_file_path(path: &Path) -> Result<&Path, CliError> {
     if path.is_file() {
         return input_error(format!(
-            "{}: needs a directory of results, such as `sweep FILE -o DIR` writes",
+            "{}: expected a results directory, such as one written by `sweep FILE -o DIR`",
             path.display()
         ));
     }
@@ -112,7 +112,7 @@ pub(super) fn open_single_result(path: &Path) -> Result<Results, CliError> {
         |candidates| {
             let names: Vec<_> =
                 candidates.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
-            input_error(format!("{}: holds several results; name one of {}", path.display(), names.join(", ")))
+            input_error(format!("{}: contains multiple results; specify one of {}", path.display(), names.join(", ")))
         },
     )
 }

@@ -7,7 +7,7 @@ use super::{CommonOptions, sweep};
 use crate::{Drills, Plan};
 
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME-drills/sweep")))]
+#[command(mut_arg("out", |arg| arg.help("Output directory; the default is results/NAME-drills/sweep")))]
 // Drills replace the axes, so `--axis` is hidden and only parsed to be rejected with that explanation.
 #[command(mut_arg("axis", |arg| arg.hide(true)))]
 pub(super) struct DrillArguments {
@@ -42,7 +42,7 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, CliError> {
     if let Some(path) = write {
         scenario.check_derived_output(path)?;
         if path.exists() && !common.results.force {
-            return input_error(format!("{}: already exists; --force overwrites it", path.display()));
+            return input_error(format!("{}: already exists; use --force to overwrite it", path.display()));
         }
         let parent_dir = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
         let data_dir = parent_dir(Path::new(file)).filter(|source_dir| Some(source_dir) != parent_dir(path).as_ref());

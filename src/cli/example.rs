@@ -29,14 +29,15 @@ pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, CliError> {
     if path.as_os_str() == "-" {
         let example = Scenario::example(name)?;
         if Scenario::example_has_data(name) {
-            print_message("note: this example needs a data file, which `-o FILE` writes beside it");
+            print_message("note: this example needs a data file; use `-o FILE` to write both files");
         }
         return print_data(example.source().text().as_bytes());
     }
     print_paths(Scenario::save_example(name, &path, arguments.force)?)?;
     if arguments.out.is_none() && !std::io::stdout().is_terminal() {
         print_message(
-            "note: standard output has only the name of the file; `-o FILE` chooses it, and `-o -` prints the scenario",
+            "note: only the file name was printed to standard output; use `-o FILE` to choose the name, or `-o -` \
+             to print the scenario",
         );
     }
     print_message(&format!("run it: {}", Scenario::load(path)?.policies(super::load::policies()).command("run")));
@@ -52,7 +53,10 @@ fn list_examples(show_all: bool) -> Result<u8, CliError> {
     let mut groups: Vec<String> =
         Scenario::examples_by_purpose().take(if show_all { usize::MAX } else { 1 }).map(format_group).collect();
     if !show_all {
-        groups.push(format!("`dynamo-sim example --all` lists all {}, by purpose.\n", examples.len()));
+        groups.push(format!(
+            "Run `dynamo-sim example --all` to list all {} examples, grouped by purpose.\n",
+            examples.len()
+        ));
     }
     print_data(groups.join("\n").as_bytes())
 }

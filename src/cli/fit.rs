@@ -89,7 +89,7 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, CliError> {
             print_data(calibration.csv().as_bytes())?
         }
     };
-    files.scenario.inspect(|path| print_message(&format!("fitted scenario in {}", path.display())));
-    print_message(&format!("figure in {}", files.figure.display()));
+    files.scenario.inspect(|path| print_message(&format!("fitted scenario written to {}", path.display())));
+    print_message(&format!("figure written to {}", files.figure.display()));
     Ok(EXIT_OK)
 }

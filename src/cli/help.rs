@@ -22,40 +22,40 @@ const INTRO_EXAMPLES: &str = "  dynamo-sim run tour                     simulate
 pub(super) const REPLAY: &str = "\
 Examples:
   dynamo-sim replay results/quickstart/run-1                   a stored run
-  dynamo-sim replay results/curves/sweep                       all runs and numbers of a sweep
+  dynamo-sim replay results/curves/sweep                       all runs and metrics of a sweep
   dynamo-sim replay results/curves/sweep --setting 4 --seed 2  one of its runs
-  dynamo-sim replay mine.json --seed 7 --verify                in two processes
+  dynamo-sim replay mine.json --seed 7 --verify                compare two processes
 
-Exit status with results or --expect-digest: 0 if all is the same, otherwise 1.";
+Exit status with results or --expect-digest: 0 if everything matches, otherwise 1.";
 
 pub(super) const RUN: &str = "\
 Examples:
   dynamo-sim run quickstart                               an example
   dynamo-sim run mine.json --seeds 1..20                  a file, twenty seeds
-  dynamo-sim run suite/*.json                             several, in one report
-  dynamo-sim run mine.json --set cluster.replication.r=1  one field changed";
+  dynamo-sim run suite/*.json                             several files, one report
+  dynamo-sim run mine.json --set cluster.replication.r=1  override one field";
 
 pub(super) const SWEEP: &str = "\
 Examples:
-  dynamo-sim sweep nrw-tradeoff --dry-run  the planned runs and their cost
-  dynamo-sim sweep nrw-tradeoff            all settings with all seeds
-  dynamo-sim sweep nrw-tradeoff --resume   the rest, after an interruption";
+  dynamo-sim sweep nrw-tradeoff --dry-run  show the planned runs and their cost
+  dynamo-sim sweep nrw-tradeoff            run all settings with all seeds
+  dynamo-sim sweep nrw-tradeoff --resume   continue after an interruption";
 
 pub(super) const CHOOSE: &str = "\
 Examples:
   dynamo-sim choose mine.json --require 'get.latency.p999<20ms' --require 'stale.fraction<0.1%'
   dynamo-sim choose mine.json --require 'ops.success in down>=99.9%' --by put.latency.p99
   dynamo-sim choose results/mine/sweep --require 'stale.fraction<1%'   without simulating
-  dynamo-sim choose slo.json --budget 40   the file's axes, with its expectations as bounds
+  dynamo-sim choose slo.json --budget 40   use the file's expectations as bounds
 
-Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if that is undecided.";
+Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if undecided.";
 
 pub(super) const NINES: &str = "\
 Examples:
   dynamo-sim nines tokens-and-repair                      an example with eight settings
-  dynamo-sim nines racks-and-regions                      failures that come together
+  dynamo-sim nines racks-and-regions                      correlated failures
   dynamo-sim nines mine.json --precision 10%              also check the losses by simulation
-  dynamo-sim nines mine.json --set failures.disk.afr=0.1  worse disks";
+  dynamo-sim nines mine.json --set failures.disk.afr=0.1  less reliable disks";
 
 pub(super) const IMPORT: &str = "\
 Examples:
@@ -64,12 +64,12 @@ Examples:
   nodetool ring shop | dynamo-sim import - -o shop.json";
 
 pub(super) const FIT: &str = "\
-A LABEL says what a file does not, in words joined by commas: get or put, level:LEVEL,
+A LABEL adds comma-separated details that a file lacks: get or put, level:LEVEL,
 write-level:LEVEL, rate:RATE, client:NAME, tag:TAG, column:NAME, unit:us.
 
 Examples:
-  dynamo-sim fit cluster.json --measured proxy.txt                 only compare
-  dynamo-sim fit cluster.json --measured proxy.txt --free network  storage times are known
+  dynamo-sim fit cluster.json --measured proxy.txt                 compare without fitting
+  dynamo-sim fit cluster.json --measured proxy.txt --free network  fit only network delays
   dynamo-sim fit mine.json --measured quorum.txt --measured level:one=one.txt --free network,storage";
 
 pub(super) const DRILL: &str = "\
@@ -77,13 +77,13 @@ Drills: node-down, node-pause, node-slow, rolling-restart, rack-down, region-dow
 streaming, add-node, replace-node, long-outage; only if named: double-load, hot-key.
 
 Examples:
-  dynamo-sim drill cluster.json                      all that apply
-  dynamo-sim drill cluster.json region-down=10min    one, of this length
-  dynamo-sim drill cluster.json --write drills.json  as a scenario, for shards or `choose`";
+  dynamo-sim drill cluster.json                      run all applicable drills
+  dynamo-sim drill cluster.json region-down=10min    run one drill for 10 minutes
+  dynamo-sim drill cluster.json --write drills.json  save a scenario for shards or `choose`";
 
 pub(super) const CHECK: &str = "\
 Examples:
-  dynamo-sim check                                       random clusters, faults
+  dynamo-sim check                                       random clusters and faults
   dynamo-sim check mine.json --seeds 1..200              a file, with random faults
   dynamo-sim check mine.json --format junit > check.xml  for a CI system";
 
@@ -98,17 +98,17 @@ Exit status: 1 if anything is worse, otherwise 3 if anything is undecided, other
 pub(super) const PLOT: &str = "\
 Examples:
   dynamo-sim plot results/nrw-tradeoff/sweep                 all figures
-  dynamo-sim plot results/quickstart/run-1 --figure latency  one of them
+  dynamo-sim plot results/quickstart/run-1 --figure latency  a single figure
   dynamo-sim plot results/nrw-tradeoff/sweep --y get.latency.p99 --x r";
 
 pub(super) const TRACE: &str = "\
 Examples:
-  dynamo-sim trace one-write                              a line for each event
-  dynamo-sim trace quickstart --stale --from 20s          stale reads, and what they missed
+  dynamo-sim trace one-write                              one line per event
+  dynamo-sim trace quickstart --stale --from 20s          stale reads and the writes they missed
   dynamo-sim trace one-write --format svg -o picture.svg  a sequence diagram";
 
 pub(super) const COMPLETIONS: &str = "\
-To load them in each new shell, add this line:
+To load completions in every new shell, add this line:
   bash  ~/.bashrc                   eval \"$(dynamo-sim completions bash)\"
   zsh   ~/.zshrc, after compinit    source <(dynamo-sim completions zsh)
   fish  ~/.config/fish/config.fish  dynamo-sim completions fish | source";
@@ -122,12 +122,12 @@ pub(super) fn with_command_groups(command: clap::Command) -> clap::Command {
         let _ = writeln!(text, "\n{header}{group}:{header:#}");
         for member in *members {
             let about = command.find_subcommand(member).and_then(clap::Command::get_about);
-            let about = about.map_or("Print this message, or the help of a command".into(), ToString::to_string);
+            let about = about.map_or("Print this message or the help of a command".into(), ToString::to_string);
             let _ = writeln!(text, "  {literal}{member:11}{literal:#}  {about}");
         }
     }
     let _ = write!(text, "\n{header}Options:{header:#}\n{{options}}");
-    text.push_str("\n\nThe manual is in the folder docs/ of the source, and begins at docs/README.md.");
+    text.push_str("\n\nFor the manual, see docs/README.md in the source tree.");
     command.help_template(text)
 }
 

@@ -63,7 +63,7 @@ pub(super) struct HistoryArguments {
 /// Checks histories, or converts one to another format.
 pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, CliError> {
     if arguments.to.is_some() && arguments.files.len() > 1 {
-        return input_error("--to converts one file at a time");
+        return input_error("--to accepts only one file");
     }
     let mut statuses = Vec::new();
     let mut verdicts = Vec::new();
@@ -87,7 +87,7 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, CliError> {
         let check =
             history.check_with(&HistoryOptions { budget: arguments.budget, initial: arguments.initial.clone() })?;
         if is_empty {
-            print_message(&format!("{file}: note: there is nothing to check"));
+            print_message(&format!("{file}: note: the history has no operations to check"));
         }
         statuses.push(check.status().exit_code());
         match arguments.format {

@@ -133,12 +133,12 @@ impl TerminalHost {
             Progress::Experiments { done, budget } => {
                 // The runs that look for causes must not count towards the progress of the seeds.
                 runs.work_done = None;
-                Some(search_state(format!("looking for causes, {done} runs"), done, budget))
+                Some(search_state(format!("searching for causes, {done} runs"), done, budget))
             }
             Progress::Stories { setting, settings, faults, done, budget } => {
                 let prefix =
                     if settings > 1 { format!("setting {} of {settings}, ", setting + 1) } else { String::new() };
-                let text = format!("{prefix}{done} stories, now those with {}", crate::pluralize(faults, "fault"));
+                let text = format!("{prefix}{done} executions, now trying {}", crate::pluralize(faults, "fault"));
                 Some(search_state(text, setting as u64 * budget + done, (settings as u64).saturating_mul(budget)))
             }
             Progress::Fitting { rounds, runs, runs_max, error } => {

@@ -23,7 +23,7 @@ pub(super) struct ImportArguments {
     /// Overwrite an existing file
     #[arg(long)]
     force: bool,
-    #[command(flatten, next_help_heading = "What the files do not say")]
+    #[command(flatten, next_help_heading = "Values missing from the input files")]
     options: ClusterArguments,
 }
 
@@ -112,9 +112,9 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, CliError> {
     }
     import.save(&out, force)?;
     print_styled(&import.text(terminal_width()))?;
-    print_message(&format!("scenario in {}", out.display()));
+    print_message(&format!("scenario written to {}", out.display()));
     match import.fit_command(&out) {
-        Some(command) => print_message(&format!("compare it with the measured requests: {command}")),
+        Some(command) => print_message(&format!("compare it with the measured latencies: {command}")),
         None => print_message(&format!(
             "run it: {}",
             Scenario::from_bytes(&out.to_string_lossy(), Vec::new(), &out)?.command("run")

@@ -20,9 +20,11 @@ pub(super) fn list_metrics() -> Result<u8, CliError> {
         let entries: String = format_listings(&listings).split_inclusive('\n').flat_map(|line| ["  ", line]).collect();
         sections.push(format!("{heading}\n{entries}"));
     }
-    sections
-        .push("`--show` and `plot --y` take a metric, or one of the first six headings for its main numbers.\n".into());
-    sections.push("They also take `tail`, which breaks latency down into queues, network and timeouts.\n".into());
+    sections.push(
+        "`--show` and `plot --y` accept a metric, or one of the first six headings to select its main metrics.\n"
+            .into(),
+    );
+    sections.push("They also accept `tail`, which breaks latency down into queues, network and timeouts.\n".into());
     print_data(sections.join("\n").as_bytes())
 }
 

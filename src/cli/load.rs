@@ -49,7 +49,7 @@ pub(super) fn memory_limit() -> u64 {
 pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, CliError> {
     let local_file = format!("{file}.json");
     if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&local_file).is_file() {
-        print_message(&format!("{file}: note: this is the example; your file is {local_file}"));
+        print_message(&format!("{file}: note: using the built-in example; to use your file, specify {local_file}"));
     }
     let scenario = if file == "-" { Scenario::from_reader(lock_stdin()) } else { Scenario::open(file) }?;
     Ok(seeds

@@ -68,7 +68,7 @@ impl MemoryLimit {
         let (allowed, limit, advice) = match self {
             MemoryLimit::Explicit(bytes) => (
                 bytes.saturating_mul(PEAK_CONCURRENT_RUNS.load(Ordering::Relaxed)),
-                format!("above --max-memory ({} MiB for each run in progress)", bytes >> 20),
+                format!("above --max-memory ({} MiB per concurrent run)", bytes >> 20),
                 "Raise --max-memory",
             ),
             // The check stops short of the limit, at which the system would kill the program without a message.
@@ -90,8 +90,9 @@ impl MemoryLimit {
 /// Formats an out-of-memory message, with advice on making the run smaller.
 pub(super) fn out_of_memory_message(summary: &str, advice: &str) -> String {
     format!(
-        "{summary}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` names its largest part. Hints \
-         for a node that is down, the requests of an overloaded cluster, sets and siblings also grow with its length"
+        "{summary}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` shows what uses the \
+         most memory. Hints for a down node, requests in an overloaded cluster, sets and siblings also grow with the \
+         run's duration"
     )
 }
 

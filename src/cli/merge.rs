@@ -8,8 +8,8 @@ use super::{CommonOptions, ResultFormat, sweep};
 use crate::{Coverage, FolderKind};
 
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/sweep")))]
-#[command(mut_arg("set", |arg| arg.help("Override a field, as for the shards; may be repeated")))]
+#[command(mut_arg("out", |arg| arg.help("Output directory; the default is results/NAME/sweep")))]
+#[command(mut_arg("set", |arg| arg.help("Override a field, using the same overrides as the shards; may be repeated")))]
 pub(super) struct MergeArguments {
     /// Scenario file of the sweep
     file: String,

@@ -301,7 +301,7 @@ impl CommonOptions {
         let folder = plan.choose_folder(&request);
         if let Some(occupied) = &folder.occupied {
             output::print_message(&format!(
-                "note: {} holds other results, so these go to {}",
+                "note: {} already contains different results; writing to {} instead",
                 occupied.display(),
                 folder.path.display()
             ));
@@ -380,7 +380,7 @@ pub fn main_with_interpreter(
     signals::install_handlers();
     panics::install_hook();
     let policies_arg =
-        clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
+        clap::arg!(--policies <FILE> "Python file defining the classes that the scenario uses as policy:NAME");
     let policies_arg = policies_arg.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
     let mut program = help::with_command_groups(Arguments::command().arg(policies_arg));
     let mut matches = parse_or_exit(&mut program, &arguments);
@@ -391,8 +391,8 @@ pub fn main_with_interpreter(
     // Pass on the expanded arguments, so that all processes of a suite see the same files even if one creates more.
     subprocess::init(launcher.clone(), &expanded);
     let load_policies = interpreter.unwrap_or(|_| {
-        Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
-             and run `python -m dynamo_sim` with the same arguments"
+        Err("--policies: this executable cannot run Python; install the Python package (`pip install ./python` in a \
+             clone of the repository) and run `python -m dynamo_sim` with the same arguments"
             .into())
     });
     let policies = matches.get_one::<PathBuf>("policies").map(|file| (load_policies, file));

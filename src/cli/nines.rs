@@ -21,8 +21,8 @@ enum NinesFormat {
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("jobs", |arg| arg.help("Number of parallel episodes; does not affect the results")))]
-#[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/nines")))]
-#[command(mut_arg("force", |arg| arg.help("Overwrite other results")))]
+#[command(mut_arg("out", |arg| arg.help("Output directory; the default is results/NAME/nines")))]
+#[command(mut_arg("force", |arg| arg.help("Overwrite existing results")))]
 pub(super) struct NinesArguments {
     /// Scenario file or example name; `-` is standard input
     file: String,
@@ -68,8 +68,8 @@ pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, CliError> {
         NinesFormat::Text if results.quiet => Ok(EXIT_OK),
         NinesFormat::Text => {
             let has_losses = nines.settings().any(|setting| setting.likeliest_loss().is_some());
-            let hint = if has_losses { "; `trace` draws the likeliest losses, loss-*.json" } else { "" };
-            print_styled(&format!("{}\nresults in {}{hint}\n", nines.text(terminal_width()), path.display()))
+            let hint = if has_losses { "; use `trace` on loss-*.json to see the most likely losses" } else { "" };
+            print_styled(&format!("{}\nresults written to {}{hint}\n", nines.text(terminal_width()), path.display()))
         }
         NinesFormat::Json => print_data(nines.json().as_bytes()),
         NinesFormat::Csv => print_data(&nines.csv()),

@@ -86,7 +86,7 @@ impl SettingFilter {
 
 /// Returns the `--quiet` option for commands that always print their result, where it only suppresses progress.
 pub(super) fn quiet_arg() -> clap::Arg {
-    clap::arg!(-q --quiet "Show no progress")
+    clap::arg!(-q --quiet "Do not show progress")
 }
 
 /// An invalid option value. clap adds the option and the value to the message.
@@ -102,9 +102,9 @@ impl fmt::Display for ValueError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ValueError::InvalidCount(error) => error.fmt(f),
-            ValueError::OutOfRange(allowed) => write!(f, "must be from {} to {}", allowed.start(), allowed.end()),
-            ValueError::InvalidAssignment => f.write_str("needs the form path=value, like cluster.replication.r=3"),
-            ValueError::InvalidDigest => f.write_str("needs 32 hexadecimal digits"),
+            ValueError::OutOfRange(allowed) => write!(f, "must be between {} and {}", allowed.start(), allowed.end()),
+            ValueError::InvalidAssignment => f.write_str("expected path=value, such as cluster.replication.r=3"),
+            ValueError::InvalidDigest => f.write_str("expected 32 hexadecimal digits"),
         }
     }
 }

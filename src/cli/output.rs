@@ -80,7 +80,7 @@ pub(super) fn print_results(results: &Results, text: &str, has_details: bool) ->
     let policies = super::load::policies();
     match results.fallback_nines(policies) {
         Some(nines) if !has_details => print_styled(&format!(
-            "{}\nWithout `duration` nothing runs, so these are computed risks. `dynamo-sim nines` stores them.\n",
+            "{}\nNo `duration` is set, so these risks are computed, not simulated. `dynamo-sim nines` saves them.\n",
             nines.text(terminal_width())
         )),
         _ => print_styled(&format!("{text}{}\n", results.next_step(policies, has_details))),
@@ -125,7 +125,7 @@ pub(super) fn status_after_write(result: std::io::Result<()>) -> Result<u8, CliE
     match result {
         // A broken pipe is not an error: the reader has seen enough, as in `dynamo-sim … | head`.
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(CliError { status: EXIT_OUTPUT_ERROR, message: format!("standard output: {error}") })
+            Err(CliError { status: EXIT_OUTPUT_ERROR, message: format!("cannot write to standard output: {error}") })
         }
         _ => Ok(EXIT_OK),
     }

@@ -26,11 +26,12 @@ pub(super) fn install_hook() {
         let text = format_panic(info);
         let mut pending = PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
         // A panic during unwinding aborts the process and cannot be caught, so it is printed here.
-        let double_panic = take_message(&mut pending).map(|first| format!("{first}, and then {text}"));
+        let double_panic =
+            take_message(&mut pending).map(|first| format!("{first}, followed by a second panic: {text}"));
         pending.push((current().id(), text));
         drop(pending);
         if let Some(text) = double_panic {
-            print_message(&format!("a bug of the program: {text}"));
+            print_message(&format!("internal error: {text}"));
         }
     }));
 }
@@ -48,7 +49,7 @@ fn format_panic(info: &PanicHookInfo<'_>) -> String {
 
 fn payload_message(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
-    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
+    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("panic with no message")
 }
 
 /// Calls `work` and catches any panic.

@@ -123,6 +123,6 @@ fn translate_expected_digest(
 /// Reports a digest that differs from the expected one, and returns the exit status. Returns `None` otherwise.
 fn report_digest_mismatch(expected: Option<u128>, digest: u128) -> Option<u8> {
     let expected = expected.filter(|expected| *expected != digest)?;
-    print_message(&format!("the digest is {digest:032x}, expected {expected:032x}"));
+    print_message(&format!("digest mismatch: got {digest:032x}, expected {expected:032x}"));
     Some(EXIT_VIOLATED)
 }

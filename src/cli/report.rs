@@ -37,7 +37,10 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, CliError> {
     let directories: Vec<&Path> = all_results.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && all_results.len() > 1 {
         let names: Vec<String> = directories.iter().map(|directory| directory.display().to_string()).collect();
-        return input_error(format!("--out names one file, and there are several results: {}", names.join(", ")));
+        return input_error(format!(
+            "--out specifies a single file, but there are multiple results: {}",
+            names.join(", ")
+        ));
     }
     if let Some(out) = &arguments.out {
         crate::check_overwrite(out, &directories)?;
@@ -46,7 +49,8 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, CliError> {
     }
     if arguments.playback && all_results.iter().all(Results::is_sweep) {
         return input_error(
-            "--playback needs the results of a single run; for a run of a sweep, use `dynamo-sim trace --format html`",
+            "--playback requires the results of a single run; for one run of a sweep, use `dynamo-sim trace \
+             --format html`",
         );
     }
     let mut pages = Vec::new();

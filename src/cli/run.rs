@@ -40,7 +40,9 @@ fn run_suite(arguments: &RunArguments) -> Result<u8, CliError> {
         ResultFormat::Junit => VerdictFormat::Junit,
         ResultFormat::Markdown => VerdictFormat::Markdown,
         ResultFormat::Csv => {
-            return input_error("--format csv: takes one scenario, since each has its own columns; use json");
+            return input_error(
+                "--format csv: supports only one scenario, because each scenario has different columns; use json",
+            );
         }
     };
     let out = common.results.out.as_deref().map(SuiteFolder);

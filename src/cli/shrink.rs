@@ -43,7 +43,7 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, CliError> {
     let (counterexample, files) = TerminalHost::new(*jobs, ProgressMode::Aggregate)
         .run(selector.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
     let diagram = match files.diagram {
-        Ok(path) => format!("its diagram is {}", path.display()),
+        Ok(path) => format!("diagram written to {}", path.display()),
         Err(reason) => format!("no diagram: {reason}"),
     };
     if !quiet {

@@ -89,13 +89,13 @@ pub(super) fn termination_error(status: ExitStatus) -> CliError {
     let (status, message) = match (signal, memory::address_space_limit()) {
         _ if signals::is_stop_requested() => (EXIT_INTERRUPTED as u8, "interrupted".into()),
         (Some(SIGABRT), Some(bytes)) => {
-            let limit = format!("stopped at the limit of {} MiB of memory that `ulimit` sets", bytes >> 20);
+            let limit = format!("stopped at the `ulimit` memory limit of {} MiB", bytes >> 20);
             (EXIT_BAD_INPUT, memory::out_of_memory_message(&limit, "Raise that limit, lower -j"))
         }
         (Some(SIGKILL), _) => {
-            (EXIT_BAD_INPUT, "killed by the system, perhaps for lack of memory or of CPU time".into())
+            (EXIT_BAD_INPUT, "killed by the operating system, possibly for exceeding a memory or CPU time limit".into())
         }
-        _ => (EXIT_INTERNAL_ERROR, format!("its process ended unexpectedly ({status})")),
+        _ => (EXIT_INTERNAL_ERROR, format!("the child process exited unexpectedly ({status})")),
     };
     CliError { status, message }
 }

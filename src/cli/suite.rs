@@ -109,7 +109,7 @@ impl Suite<'_> {
         for file in self.files {
             is_interrupted |= signals::is_stop_requested();
             if is_interrupted {
-                let message = "not run, since the suite was interrupted";
+                let message = "not run because the suite was interrupted";
                 reports.push(ScenarioReport::from_error(file, self.command, EXIT_INTERRUPTED as u8, message));
                 continue;
             }
@@ -159,7 +159,7 @@ fn run_in_child(file: &str, task: &mut SuiteTask) -> Result<ScenarioReport, CliE
     result.unwrap_or_else(|| match output {
         Ok(Output { status, .. }) => Err(subprocess::termination_error(status)),
         Err(error) => {
-            Err(CliError { status: EXIT_INTERNAL_ERROR, message: format!("cannot start a process for it: {error}") })
+            Err(CliError { status: EXIT_INTERNAL_ERROR, message: format!("cannot start a child process: {error}") })
         }
     })
 }

@@ -83,7 +83,7 @@ pub(super) struct SweepOptions {
 pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, CliError> {
     let SweepArguments { file, common, filter, options, bounds, precision, budget } = arguments;
     if options.shard.is_some() && bounds.by.is_some() {
-        return input_error("--by: shards judge nothing; give it to `merge`");
+        return input_error("--by: shards do not rank settings; pass this option to `merge` instead");
     }
 
     let scenario = filter.apply(bounds.apply(common.open_scenario(file)?)?)?;
@@ -91,7 +91,7 @@ pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, CliError> {
     super::load::warn_if_not_reproducible(file, &scenario);
     let plan = budget.iter().copied().fold(scenario, Scenario::budget).validate()?;
     if options.shard.is_some() && !bounds.show.names.is_empty() && !plan.stores_extra_metrics() {
-        return input_error("--show: shards print no table; give it to `merge`");
+        return input_error("--show: shards do not print a table; pass this option to `merge` instead");
     }
     simulate(plan, common, options)
 }
@@ -117,7 +117,8 @@ pub(super) fn simulate_with_folder_kind(
         && (options.dry_run || options.shard.is_some())
     {
         return input_error(
-            "--format: a dry run or a shard has no verdict to report; give it to the whole sweep or to `merge`",
+            "--format: a dry run or a shard has no verdict to report; pass this option to the full sweep or to \
+             `merge` instead",
         );
     }
     let host = host(common);
@@ -151,12 +152,15 @@ pub(super) fn simulate_with_folder_kind(
     let (number, shard_count) = shard.pair();
     let path = path.display();
     if was_complete && failed > 0 {
-        print_message(&format!("{path} is complete, but the program failed in {failed} of {runs} runs"));
+        print_message(&format!(
+            "{path} is already complete, but {failed} of {runs} runs failed with an internal or policy error"
+        ));
     } else if was_complete && !common.results.quiet {
-        print_message(&format!("{path} is complete"));
+        print_message(&format!("{path} is already complete"));
     } else if !common.results.quiet {
         print_message(&format!(
-            "shard {number} of {shard_count}: {runs} runs in {path}; `merge` joins the {shard_count} shards and checks the expectations"
+            "shard {number} of {shard_count}: {runs} runs in {path}; use `merge` to combine the {shard_count} \
+             shards and check the expectations"
         ));
     }
     Ok(result.status().exit_code())

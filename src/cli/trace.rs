@@ -144,7 +144,9 @@ impl RunSelector {
     pub fn scenario(&self) -> Result<Scenario, CliError> {
         let scenario = match load::stored_scenario(&self.file)? {
             Some(_) if self.chaos || !self.set.is_empty() => {
-                return input_error("--set and --chaos would change the stored run; give them with a scenario file");
+                return input_error(
+                    "--set and --chaos cannot be applied to a stored run; use them with a scenario file",
+                );
             }
             Some(stored_scenario) => match self.seed {
                 Some(seed) => stored_scenario.seed(seed),
@@ -195,10 +197,12 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     let format = match format {
         OutputFormat::Html => return write_playback_page(arguments),
         OutputFormat::Text | OutputFormat::Json if export.out.is_some() => {
-            return input_error("--out does not apply to text and json, which go to standard output");
+            return input_error(
+                "--out does not apply to the text and json formats, which are written to standard output",
+            );
         }
         OutputFormat::Png if export.out.is_none() && std::io::stdout().is_terminal() => {
-            return input_error("--out is needed to name the image file");
+            return input_error("cannot write a PNG image to a terminal; use --out to specify a file");
         }
         OutputFormat::Text => TraceFormat::Text,
         OutputFormat::Json => TraceFormat::Json,
@@ -218,7 +222,9 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
     let mut trace = trace.keys(key).nodes(node).operations(op).kinds(kind.iter().copied());
     if trace.is_idle() {
-        print_message(&format!("{name}: there is nothing to animate: no clients, and a script that only inspects"));
+        print_message(&format!(
+            "{name}: nothing to animate, because the scenario has no clients and its script only inspects state"
+        ));
         return Ok(EXIT_OK);
     }
     if let Some(finds) = find_arguments.criteria() {
@@ -226,8 +232,8 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
         trace.prepare_for(format);
         let summary = trace.find(&Finds { first_only, ..finds })?;
         let is_filtered = from.is_some() || to.is_some() || !key.is_empty();
-        let scope = if is_filtered { "among the chosen keys and times" } else { "in this run" };
-        let not_found_message = format!("there is no such operation {scope}");
+        let scope = if is_filtered { "for the selected keys and time range" } else { "in this run" };
+        let not_found_message = format!("no matching operations {scope}");
         print_message(&format!("{name}: {}", summary.as_deref().unwrap_or(&not_found_message)));
         if summary.is_none() {
             return Ok(EXIT_OK);
@@ -249,7 +255,7 @@ fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, CliError> {
         Err(_) => ControlFlow::Break(()),
     })?;
     if last_write.is_none() {
-        print_message(&format!("{name}: nothing of that kind happens in this run"));
+        print_message(&format!("{name}: no matching events in this run"));
     }
     status_after_write(last_write.unwrap_or(Ok(())).and_then(|()| out.flush()))
 }
@@ -260,15 +266,16 @@ fn write_playback_page(arguments: &TraceArguments) -> Result<u8, CliError> {
     let filters =
         [("--node", !node.is_empty()), ("--op", !op.is_empty()), ("--kind", !kind.is_empty()), ("--all", *all)];
     if let Some((name, _)) = filters.iter().find(|(_, is_given)| *is_given) {
-        return input_error(format!("{name} does not apply to --format html: the page has all events"));
+        return input_error(format!("{name} does not apply to --format html, because the page includes all events"));
     }
     if find_arguments.criteria().is_some() {
         return input_error(
-            "--stale, --lost, --failed, --conflicts and --slowest do not apply to --format html: the page finds them",
+            "--stale, --lost, --failed, --conflicts and --slowest do not apply to --format html; search for these \
+             operations on the page",
         );
     }
     if key.len() > 1 {
-        return input_error("a page opens with one --key; others are chosen there");
+        return input_error("--format html accepts only one --key; select other keys on the page");
     }
     let scenario = selector.scenario()?;
     if let Some(out) = &export.out {

@@ -14,7 +14,7 @@ pub(super) fn with_suggestion(mut error: clap::Error, program: &clap::Command, a
     {
         error.remove(ContextKind::SuggestedArg);
         error.remove(ContextKind::Usage);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("write '{option}'").into()]));
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("use '{option}'").into()]));
     }
     error
 }

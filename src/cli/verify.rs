@@ -95,7 +95,7 @@ impl ReferenceRun<'_> {
 /// Simulates a run and compares it with the other process. Returns the digest if the runs are identical.
 pub(super) fn verify(trace: &Trace, reference: &ReferenceRun<'_>) -> Result<Option<u128>, CliError> {
     let child_error =
-        |error: io::Error| CliError { status: EXIT_OUTPUT_ERROR, message: format!("the second process: {error}") };
+        |error: io::Error| CliError { status: EXIT_OUTPUT_ERROR, message: format!("second process failed: {error}") };
     let (mut child, mut output) = reference.spawn().map_err(child_error)?;
     let mut remote = String::new();
     // The closure fails at the first difference, or if the other process gives no line to compare with.
@@ -111,7 +111,7 @@ pub(super) fn verify(trace: &Trace, reference: &ReferenceRun<'_>) -> Result<Opti
             if let Err(error) = child.0.wait() {
                 print_message(&child_error(error).message);
             }
-            (format!("two processes, {events} events, the same run: digest {digest:032x}\n"), Some(digest))
+            (format!("both processes produced the same run: {events} events, digest {digest:032x}\n"), Some(digest))
         }
         Err(mismatch) => (mismatch.map_err(child_error)?, None),
     };
@@ -155,7 +155,7 @@ impl StreamedEvent<'_> {
     }
 
     fn describe_line(&self, index: usize) -> String {
-        let text = self.lines.get(index).unwrap_or(&"nothing more at this event");
+        let text = self.lines.get(index).unwrap_or(&"no more output for this event");
         format!("event {}, digest {}\n    {text}", self.number, self.digest)
     }
 }
@@ -174,7 +174,7 @@ mod tests {
         let text = describe_difference("7\tab\tone", "7\tcd\tone");
         assert!(text.contains("digest ab\n    one") && text.contains("digest cd\n    one"), "{text}");
         let text = describe_difference("8\tab\tone\u{1e}two", "8\tab\tone");
-        assert!(text.contains("nothing more at this event"), "{text}");
+        assert!(text.contains("no more output for this event"), "{text}");
         assert!(describe_difference("8\tab\tone", "").contains("there: the run ended early"));
     }
 }

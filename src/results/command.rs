@@ -99,7 +99,7 @@ fn quote_for_unix(word: &str) -> String {
 /// Formats a message asking the user to choose among the settings at `indices`.
 pub fn choices(settings: &[Setting], indices: &[usize]) -> String {
     const SHOWN: usize = 12;
-    let mut text = format!("{} settings; choose one with --setting or --where:", indices.len());
+    let mut text = format!("found {} settings; choose one with --setting or --where:", indices.len());
     for setting in indices.iter().take(SHOWN).map(|index| &settings[*index]) {
         text.push_str(&format!("\n  --setting {}  {}", setting.number, describe(&setting.values)));
     }

@@ -143,74 +143,86 @@ impl From<StoredError> for String {
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const AGAIN: &str = "run the scenario again";
+        const AGAIN: &str = "rerun the scenario";
         match self {
             Cause::Io(error) => error.fmt(f),
             Cause::Json(error) => error.fmt(f),
             Cause::Csv(error) => error.fmt(f),
             Cause::Mismatch(mismatch) => write!(f, "{mismatch}; {AGAIN}"),
-            Cause::NotANumber { column, cell } => write!(f, "{column} is not a number (got {cell:?})"),
-            Cause::MissingColumn(column) => write!(f, "there is no column `{column}`; {AGAIN}"),
+            Cause::NotANumber { column, cell } => write!(f, "{column} must be a number, got {cell:?}"),
+            Cause::MissingColumn(column) => write!(f, "missing column `{column}`; {AGAIN}"),
             Cause::Missing => f.write_str("is missing"),
-            Cause::InvalidFileName(name) => write!(f, "{name:?} is not a file name; results name only their own files"),
-            Cause::HashMismatch => write!(f, "was damaged or edited: its hash does not match {MANIFEST} – {AGAIN}"),
-            Cause::ManifestHashMismatch => write!(f, "was damaged or edited: its own hash does not match – {AGAIN}"),
-            Cause::Overwritten => f.write_str("has been overwritten with other results"),
-            Cause::UnsupportedResultsFormat { build, format } => {
-                write!(f, "results of {build} in format {format}; this program reads formats 1 to {FORMAT}")
+            Cause::InvalidFileName(name) => {
+                write!(f, "{name:?} is not a plain file name; results may only refer to their own files")
             }
-            Cause::NoResults => f.write_str("holds no results of a run or a sweep"),
-            Cause::Unfinished => f.write_str("holds unfinished results; if their command has stopped, run it again"),
+            Cause::HashMismatch => write!(f, "is corrupt or was edited: its hash does not match {MANIFEST}; {AGAIN}"),
+            Cause::ManifestHashMismatch => {
+                write!(f, "is corrupt or was edited: its embedded hash does not match; {AGAIN}")
+            }
+            Cause::Overwritten => f.write_str("has been overwritten by different results"),
+            Cause::UnsupportedResultsFormat { build, format } => {
+                write!(
+                    f,
+                    "unsupported results format {format}, written by {build}; this version reads formats 1 to \
+                     {FORMAT}"
+                )
+            }
+            Cause::NoResults => f.write_str("contains no run or sweep results"),
+            Cause::Unfinished => {
+                f.write_str("contains unfinished results; rerun the command if it is no longer running")
+            }
             Cause::UnfinishedSweep => f.write_str(
-                "holds an unfinished sweep; sweep --resume continues it, merge --partial writes its finished runs as \
-                 results",
+                "contains an unfinished sweep; use sweep --resume to continue it, or merge --partial to write \
+                 results for its finished runs",
             ),
-            Cause::IsShard => f.write_str("is a shard of a sweep; `merge` joins it with the others"),
-            Cause::NoManifest => write!(f, "has results without their {MANIFEST}; {AGAIN}"),
+            Cause::IsShard => f.write_str("is a shard of a sweep; use `merge` to combine it with the other shards"),
+            Cause::NoManifest => write!(f, "contains results but no {MANIFEST}; {AGAIN}"),
             Cause::Unreadable(error) => write!(f, "cannot be read: {error}"),
             Cause::TooManyDirectories(limit) => {
-                write!(f, "has more than {limit} directories; name that of the results")
+                write!(f, "contains more than {limit} directories; specify the results directory itself")
             }
-            Cause::NotAJournal => f.write_str("is not the journal of a sweep"),
+            Cause::NotAJournal => f.write_str("is not a sweep journal"),
             Cause::UnsupportedJournalFormat { program, format } => {
-                write!(f, "is a journal of format {format}, which this program cannot read; use {program} or later")
+                write!(f, "uses journal format {format}, which this version cannot read; use {program} or later")
             }
             Cause::UnknownMetrics { program } => {
                 write!(f, "has metrics that match no release of {program}; merge it with the build that wrote it")
             }
-            Cause::DamagedLine => f.write_str("the line is damaged"),
-            Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is damaged"),
-            Cause::ConcurrentlyModified => f.write_str("was changed while it was read"),
-            Cause::DuplicateRun => f.write_str("the run is a duplicate"),
+            Cause::DamagedLine => f.write_str("the line is corrupt"),
+            Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is corrupt"),
+            Cause::ConcurrentlyModified => f.write_str("was modified while being read"),
+            Cause::DuplicateRun => f.write_str("duplicate run"),
             Cause::ProvenanceMismatch(reason) => f.write_str(reason),
             Cause::DrillsWithoutJournal => {
-                f.write_str("drills are compared by journal.jsonl, which these lack; run them again")
+                f.write_str("comparing drills requires journal.jsonl, which these results lack; rerun the drills")
             }
             Cause::NoCommonSetting { old, new } => {
-                write!(f, "no setting in common: {old}; {new}. Settings are matched by their values on the axes")
+                write!(f, "no settings in common: {old}; {new}. Settings are matched by their axis values")
             }
-            Cause::NoShard => f.write_str("holds no shard of a sweep"),
+            Cause::NoShard => f.write_str("contains no sweep shard"),
             Cause::NotAShard => f.write_str("is not a shard"),
             Cause::IncompleteShard => f.write_str(
-                "the shard is not complete; sweep --resume continues it, merge --partial takes its finished runs",
+                "the shard is incomplete; use sweep --resume to continue it, or merge --partial to merge its \
+                 finished runs",
             ),
-            Cause::NoFinishedRun => f.write_str("holds no finished run"),
-            Cause::InvalidSeeds { from, to } => write!(f, "has the seeds {from}..{to}, which is not a valid range"),
+            Cause::NoFinishedRun => f.write_str("contains no finished runs"),
+            Cause::InvalidSeeds { from, to } => write!(f, "invalid seed range {from}..{to}"),
             Cause::MissingRuns { missing, total } => write!(f, "{missing} of {total} runs are missing"),
             Cause::BuildMismatch { found, first, first_build } => write!(
                 f,
-                "it was written by {found}, and {} by {first_build}; runs of different builds cannot be joined",
+                "was written by {found}, but {} was written by {first_build}; runs from different builds cannot be \
+                 merged",
                 first.display()
             ),
             Cause::ShardCountMismatch { found, first } => {
-                write!(f, "it is one of {found} shards, but the first is one of {first}")
+                write!(f, "belongs to a set of {found} shards, but the first shard belongs to a set of {first}")
             }
-            Cause::DuplicateShard { other_path } => write!(f, "the same shard as {}", other_path.display()),
+            Cause::DuplicateShard { other_path } => write!(f, "is the same shard as {}", other_path.display()),
             Cause::MissingShards { numbers, total } => {
                 let shards: Vec<String> = numbers.iter().map(|number| format!("{number}/{total}")).collect();
-                write!(f, "shards are missing: {}", shards.join(", "))
+                write!(f, "missing shards: {}", shards.join(", "))
             }
-            Cause::NoDirectory => f.write_str("no directory was given"),
+            Cause::NoDirectory => f.write_str("no directory specified"),
         }
     }
 }

@@ -120,7 +120,7 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 /// Creates a directory next to results, under a name the program chose. Rejects a symlink.
 pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     if path.is_symlink() {
-        return Err(io::Error::other("a link is in the way; remove it, or name another directory with --out"));
+        return Err(io::Error::other("is a symbolic link; remove it, or use --out to choose another directory"));
     }
     fs::create_dir_all(path)
 }

@@ -25,7 +25,9 @@ pub(super) fn ineffective_axis_notices(
     }
     for (index, axis) in loaded.base.sweep.axes.iter().enumerate() {
         if is_ineffective(loaded, aggregate, settings, index)? {
-            notices.push(format!("the axis {} changes no run with the seeds that ran", axis.name.0).into());
+            notices.push(
+                format!("all values of axis `{}` produced identical runs for the seeds tested", axis.name.0).into(),
+            );
         }
     }
     Ok(notices)

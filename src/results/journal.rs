@@ -323,7 +323,7 @@ impl Journal {
     /// Fails if another build wrote the journal, or if the file cannot be written.
     pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
         if lines.build != Build::current() {
-            let reason = format!("it was written by {}, and this is {}", lines.build, Build::current());
+            let reason = format!("was written by {}, but this is {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });
         }
         let mut journal = Journal::from_file(path, files::reopen(path), lines)?;
@@ -410,7 +410,7 @@ mod tests {
             let damaged = original.replace(&format!("\"seed\":{seed}"), "\"seed\":4");
             std::fs::write(&path, damaged).expect("it can be written");
             let error = journal.sorted(&mut std::io::sink()).expect_err("a digit has changed").to_string();
-            assert!(error.ends_with("is damaged"), "{error}");
+            assert!(error.ends_with("is corrupt"), "{error}");
         }
     }
 }

@@ -249,19 +249,19 @@ impl ManifestFile {
             (_, None) => false,
         };
         Some(if provenance.build() != runs.build() {
-            format!("results of {}, not of {}", provenance.build(), runs.build())
+            format!("results from {} instead of {}", provenance.build(), runs.build())
         } else if !runs.has_scenario_hash(&self.scenario_hash) {
-            "results of another scenario, or with other --set values or bounds".into()
+            "results for a different scenario, --set values or bounds".into()
         } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
-            format!("results that were run with {files}")
+            format!("results produced with {files}")
         } else if provenance.sampling != runs.sampling {
             format!("results of {}", describe_sampling(provenance.sampling))
         } else if provenance.header.seeds != runs.header.seeds {
-            "results of other seeds".into()
+            "results for different seeds".into()
         } else if provenance.header.shard != runs.header.shard {
-            "results of another shard".into()
+            "results for a different shard".into()
         } else if has_more_runs {
-            "results of more runs".into()
+            "results with more runs".into()
         } else {
             return None;
         })

@@ -106,8 +106,7 @@ pub(crate) fn merge_journals(
     }
     if first.provenance.data.is_none() && !campaign.loaded.files.hashes.is_empty() {
         provenance.data = None;
-        notices
-            .push("the journals do not record their data files, so a mix of different data cannot be ruled out".into());
+        notices.push("the journals do not record their data files, so the runs may have used different data".into());
     }
     notices.extend(unknown_name_notices(&codec, &aggregate));
     codec.restrict_to_checked_properties(campaign);
@@ -161,7 +160,7 @@ impl ShardJournal<'_> {
                 .shard
                 .map_or(String::new(), |(number, count)| format!(" of shard {number}/{count}"));
             let dropped =
-                |line| format!("line {line} of the journal{suffix} is damaged; the runs from there on are left out");
+                |line| format!("line {line} of the journal{suffix} is corrupt; the runs from that line on are omitted");
             return Ok(lines.and_then(|lines| lines.damaged_line()).map(dropped));
         }
         let (number, shard_count) = self.provenance.header.shard.unwrap_or((1, 1));
@@ -227,13 +226,13 @@ fn check_all_shards_present(parts: &[ShardJournal<'_>]) -> Result<(), StoredErro
 /// Returns notices for the metrics and properties in the journals that this build does not know.
 fn unknown_name_notices(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
     let lists = [
-        ("metrics", aggregate.unknown_columns().map(String::from).collect(), "they are in runs.csv only"),
-        ("metrics of windows", codec.unknown_window_columns(), "they are left out of windows.csv"),
-        ("properties", codec.unknown_properties(), "they are left out of the verdicts"),
+        ("metrics", aggregate.unknown_columns().map(String::from).collect(), "they appear only in runs.csv"),
+        ("per-window metrics", codec.unknown_window_columns(), "they are omitted from windows.csv"),
+        ("properties", codec.unknown_properties(), "they are omitted from the verdicts"),
     ];
     let notice = |(category, names, consequence): (&str, Vec<String>, &str)| {
         sanitize_for_terminal(&format!(
-            "this build does not know these {category}, so {consequence}: {}",
+            "this build does not recognise these {category}, so {consequence}: {}",
             names.join(", ")
         ))
     };
@@ -256,7 +255,7 @@ pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
             judgement.verdict = Verdict::NotJudged;
             judgement.value = None;
             judgement.broken_by = None;
-            judgement.because = "the two settings have finished different seeds".into();
+            judgement.because = "the two settings completed different sets of seeds".into();
         }
     }
 }

@@ -180,7 +180,7 @@ impl SettingNotices {
         }
         if let Some(most_severe) = unlisted.first() {
             let more = pluralize(unlisted.len(), "more notice");
-            let text = format!("{more} about single settings: see `settings` in summary.json");
+            let text = format!("{more} about individual settings: see `settings` in summary.json");
             notices.push(Notice::new(self.effective_kind(most_severe), text));
         }
         summary.add_notices(notices);
@@ -235,7 +235,7 @@ impl Group {
             details.push(format!("in some runs also {}", format_windows(&others)));
         }
         if self.varies {
-            details.push("the numbers vary".into());
+            details.push("exact numbers vary".into());
         }
 
         let details = details.join("; ");

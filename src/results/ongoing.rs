@@ -145,7 +145,7 @@ impl OpenSweep {
                     reason
                 } else {
                     format!(
-                        "{reason}; only that build can add runs. `{}` writes the finished runs as results",
+                        "{reason}; only that build can add runs. Use `{}` to write results for the finished runs",
                         options.salvage_command(path)
                     )
                 }
@@ -236,13 +236,13 @@ fn describe_mismatch(found: &Provenance, expected: &Provenance) -> Option<String
     if found.header.shard == expected.header.shard {
         return None;
     }
-    Some(format!("it belongs to {}, not to {}", shard_name(found), shard_name(expected)))
+    Some(format!("belongs to {}, not to {}", shard_name(found), shard_name(expected)))
 }
 
 fn shard_name(runs: &Provenance) -> String {
     match runs.header.shard {
         Some((number, shards)) => format!("shard {number}/{shards}"),
-        None => "a whole sweep".into(),
+        None => "an unsharded sweep".into(),
     }
 }
 

@@ -109,14 +109,16 @@ impl Header {
     /// Returns the reason, if any, why these runs cannot be merged with those of `other`. Ignores the shard.
     pub fn differs(&self, other: &Header) -> Option<String> {
         if self.program != other.program {
-            return Some(format!("it was written by {}, and this is {}", self.program, other.program));
+            return Some(format!("was written by {}, but this is {}", self.program, other.program));
         }
         if self.scenario_hash != other.scenario_hash {
-            return Some("it is from another scenario, or has other --set values, --axis values or bounds".into());
+            return Some(
+                "was written for a different scenario, or with different --set values, --axis values or bounds".into(),
+            );
         }
         if self.seeds != other.seeds {
             let [found, expected] = [self.seeds, other.seeds].map(|(first, last)| format!("{first}..{last}"));
-            return Some(format!("it has the seeds {found}, not {expected}"));
+            return Some(format!("has seeds {found}, expected {expected}"));
         }
         None
     }
@@ -198,11 +200,11 @@ impl Provenance {
     /// Returns the reason, if any, why these runs cannot be merged with `expected`. Ignores the shard.
     pub fn differs(&self, expected: &Provenance) -> Option<String> {
         if self.build() != expected.build() {
-            return Some(format!("it was written by {}, and this is {}", self.build(), expected.build()));
+            return Some(format!("was written by {}, but this is {}", self.build(), expected.build()));
         }
         if self.sampling != expected.sampling {
             return Some(format!(
-                "it is of {}, and not of {}",
+                "was written by {}, not by {}",
                 describe_sampling(self.sampling),
                 describe_sampling(expected.sampling)
             ));
@@ -211,8 +213,10 @@ impl Provenance {
         let missing = expected.recorded.iter().find(|name| !self.recorded.contains(name));
         self.upgraded_header(expected)
             .differs(&expected.header)
-            .or_else(|| Some(format!("it was run with {}", files()?)))
-            .or_else(|| Some(format!("its runs did not record {}; give it to `--show` when they begin", missing?)))
+            .or_else(|| Some(format!("was produced with {}", files()?)))
+            .or_else(|| {
+                Some(format!("its runs did not record {}; pass it to `--show` when starting the runs", missing?))
+            })
     }
 }
 
@@ -242,7 +246,7 @@ pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashe
     if changed.is_empty() {
         return None;
     }
-    Some(sanitize_for_terminal(&format!("other {kind} in {}", changed.join(", "))))
+    Some(sanitize_for_terminal(&format!("different {kind} in {}", changed.join(", "))))
 }
 
 /// Describes a sampling rule for messages.
@@ -250,6 +254,8 @@ pub(super) fn describe_sampling(sampling: Sampling) -> String {
     match sampling {
         Sampling::Fixed => "a sweep with fixed seeds".into(),
         Sampling::Choice => "`choose`".into(),
-        Sampling::Precision { target, first } => format!("a sweep with --precision {target} from {first} seeds on"),
+        Sampling::Precision { target, first } => {
+            format!("a sweep with --precision {target} and at least {first} seeds")
+        }
     }
 }

@@ -69,7 +69,7 @@ pub(super) fn describe_random_faults(specs: &[&Spec], seeds: &[u64], files: &Fil
         subject += &format!(" in the first {COUNTED_SEEDS_MAX} seeds");
     }
     if !specs.iter().all(|other| has_same_fault_model(spec, other)) {
-        subject += ", of the first setting that has any";
+        subject += " (first setting with random faults)";
     }
     let mut text = format!("{subject}: {}", faults.join(", "));
     let limits: Vec<String> = reached_limits(specs, counted_seeds, files).iter().map(u32::to_string).collect();

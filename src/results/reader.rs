@@ -228,14 +228,18 @@ impl Results {
     /// Describes what pages and figures omit because the stored format lacks it.
     pub(crate) fn omissions(&self) -> Option<String> {
         let missing = match self {
-            Results::Run(_) => "a valid interval of P(fresh), and the failed operations and recovery time of faults",
-            Results::Sweep(_) => "a valid interval of P(fresh), the levels of intervals in tables, and recovery times",
+            Results::Run(_) => {
+                "a valid confidence interval for P(fresh), and each fault's failed operations and recovery time"
+            }
+            Results::Sweep(_) => {
+                "a valid confidence interval for P(fresh), the confidence levels in tables, and recovery times"
+            }
         };
         let build = self.build();
         if self.manifest().format() != 1 {
             return None;
         }
-        Some(format!("Left out, because results of {build} lack them: {missing}."))
+        Some(format!("Omitted because results from {build} do not include them: {missing}."))
     }
 
     /// Reads the directory of a run or a sweep.

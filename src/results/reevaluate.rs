@@ -62,10 +62,11 @@ pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Re
         notices.push(format!("{} simulated these runs", provenance.build()));
     }
     if provenance.partial.is_some() {
-        notices.push("the settings have different numbers of seeds, and each verdict uses those that were run".into());
+        notices.push("the settings have different numbers of seeds; each verdict uses the seeds that were run".into());
     }
     if aggregate.summaries().any(|run| run.fact(&Fact::Backlog) == Some(FactValue::NotStored)) {
-        notices.push("these runs did not record whether queues were still growing, which a new sweep checks".into());
+        notices
+            .push("these runs did not record whether queues were still growing; rerun the sweep to check this".into());
     }
     Ok(MergedRuns { aggregate, provenance, notices })
 }

@@ -78,11 +78,11 @@ impl RunDir {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let wrap_io_error = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
-            return Err(fail("is a file, but a directory is needed".into()));
+            return Err(fail("expected a directory, found a file".into()));
         }
         fs::create_dir_all(path).map_err(wrap_io_error)?;
         let Some(lock) = DirectoryLock::acquire(path) else {
-            return Err(fail("another process is writing results here; --out names another directory".into()));
+            return Err(fail("another process is writing results here; use --out to choose another directory".into()));
         };
 
         let contents = FolderContents::read(path, runs)?;
@@ -359,7 +359,7 @@ mod tests {
         assert!(error.reason.contains("--force"), "{error}");
         let error = RunDir::prepare(path, &test_header("abc", 2), OverwritePolicy::Begin)
             .expect_err("another seed's results are there");
-        assert!(error.reason.contains("other seeds") && error.reason.contains("--out"), "{error}");
+        assert!(error.reason.contains("different seeds") && error.reason.contains("--out"), "{error}");
         let shard = Header { shard: Some((1, 2)), ..test_header("abc", 1) };
         assert!(RunDir::prepare(path, &shard, OverwritePolicy::Begin).is_err(), "a shard is not the whole");
         assert!(RunDir::prepare(path, &test_header("def", 1), OverwritePolicy::Overwrite).is_ok());

@@ -131,7 +131,7 @@ fn describe_setting(spec: &Spec) -> [String; 10] {
         format!("W={w}"),
         quorum.into(),
         if spec.clients.is_empty() { "" } else { describe_delays(spec) }.into(),
-        if clients_inherit_delay(spec) { "client delay as within_region" } else { "" }.into(),
+        if clients_inherit_delay(spec) { "client delay = within_region" } else { "" }.into(),
         describe_load(spec),
         duration.map_or(String::new(), |duration| format!("{preposition} {}", span(duration))),
     ]

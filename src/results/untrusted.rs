@@ -30,7 +30,7 @@ pub(crate) fn is_inside(file: &Path, directory: &Path) -> bool {
 /// Rejects anything but a regular file: a pipe would block forever, and a device might never end.
 pub(super) fn ensure_regular_file(path: &Path) -> io::Result<()> {
     if path.to_string_lossy().ends_with(PARTIAL) && path.is_symlink() {
-        return Err(io::Error::other("is a link; put the file itself here"));
+        return Err(io::Error::other("is a symbolic link; replace it with the file itself"));
     }
     if fs::metadata(path)?.is_file() { Ok(()) } else { Err(io::Error::other("is not a regular file")) }
 }
@@ -52,7 +52,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     let mut file = reader(path)?;
     let mut bytes = Vec::new();
     if file.limit() > limit as u64 {
-        return Err(io::Error::other(format!("is larger than the limit of {} MiB", limit >> 20)));
+        return Err(io::Error::other(format!("exceeds the size limit of {} MiB", limit >> 20)));
     }
     file.read_to_end(&mut bytes).map(|_| bytes)
 }

@@ -47,10 +47,10 @@ impl Source for PageSource {
         let first_path = paths.entry(file_name.into()).or_insert(name.into());
         if first_path != name {
             return Err(format!(
-                "the page knows files by their names alone, and cannot tell this from {first_path}; rename one"
+                "the page identifies files by name only, so this file conflicts with {first_path}; rename one of them"
             ));
         }
-        self.files.get(file_name).cloned().ok_or("the page does not have this file; choose it with Open".into())
+        self.files.get(file_name).cloned().ok_or("this file has not been loaded; select it with Open".into())
     }
 }
 
@@ -173,7 +173,10 @@ fn errors_to_json(error: &Error, name: &Json) -> Json {
         (Some(first), _) => first["text"] = json!(error.reason()),
         (None, Error::Memory { bytes, .. }) => {
             let gib = *bytes as f64 / f64::from(1 << 30);
-            let message = format!("the run needs about {gib:.1} GiB of memory; a page has one, the program more");
+            let message = format!(
+                "the run needs about {gib:.1} GiB of memory, but the page is limited to 1 GiB; use the command-line \
+                 program"
+            );
             entries.push(json!({ "message": message }));
         }
         (None, _) => entries.push(json!({ "message": error.reason() })),
@@ -222,7 +225,7 @@ fn export_figure(results: &Results, request: &Json) -> Result<Json, Error> {
     scope.kind = (choice == FigureChoice::All).then(|| "table".into());
     let figures = results.figures_with(&choice, &scope)?;
     let Some(figure) = figures.iter().find(|figure| request["figure"] == figure.name()).or(figures.first()) else {
-        return Ok(json!({ "errors": [{ "message": "these results have no data for it" }] }));
+        return Ok(json!({ "errors": [{ "message": "these results have no data for this figure" }] }));
     };
     let text = match request["ending"].as_str() {
         Some("svg") => figure.svg(&layout)?,

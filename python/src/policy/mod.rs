@@ -213,7 +213,7 @@ impl ReplicaSelection for PolicyInstance {
             let candidates = PyList::new(py, replicas.iter().copied().map(arguments::Replica))?;
             let returned = self.call(intern!(py, "rank"), cx, candidates)?;
             let invalid_result =
-                || self.invalid_return_error("rank", &returned, "a list with each of its replicas once");
+                || self.invalid_return_error("rank", &returned, "a list that contains each given replica exactly once");
             let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| invalid_result())?;
             let is_ranked = |replica: &Replica| ranked.iter().any(|other| other.get().0.node == replica.node);
             if ranked.len() != replicas.len() || !replicas.iter().all(is_ranked) {

@@ -47,7 +47,7 @@ impl ExhaustiveCheck {
     /// Returns [`Error::Output`] if the directory or a file cannot be written.
     pub fn write_tests(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
         if self.scenario.is_regression_test() {
-            self.report.notices.push("no test is written, since the scenario is a regression test itself".into());
+            self.report.notices.push("no test was written because the scenario is already a regression test".into());
             return Ok(Vec::new());
         }
         self.write(directory.as_ref(), OutputKind::Test)

@@ -140,7 +140,7 @@ impl CheckPlan {
         let fingerprint = self.fingerprint(work.campaign);
         let mut leaked = BTreeSet::new();
         let invalid_record =
-            || Error::stored("the record of a seed is damaged, from another check, or a duplicate".into());
+            || Error::stored("a seed record is corrupt, belongs to another check, or is a duplicate".into());
         for record in records {
             let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, fingerprint) == **sum);
             let mut reader = Reader { bytes: intact.ok_or_else(invalid_record)?.0, leaked: &mut leaked };
@@ -148,7 +148,7 @@ impl CheckPlan {
             (work.on_result)(missing.remove(&seed).ok_or_else(invalid_record)?, runs)?;
         }
         match missing.into_keys().next() {
-            Some(seed) => Err(Some(Error::stored(format!("the record of seed {seed} is missing")))),
+            Some(seed) => Err(Some(Error::stored(format!("missing record for seed {seed}")))),
             None => Ok(()),
         }
     }

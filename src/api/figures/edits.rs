@@ -65,7 +65,7 @@ impl FigureEdits {
         let labels = labels(&mut figures).concat();
         if let Some(character) = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character)) {
             notices.push(format!(
-                "the built-in font has no {character:?}, so it is drawn as a box, except in SVG with --text"
+                "the built-in font has no glyph for {character:?}, so it is drawn as a box, except in SVG with --text"
             ));
         }
         Ok(notices)
@@ -84,7 +84,7 @@ impl FigureEdits {
         for (figure, before) in figures.iter_mut().zip(outside_before) {
             let count = count_clipped_markers(figure);
             if count > before {
-                let note = format!("Not drawn: {} beyond the limits of the axes.", pluralize(count, "point"));
+                let note = format!("Not drawn: {} outside the axis limits.", pluralize(count, "point"));
                 figure.drawing.notes_mut().push(note);
             }
         }
@@ -94,7 +94,7 @@ impl FigureEdits {
     fn apply_title(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
         let Some(title) = &self.title else { return Ok(()) };
         match figures {
-            [] => Err(Error::input("--title: these results have no figure")),
+            [] => Err(Error::input("--title: these results have no figures")),
             [figure] => {
                 *figure.drawing.title_mut() = title.split_whitespace().collect::<Vec<_>>().join(" ");
                 Ok(())
@@ -161,9 +161,12 @@ fn count_clipped_markers(figure: &Figure) -> usize {
 pub(in crate::api) fn unknown_line_message(label: &str, figures: &mut [&mut Figure]) -> String {
     let names = figures.iter_mut().flat_map(|figure| figure.drawing.styles_mut()).filter(|(name, _)| !name.is_empty());
     match Vec::from_iter(BTreeSet::from_iter(names.map(|(name, _)| format!("{name:?}")))) {
-        names if names.is_empty() => format!("no line is called {label:?}; these figures name none"),
+        names if names.is_empty() => format!("no line is named {label:?}; these figures have no named lines"),
         names => {
-            format!("no line is called {label:?}; lines: {}", truncated_list(names.iter().map(String::as_str), 20))
+            format!(
+                "no line is named {label:?}; available lines: {}",
+                truncated_list(names.iter().map(String::as_str), 20)
+            )
         }
     }
 }
@@ -174,7 +177,7 @@ fn labels(figures: &mut [&mut Figure]) -> Vec<String> {
 
 fn unknown_label_error(rule: &str, labels: &[String]) -> Error {
     let Some((old, _)) = rule.rsplit_once('=') else {
-        return Error::input(format!("--rename: {rule:?} needs the form OLD=NEW"));
+        return Error::input(format!("--rename: expected OLD=NEW, got {rule:?}"));
     };
     let containing =
         labels.iter().map(String::as_str).filter(|label| label.contains(old)).min_by_key(|label| label.len());
@@ -187,7 +190,7 @@ fn unknown_label_error(rule: &str, labels: &[String]) -> Error {
     let short: Vec<String> =
         labels.iter().filter(is_short).filter(|label| seen.insert(*label)).map(|label| format!("{label:?}")).collect();
     Error::input(format!(
-        "--rename: no label is {old:?}; {suggestion}labels: {}",
+        "--rename: unknown label {old:?}; {suggestion}available labels: {}",
         truncated_list(short.iter().map(String::as_str), 20)
     ))
 }
@@ -197,7 +200,7 @@ fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Res
     let change = AxisOverride::parse(text)?;
     let axes = figures.iter_mut().flat_map(|figure| std::mem::take(&mut figure.drawing.axes_mut()[direction]));
     let mut axes = axes.peekable();
-    axes.peek().ok_or_else(|| InputError::new("no chosen figure has such an axis of numbers"))?;
+    axes.peek().ok_or_else(|| InputError::new("none of the selected figures has a numeric axis in this direction"))?;
     axes.try_for_each(|axis| change.apply(axis))
 }
 
@@ -220,9 +223,11 @@ fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<St
     let reason = match (first_error, reference) {
         _ if is_drawn => return Ok(notices),
         (Some(error), _) => return Err(error.in_file(&file.name).into()),
-        (None, Reference::Curves(_)) => "no chosen figure has two axes of numbers to draw it on",
+        (None, Reference::Curves(_)) => {
+            "cannot draw the reference curves because none of the selected figures has two numeric axes"
+        }
         (None, Reference::Predictions(_)) => {
-            "a prediction needs the figure `visibility` of a sweep with the same settings"
+            "a prediction can only be drawn on the `visibility` figure of a sweep with the same settings"
         }
     };
     Err(Error::for_file(&file.name)(reason))

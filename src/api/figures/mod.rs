@@ -220,7 +220,7 @@ impl Figure {
         match &self.drawing {
             Drawing::Table(table) => Ok(table),
             _ => Err(Error::input(format!(
-                "only a table is written as Markdown or LaTeX, and `{}` is a figure",
+                "only tables can be written as Markdown or LaTeX, but `{}` is a figure",
                 self.name()
             ))),
         }
@@ -250,7 +250,11 @@ impl Figure {
         match sheet.height.map(|height| (height, self.drawing.height(options))) {
             Some((height, min_height)) if min_height > height + 0.5 => {
                 let field = if layout.height.is_some() { "--height" } else { "`height` in `show`" };
-                Err(Error::input(format!("{field}: {} needs {}mm", self.name(), (min_height * 25.4 / 96.0).ceil())))
+                Err(Error::input(format!(
+                    "{field}: {} needs a height of at least {}mm",
+                    self.name(),
+                    (min_height * 25.4 / 96.0).ceil()
+                )))
             }
             _ => Ok(options),
         }

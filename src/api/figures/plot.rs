@@ -112,11 +112,11 @@ impl PlotOptions {
         let invalid = |reason: &str| Err(Error::input(format!("--out {}: {reason}", path.display())));
         let extension = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
         if ["eps", "jpg", "jpeg", "tiff"].contains(&extension.as_str()) {
-            return invalid("the file of a figure must end in .svg, .png, .pdf or .csv");
+            return invalid("the file extension must be .svg, .png, .pdf or .csv");
         }
         let Some(format) = ImageFormat::from_name(&extension) else { return Ok(None) };
         if ![format, ImageFormat::default()].contains(&self.format) {
-            return invalid("its ending contradicts --format; leave that option out");
+            return invalid("the file extension conflicts with --format; omit --format");
         }
         Ok(Some((path, format)))
     }
@@ -266,13 +266,16 @@ fn figures_to_plot<'a>(
     let window = scope.window.as_ref().filter(|name| *name != "all");
     if is_empty && window.is_some() && *choice == FigureChoice::All {
         return Err(Error::input(
-            "--window: no built-in figure of these results can be narrowed to it; --y draws any number",
+            "--window: none of the built-in figures for these results can be restricted to a window; use --y to \
+             plot a metric",
         ));
     }
     if (!scope.only.is_empty() || scope.percentile.is_some() || scope.medians)
         && !selected.iter().any(|(results, _)| results.is_sweep())
     {
-        return Err(Error::input("--medians, --where and --percentile need results of a sweep, not of a single run"));
+        return Err(Error::input(
+            "--medians, --where and --percentile require the results of a sweep, not of a single run",
+        ));
     }
     require_each_figure(choice, scope, &selected)?;
     Ok(selected)
@@ -298,7 +301,7 @@ impl Results {
             let names =
                 drawn.iter().map(Figure::name).filter(|name| !figures::SINGLE_SIDE_CURVES.contains(name)).take(count);
             notes.push(format!(
-                "look first at {}",
+                "start with {}",
                 names.map(|name| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
             ));
         }
@@ -308,7 +311,7 @@ impl Results {
             absent.retain(|name| {
                 UNWINDOWED_FIGURES.contains(name) && !name.starts_with("latency") && !name.starts_with("fault-")
             });
-            notes.push(format!("cannot be narrowed to a window: {}", absent.join(", ")));
+            notes.push(format!("these figures cannot be restricted to a window: {}", absent.join(", ")));
         }
         if is_all && drawn.is_empty() {
             notes.push(figures::custom_figure_hint(tables));
@@ -332,7 +335,7 @@ impl Results {
         let ineffective =
             variants.iter().filter(|(_, other)| other != scope && !drawn.is_empty() && has_no_effect(other));
         ineffective
-            .map(|(option, _)| format!("{}: {option} changes none of these figures", self.directory().display()))
+            .map(|(option, _)| format!("{}: {option} has no effect on these figures", self.directory().display()))
             .collect()
     }
 }
@@ -347,12 +350,14 @@ fn require_each_figure(
     let missing = match choice {
         FigureChoice::All if scope.kind.is_some() && drawn.next().is_none() => {
             return Err(Error::input(
-                "a table needs results of a sweep; for a single run, --by takes region, client, node or window",
+                "a table requires the results of a sweep; for a single run, use --by with region, client, node or \
+                 window",
             ));
         }
         FigureChoice::Metric { .. } | FigureChoice::Metrics { .. } if drawn.next().is_none() => {
             return Err(Error::input(
-                "--y and --x need results of a sweep; for a single run, --x takes time, region, client, node or window",
+                "--y and --x require the results of a sweep; for a single run, use --x with time, region, client, \
+                 node or window",
             ));
         }
         FigureChoice::Named(names) => {
@@ -401,13 +406,15 @@ fn require_single_figure(file: &Path, selected: &FiguresByResults<'_>) -> Result
     let reason = match names.len() {
         1 => return Ok(()),
         count if directories.len() > 1 => format!(
-            "a file holds one figure, but there are {count}, of the results in {}; plot one of these directories{}",
+            "a file can hold only one figure, but there are {count} from the results in {}; plot one of these \
+             directories{}",
             directories.join(" and "),
             if count > directories.len() { " with --figure" } else { "" }
         ),
-        0 => "these results have no figure".into(),
+        0 => "these results have no figures".into(),
         count => format!(
-            "a file holds one figure, but there are {count} ({}); choose one with --figure, or give a directory",
+            "a file can hold only one figure, but there are {count} ({}); choose one with --figure, or specify a \
+             directory",
             names.join(", ")
         ),
     };
@@ -423,7 +430,10 @@ fn require_distinct_paths(targets: &[(PathBuf, String)], selected: &FiguresByRes
             if let Some((_, other)) = taken.iter().find(|(path, _)| *path == file) {
                 let source = results.directory().display();
                 let other = other.display();
-                return Err(Error::input(format!("figures of {other} and {source} would both be {}", file.display())));
+                return Err(Error::input(format!(
+                    "figures from {other} and {source} would both be written to {}",
+                    file.display()
+                )));
             }
             taken.push((file, results.directory()));
         }

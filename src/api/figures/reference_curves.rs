@@ -70,21 +70,24 @@ fn add_curves(
     }
     let names = axes.iter().map(|column| table.extra_headings[*column].as_str()).collect::<Vec<_>>().join(", ");
     if drawn_lines.is_empty() {
-        let error =
-            InputError::new("no panel shows a setting with the values of any row").on_line(table.points[0].line);
-        return Err(error.field(&names).hint("write them as the sweep does, or leave a cell empty for all values"));
+        let error = InputError::new("no row matches a setting shown in the figure").on_line(table.points[0].line);
+        return Err(error
+            .field(&names)
+            .hint("use the same values as the sweep, or leave a cell empty to match all values"));
     }
 
     let mut notices = Vec::new();
     let omitted = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
     if omitted > 0 {
-        notices.push(format!("no panel has the {names} of {}", pluralize(omitted, "point")));
+        notices.push(format!("no panel matches the {names} of {}", pluralize(omitted, "point")));
     }
     if axes.is_empty() && area.panels.len() > 1 && !settings.is_empty() {
-        notices.push("it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into());
+        notices.push(
+            "the reference is repeated in every panel; to select a panel, add a column named after a sweep axis".into(),
+        );
     }
     if area.y.form == Form::Percent && points.iter().any(|(_, (_, y))| *y > 1.0) {
-        notices.push("y is above 100%; if it is in percent, call the column `y (%)`".into());
+        notices.push("y exceeds 100%; if the values are percentages, name the column `y (%)`".into());
     }
     Ok(notices)
 }
@@ -109,8 +112,8 @@ fn belongs_to_setting(point: &ReferencePoint, setting: &SettingSummary, table: &
 fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
     let Some(unit) = amount.unit else { return Ok(amount.value) };
     let size = unit_size_on_axis(axis, unit).ok_or_else(|| {
-        InputError::new(format!("its unit does not fit the axis {:?}", axis.label))
-            .hint("a number without a unit has that of the axis")
+        InputError::new(format!("the unit is incompatible with the axis {:?}", axis.label))
+            .hint("omit the unit to use the unit of the axis")
     })?;
     // Rounding removes the error of the conversion, which could put a point beyond the limit of an axis.
     Ok(round_significant(amount.value / size, 12))

@@ -72,7 +72,7 @@ impl Results {
                 if kind != FigureKind::Markers || !options.baseline.is_empty() =>
             {
                 return Err(Error::input(
-                    "--kind and --baseline need a number in --y; only `--kind table` has its own",
+                    "--kind and --baseline require a metric in --y; only `--kind table` has default metrics",
                 ));
             }
             FigureChoice::All => return self.named_figures(None, &self.resolve_axis_names(options)?, includes_sparse),
@@ -173,9 +173,9 @@ impl Results {
         }
         if (scope.by.is_some() || scope.tail) && (names.is_none() || !others.is_empty()) {
             let option = if scope.tail {
-                "--tail needs a distribution in --y"
+                "--tail requires a distribution in --y"
             } else {
-                "--by needs --y, or --figure with a built-in figure of latency"
+                "--by requires --y, or --figure with a built-in latency figure"
             };
             return Err(Error::input(option));
         }
@@ -194,7 +194,9 @@ impl Results {
             match self.build_configured_figure(&options, &mut selected.notes) {
                 Ok(figures) => selected.figures.extend(figures),
                 Err(error) if names.is_some() => return Err(error),
-                Err(error) => selected.omitted.push(format!("`{}` of `show` is not drawn: {error}", configured.name)),
+                Err(error) => {
+                    selected.omitted.push(format!("cannot draw figure `{}` from `show`: {error}", configured.name))
+                }
             }
         }
         let unselected =
@@ -218,7 +220,7 @@ impl Results {
             None => vec![self.custom_drawing(options, notes)?],
         };
         if drawings.is_empty() {
-            return Err(Error::input("these results have no data for it"));
+            return Err(Error::input("these results have no data for this figure"));
         }
         for name in drawings.iter_mut().map(Drawing::name_mut) {
             // A built-in figure may be split into one file per value of an axis. Keep the suffix that names the value.

@@ -13,7 +13,7 @@ use crate::scenario::Loaded;
 /// Fails if writing `output` would destroy one of the `inputs`, or finished results.
 pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
     if output.is_file() && is_result_file(output) {
-        return Err(overwrite_error(output, "is a file of finished results"));
+        return Err(overwrite_error(output, "belongs to existing results"));
     }
     check_not_input(output, inputs)
 }
@@ -23,7 +23,7 @@ pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Res
 #[cfg(feature = "cli")]
 pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
     if crate::scenario::source::file_kind::looks_like_scenario(output) {
-        return Err(overwrite_error(output, "looks like a scenario"));
+        return Err(overwrite_error(output, "looks like a scenario file"));
     }
     Ok(())
 }
@@ -31,13 +31,13 @@ pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
 fn check_not_input(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
     // A terminal or a pipe may be both input and output.
     if output.is_file() && inputs.iter().any(|input| is_same_path(input.as_ref(), output)) {
-        return Err(overwrite_error(output, "is an input of this command"));
+        return Err(overwrite_error(output, "is an input to this command"));
     }
     Ok(())
 }
 
 fn overwrite_error(output: &Path, reason: &str) -> Error {
-    Error::for_file(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
+    Error::for_file(&output.to_string_lossy())(format!("{reason}; choose a different output path"))
 }
 
 pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
@@ -53,7 +53,7 @@ fn check_not_data_file(output: &Path, data: &DataHashes) -> Result<(), Error> {
     let output_hash = untrusted::read(output, Scenario::MAX_BYTES).ok().and_then(|bytes| data_file_hash(&bytes));
     for (name, hash) in data {
         if Path::new(name).file_name() == output.file_name() || Some(hash) == output_hash.as_ref() {
-            return Err(overwrite_error(output, "looks like a data file of the scenario"));
+            return Err(overwrite_error(output, "looks like one of the scenario's data files"));
         }
     }
     Ok(())

@@ -198,7 +198,7 @@ impl Scenario {
         let stem = self.source.stem();
         let path = match path {
             Some(_) if options.free.is_empty() => {
-                return Err(Error::input("--out: without --free no scenario is written"));
+                return Err(Error::input("--out requires --free, because otherwise no fitted scenario is written"));
             }
             None if options.free.is_empty() => None,
             path => Some(path.map_or(format!("{stem}-fitted.json").into(), Path::to_path_buf)),
@@ -208,7 +208,9 @@ impl Scenario {
         let figure = figure.map_or_else(default_figure, Path::to_path_buf);
         let is_png = figure.extension().is_some_and(|extension| extension == "png");
         if !is_png && figure.extension().is_none_or(|extension| extension != "svg") || path.as_ref() == Some(&figure) {
-            return Err(Error::input("--figure: the figure needs a name of its own that ends in .svg or .png"));
+            return Err(Error::input(
+                "--figure: the file name must end in .svg or .png and differ from the fitted scenario's",
+            ));
         }
         for output in path.iter().chain([&figure]) {
             self.check_derived_output(output)?;
@@ -230,8 +232,10 @@ impl Scenario {
         {
             files.iter().try_for_each(mark_provisional)?;
             let error = 100.0 * calibration.fitted.largest_error();
-            let reason =
-                format!("interrupted; the best fit so far is up to {error:.0}% off, and is in {}", path.display());
+            let reason = format!(
+                "interrupted; the best fit so far has a maximum error of {error:.0}% and was written to {}",
+                path.display()
+            );
             return Err(Error::Interrupted(reason));
         }
         Ok((calibration, CalibrationFiles { scenario: path, figure }))
@@ -247,15 +251,15 @@ impl Scenario {
         self.reject_setting_selection()?;
         let (original, seeds) = self.load_validated()?;
         if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
-            return Err(self.input_error("a fit takes one seed and no random faults".into()));
+            return Err(self.input_error("`fit` requires a single seed and does not support random faults".into()));
         }
         let steady = self.steady_state(&original.base, seeds.map(|(first, _)| first));
         let (loaded, _) = steady.load_validated()?;
         let spec = &loaded.settings[0].spec;
         let spec_for_series = |series: &LatencySeries| {
-            steady
-                .apply_setup(spec, &series.setup, series.client.as_deref())
-                .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
+            steady.apply_setup(spec, &series.setup, series.client.as_deref()).map_err(|error| {
+                Error::input(format!("cannot apply the consistency level or rate of {}: {error}", series.source))
+            })
         };
         let specs = measured.series.iter().map(spec_for_series).collect::<Result<_, _>>()?;
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
@@ -313,7 +317,8 @@ impl Scenario {
             let Some(level) = level else { continue };
             if base.clients.iter().any(|group| group.levels.is_some()) {
                 return Err(self.input_error(format!(
-                    "a measurement has the level {level}, but a policy chooses the `levels` here"
+                    "cannot apply the measurement's consistency level {level} because a policy chooses the `levels` \
+                     in this scenario"
                 )));
             }
             if let Some(group) = measured_group {
@@ -327,7 +332,7 @@ impl Scenario {
             let rates = base.clients.iter().map(|group| match &group.arrival {
                 Arrival::Open(open) => Ok(open.rate.per_second()),
                 _ => Err(Error::input(format!(
-                    "the clients {} have no `open` arrival, whose rate could be set",
+                    "cannot set the rate of client group {} because its arrival is not `open`",
                     group.name
                 ))),
             });
@@ -369,7 +374,8 @@ impl Scenario {
         if calibration.axes.is_some() && calibration.range().load_validated().is_err() {
             calibration.axes = None;
             let note = format!(
-                "the scenario has no axis of the other fits: it has too many settings, or an axis `{FIT_AXIS}`"
+                "the alternative fits were not added as a sweep axis because the scenario has too many settings or \
+                 already has an axis `{FIT_AXIS}`"
             );
             calibration.fitted.notes.push(note);
         }
@@ -388,13 +394,13 @@ enum OnInterrupt {
 fn validate_fit_limits(measured: &Measurements, options: &FitOptions) -> Result<FitLimits, Error> {
     if !FitOptions::SAMPLES.contains(&options.samples) {
         let (min, max) = FitOptions::SAMPLES.into_inner();
-        return Err(Error::input(format!("samples: {} is not in {min} to {max}", options.samples)));
+        return Err(Error::input(format!("samples: must be between {min} and {max}, got {}", options.samples)));
     }
     if options.budget == 0 {
-        return Err(Error::input("budget: at least one evaluation is needed"));
+        return Err(Error::input("budget: must be at least 1 evaluation"));
     }
     if !(1..=MAX_SERIES).contains(&measured.series.len()) {
-        let error = InputError::new(format!("{} series are measured", measured.series.len()));
+        let error = InputError::new(format!("found {} measured series", measured.series.len()));
         return Err(error.allowed(format!("1 to {MAX_SERIES}")).into());
     }
     Ok(FitLimits { samples: options.samples as usize, budget: options.budget as usize })
@@ -405,15 +411,13 @@ fn omitted_parts_notice(original: &Spec, steady: &Spec) -> Option<String> {
     let kept = steady.script.len();
     let has_other_steps = steady.script.len() < original.script.len();
     let has_other_sections = original.chaos.is_some() || original.failures.is_some() || !original.sweep.axes.is_empty();
-    let notice = format!(
-        "the scenario was simulated with the {} of its script that pause or slow nodes",
-        pluralize(kept, "step")
-    );
+    let notice =
+        format!("the simulation kept only the script steps that pause or slow nodes ({})", pluralize(kept, "step"));
     match (kept, has_other_steps || has_other_sections) {
         (0, false) => None,
-        (0, true) => Some("the scenario was simulated without its script, chaos, failures and axes".into()),
+        (0, true) => Some("the simulation ignored the scenario's script, chaos, failures and axes".into()),
         (_, false) => Some(notice),
-        (_, true) => Some(format!("{notice}, and without other steps, chaos, failures and axes")),
+        (_, true) => Some(format!("{notice}, and ignored chaos, failures and axes")),
     }
 }
 

@@ -49,7 +49,7 @@ impl Import {
     /// options give no valid scenario.
     pub fn new(files: &[InputFile], options: &ImportOptions) -> Result<Import, Error> {
         if files.is_empty() {
-            return Err(Error::input(format!("no file is given; import reads {FORMATS}")));
+            return Err(Error::input(format!("no input files; import reads {FORMATS}")));
         }
         let mut contents = Contents::default();
         files.iter().try_for_each(|file| contents.add_file(&file.name, &file.text))?;

@@ -113,7 +113,7 @@ impl Scenario {
     pub fn predict_with(&self, options: &PredictOptions) -> Result<Prediction, Error> {
         let PredictOptions { trials, seed, all_quorums, .. } = *options;
         if !(1..=TRIALS_MAX).contains(&trials) {
-            return Err(Error::input(format!("trials: {trials} is not between 1 and {TRIALS_MAX}")));
+            return Err(Error::input(format!("trials: must be between 1 and {TRIALS_MAX}, got {trials}")));
         }
         let after: Vec<Span> = options.after.iter().map(|after| Span(to_sim_time(*after).0)).collect();
         let resolved = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all: all_quorums };

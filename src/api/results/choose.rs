@@ -72,13 +72,13 @@ impl Results {
             return Err(scenario.input_error(NO_BOUNDS_ERROR.into()));
         }
         if !self.is_sweep() {
-            return Err(self.choose_error("a single run has too few seeds for a verdict", options));
+            return Err(self.choose_error("a single run has too few seeds to check the bounds", options));
         }
         if !self.store.contains(journal::FINISHED) {
-            return Err(self.choose_error(&format!("these results lack {}", journal::FINISHED), options));
+            return Err(self.choose_error(&format!("these results are missing {}", journal::FINISHED), options));
         }
         if !self.has_same_settings(&campaign) {
-            return Err(self.choose_error("this version reads other settings from the stored scenario", options));
+            return Err(self.choose_error("this version expands the stored scenario into different settings", options));
         }
 
         campaign.needs_answer = true;
@@ -174,15 +174,15 @@ impl Results {
         }
         Ok(match out {
             Some(path) => format!("Draw: dynamo-sim plot {}", quoted(&path.join("").to_string_lossy())),
-            None => "Nothing was simulated or stored; -o DIR stores this recommendation for `plot`".into(),
+            None => "Nothing was simulated or saved; use -o DIR to save this recommendation for `plot`".into(),
         })
     }
 }
 
 fn describe_missing(missing: &MissingData) -> String {
     match missing {
-        MissingData::Value(query) => format!("these results lack `{query}`"),
-        MissingData::Samples(query) => format!("these results lack the samples behind `{query}`"),
+        MissingData::Value(query) => format!("these results do not include `{query}`"),
+        MissingData::Samples(query) => format!("these results do not include the samples needed for `{query}`"),
         MissingData::Property(property) => format!("these runs did not check `{}`", property.name()),
         MissingData::PropertyFacts => "these runs did not record which properties they tested".into(),
     }

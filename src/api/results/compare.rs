@@ -60,7 +60,7 @@ impl Results {
     /// Returns any error of [`compare`](Results::compare), or [`Error::Input`] if the tolerance is not between 0 and 1.
     pub fn compare_with(&self, new: &Results, options: &CompareOptions) -> Result<Changes, Error> {
         if !(0.0..=1.0).contains(&options.tolerance) {
-            return Err(Error::input("the tolerance must be from 0% to 100%, like 5% or 0.05"));
+            return Err(Error::input("tolerance must be between 0% and 100%, such as 5% or 0.05"));
         }
         let journal = |results: &Results| {
             results.file_names().find(|name| *name == FINISHED).map(|name| results.file(name)).transpose()
@@ -69,8 +69,7 @@ impl Results {
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
         let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
             let partial = results.manifest.partial.as_ref()?;
-            let description =
-                format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
+            let description = format!("{} of the {} {side} runs", partial.of.saturating_sub(partial.runs), partial.of);
             Some(Omission::new(&description, "the results are partial", OmissionKind::ExcludedByUser))
         });
         let missing = Vec::from_iter(missing);

@@ -140,7 +140,7 @@ impl Results {
 
         let omitted = omitted.join(" and ");
         let command = self.replay_command(&policies);
-        Some(format!("this file alone leaves out {omitted}; `{command}` repeats a stored run"))
+        Some(format!("running this file directly omits {omitted}; use `{command}` to reproduce a stored run"))
     }
 
     fn replay_command(&self, policies: &Policies) -> String {

@@ -47,7 +47,7 @@ impl Results {
             values.extend(runs.map(|run| RunValue { setting, seed: run.seed, value: run.value.number() }));
         }
         if values.is_empty() && slice.is_stored() {
-            Err(self.query_error(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into()))
+            Err(self.query_error(numbers.not_stored_error(&format!("per-run values of `{name}`"), "").into()))
         } else {
             Ok(values)
         }

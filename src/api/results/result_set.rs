@@ -49,7 +49,7 @@ impl ResultSet {
         }
         if has_own_results {
             for nested in finished.split_off(1) {
-                let reason = "it holds other results than those named";
+                let reason = "it contains separate results, nested in the specified directory";
                 omissions.push(Omission::new(&nested.display().to_string(), reason, OmissionKind::ExcludedByUser));
             }
         }
@@ -57,7 +57,7 @@ impl ResultSet {
 
         let mut notes = Vec::new();
         for folder in with_backups.into_iter().filter(is_included) {
-            notes.push(format!("note: the results of earlier builds in {} are left out", folder.display()));
+            notes.push(format!("note: ignoring results from earlier builds in {}", folder.display()));
         }
         Ok(ResultSet { root: path.into(), finished, omissions, notes })
     }
@@ -87,8 +87,9 @@ impl ResultSet {
             let path = results.path().unwrap_or(&self.root);
             if SuiteFolder(&self.root).result_status(path, results.name()) == ResultStatus::Outdated {
                 let path = path.display();
-                self.notes
-                    .push(format!("note: {path} is left out: the last suite with --force has not listed it in {LIST}"));
+                self.notes.push(format!(
+                    "note: ignoring {path} because the last suite run with --force did not list it in {LIST}"
+                ));
             } else {
                 self.finished.push(results);
             }
@@ -113,7 +114,7 @@ impl ResultSet {
     /// Describes the directory and the names of its scenarios, for a message.
     pub fn describe_contents(&self) -> String {
         let names = BTreeSet::from_iter(self.finished.iter().map(Results::name));
-        format!("{} has {}", self.root.display(), Vec::from_iter(names).join(", "))
+        format!("{} contains {}", self.root.display(), Vec::from_iter(names).join(", "))
     }
 
     /// Returns the omissions that make a verdict inconclusive.

@@ -100,7 +100,7 @@ impl Setting {
     pub fn try_metric(&self, name: &str) -> Result<f64, Error> {
         self.metric(name).ok_or_else(|| match metrics::parse_query(name) {
             Ok(_) if name.contains(' ') => {
-                Error::input(format!("a setting has the metrics of whole runs; `Results::values` gives {name}"))
+                Error::input(format!("a setting only has whole-run metrics; use `Results::values` for {name}"))
             }
             Err(unknown) if !self.columns.contains_key(name) => Error::input(unknown),
             _ => Error::input(format!("{name} has no value in {self}: too few samples, or no data")),

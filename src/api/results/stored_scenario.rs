@@ -86,8 +86,8 @@ impl Results {
             match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
                 None => caveats.push(
-                    "That build drew other faults for --chaos, or did not record a repeated --set. The replay has \
-                     only the stored scenario and overrides."
+                    "The original build generated different faults for --chaos, or did not record a repeated --set. \
+                     The replay uses only the stored scenario and overrides."
                         .into(),
                 ),
             }
@@ -109,7 +109,7 @@ impl Results {
         let stored = self.manifest.provenance().build();
         let current = Build::current();
         let build = if stored != current {
-            Some(format!("The results are from {stored}, and this is {current}."))
+            Some(format!("The results were produced by {stored}, but this is {current}."))
         } else {
             None
         };
@@ -131,9 +131,13 @@ impl Results {
             needs.push(build.to_string());
         }
         if !self.changed_policies(loaded).is_empty() {
-            needs.push("the policies as they were".into());
+            needs.push("the original policy code".into());
         }
-        if needs.is_empty() { None } else { Some(format!("To get the stored runs, use {}.", needs.join(" and "))) }
+        if needs.is_empty() {
+            None
+        } else {
+            Some(format!("To reproduce the stored runs, use {}.", needs.join(" and ")))
+        }
     }
 
     #[cfg(feature = "cli")]

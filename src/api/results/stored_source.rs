@@ -115,10 +115,10 @@ impl Source for StoredSource {
         let found =
             self.copies.get(name).cloned().or_else(|| self.read_if_trusted(name, &copy)).or_else(at_original_path);
         found.ok_or_else(|| match (copy.symlink_metadata(), copy.display()) {
-            (Ok(_), copy) => format!("{copy} is not the {name} that these results were made with"),
+            (Ok(_), copy) => format!("{copy} differs from the {name} that was used to produce these results"),
             (Err(_), copy) => format!(
-                "the results hold no copy of this file; copy it to {copy}. Results keep data files of up to {} MiB, \
-                 since version 0.7.0",
+                "the results do not include this file; copy it to {copy}. Since version 0.7.0, results include data \
+                 files of up to {} MiB",
                 MAX_COPY_BYTES >> 20
             ),
         })

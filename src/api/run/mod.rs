@@ -123,7 +123,9 @@ impl Simulation {
     fn from_plan(plan: &Plan) -> Result<Simulation, Error> {
         if !plan.campaign.is_single() {
             let runs = plan.run_count();
-            return Err(plan.scenario.input_error(format!("{runs} runs: `sweep` simulates them, or `seed` picks one")));
+            return Err(plan.scenario.input_error(format!(
+                "expected a single run, got {runs}; use `sweep` to simulate them all, or `seed` to select one"
+            )));
         }
         let campaign = Campaign::clone(&plan.campaign).with_all_properties();
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.input_error(reason))?;

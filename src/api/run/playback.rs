@@ -196,7 +196,7 @@ impl Results {
     /// See [`playback`](Results::playback).
     pub fn playback_with(&self, max_memory: u64, policies: &Policies) -> Result<String, Error> {
         let (Some(path), Summary::Run(summary)) = (self.path(), &self.summary) else {
-            return Err(Error::input("only the saved results of a single run can be played back"));
+            return Err(Error::input("playback requires the saved results of a single run"));
         };
         let scenario = self.scenario(policies)?.max_memory(max_memory);
         let selection = scenario.select(1)?;
@@ -204,7 +204,8 @@ impl Results {
         let run = record_run(&selection.config, expected, &InitialView::default())
             .map_err(|error| scenario.input_error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
-            let reason = "the scenario stored with these results gives a different run: they come from another build or other policies";
+            let reason = "the stored scenario now produces a different run; these results come from a different \
+                          build or different policies";
             return Err(Error::for_file(&path.to_string_lossy())(reason));
         }
         let page = PlaybackPage {

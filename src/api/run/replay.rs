@@ -67,7 +67,7 @@ impl Scenario {
         if !policies.is_empty() {
             let second_run = self.host.simulate(&selection.config, setting, &Default::default(), false, None)?;
             if second_run.end.digest != run.end.digest {
-                let message = "is not deterministic: two runs of this seed differ";
+                let message = "is not deterministic: two runs with the same seed differ";
                 return Err(Error::Bug(plugin::failure_message(&Vec::from_iter(policies).join("` or `"), message)));
             }
         }
@@ -96,7 +96,7 @@ impl Scenario {
             let seeds: Vec<String> = stored.seeds(setting).map(|seed| seed.to_string()).collect();
             let seeds =
                 if seeds.is_empty() { "none".into() } else { truncated_list(seeds.iter().map(String::as_str), 8) };
-            Error::input(format!("the results have no run with seed {seed} in this setting; its seeds: {seeds}"))
+            Error::input(format!("the results have no run with seed {seed} for this setting; available seeds: {seeds}"))
         })
     }
 }

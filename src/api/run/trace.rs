@@ -344,7 +344,7 @@ impl Trace {
             if events != Some(simulation.events()) || !new_lines.is_empty() {
                 events = Some(simulation.events());
                 if new_lines.is_empty() {
-                    new_lines.push(format!("{:.3} ms  work inside a node", simulation.now().as_ms()));
+                    new_lines.push(format!("{:.3} ms  internal node event", simulation.now().as_ms()));
                 }
                 on_step(simulation.events(), simulation.digest(), &new_lines)?;
             }
@@ -353,7 +353,7 @@ impl Trace {
             }
         }
         let end = simulation.finish();
-        on_step(end.events, end.digest, &["the run ends".into()])?;
+        on_step(end.events, end.digest, &["end of run".into()])?;
         Ok((end.events, end.digest))
     }
 }

@@ -90,7 +90,7 @@ impl Scenario {
                 .iter()
                 .any(|(earlier, _)| draft.is_same_path(field, resolve_path(earlier, &file_axes)))
             {
-                return Err(invalid("is given twice"));
+                return Err(invalid("specified more than once"));
             }
             let Some(index) = axis_to_replace(&draft, &file_axes, path).map_err(|reason| invalid(&reason))? else {
                 let paths = file_axes.iter().filter_map(|axis| axis.path.as_deref());
@@ -127,7 +127,7 @@ impl Scenario {
         let file = self.cli_argument();
         let dropped = pluralize(original - remaining, "expectation");
         if remaining < original {
-            Some(format!("{file}: note: {option} leaves out {dropped} about other settings"))
+            Some(format!("{file}: note: {option} drops {dropped} for other settings"))
         } else {
             None
         }
@@ -141,11 +141,11 @@ fn parse_axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     let values = split_outside_braces(list).into_iter();
     let is_thousands = |part: &str| part.starts_with('0') && part.bytes().take_while(u8::is_ascii_digit).count() == 3;
     if values.clone().skip(1).any(is_thousands) {
-        return Err("commas separate the values here, so write 1000 for 1,000");
+        return Err("commas separate values here; write 1000 instead of 1,000");
     }
     let values: Vec<Json> = values.map(str::trim).map(parse_axis_value).collect::<Result<_, _>>()?;
     if BTreeSet::from_iter(values.iter().map(Json::to_string)).len() < values.len() {
-        return Err("has a value twice");
+        return Err("contains a duplicate value");
     }
     Ok(values)
 }
@@ -156,9 +156,8 @@ fn parse_axis_value(text: &str) -> Result<Json, &'static str> {
     }
     let is_range = text.contains("..") && text.starts_with(char::is_numeric);
     if text.is_empty() || text == "null" || text.contains(['{', '[']) || is_range {
-        return Err(
-            "needs numbers, words or JSON objects between commas, like r=1,2,3; the file's `sweep.axes` takes lists too",
-        );
+        return Err("expected comma-separated numbers, words or JSON objects, such as r=1,2,3; for list values, use \
+             `sweep.axes` in the file");
     }
     Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
 }
@@ -185,7 +184,9 @@ fn axis_to_replace(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Optio
     let is_same_field = |other: &str| draft.is_same_path(path, other);
     for Axis { name, points, .. } in axes {
         if points.iter().flatten().any(|point| point.set.names().any(is_same_field)) {
-            return Err(format!("the axis `{name}` sets this field too; `--set sweep.axes.{name}=null` removes it"));
+            return Err(format!(
+                "axis `{name}` already sets this field; remove that axis with `--set sweep.axes.{name}=null`"
+            ));
         }
     }
     let by_path = axes.iter().position(|axis| axis.path.as_deref().is_some_and(is_same_field));

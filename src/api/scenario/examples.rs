@@ -108,7 +108,7 @@ impl Scenario {
         let mut files = vec![(path.to_path_buf(), example.text().as_bytes())];
         files.extend(example.files.iter().map(|(file, bytes)| (path.with_file_name(file), bytes.as_slice())));
         if path.as_os_str() == "-" || files[1..].iter().any(|(other, _)| other == path) {
-            return Err(Error::input(format!("--out: {} cannot be the name of the scenario", path.display())));
+            return Err(Error::input(format!("--out: {} cannot be used as the scenario's file name", path.display())));
         }
         files.iter().try_for_each(|(path, _)| check_writable(path, overwrite))?;
         write_batch(
@@ -122,12 +122,12 @@ impl Scenario {
 }
 
 fn find_example(name: &str) -> Result<Memory, Error> {
-    find(name).ok_or_else(|| Error::input(format!("no example {name:?}{}", suggestion(name, names()))))
+    find(name).ok_or_else(|| Error::input(format!("unknown example {name:?}{}", suggestion(name, names()))))
 }
 
 fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
     let loaded = scenario.ok().and_then(|scenario| crate::scenario::load(scenario.sharing_source(), &[]).ok());
-    let about = loaded.map_or("(has errors: `dynamo-sim validate` lists them)".into(), |loaded| loaded.about);
+    let about = loaded.map_or("(invalid; run `dynamo-sim validate` for details)".into(), |loaded| loaded.about);
     Listing { name: name.into(), about }
 }
 
@@ -145,6 +145,7 @@ fn suggest_similar(path: &Path) -> String {
     let candidates: Vec<(&str, String)> = files.chain(names().map(|name| (name, name.to_string()))).collect();
     let found = nearest(stem(&name).unwrap_or(&name), candidates.iter().map(|(stem, _)| *stem));
     let similar = candidates.iter().find(|(stem, _)| Some(*stem) == found);
-    similar
-        .map_or("; `dynamo-sim example` lists examples".into(), |(_, similar)| format!("; did you mean `{similar}`?"))
+    similar.map_or("; run `dynamo-sim example` to list the examples".into(), |(_, similar)| {
+        format!("; did you mean `{similar}`?")
+    })
 }

@@ -359,10 +359,8 @@ impl Scenario {
     /// Returns the first and last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
     pub(super) fn seed_bounds(&self, default_seed: u64) -> Result<Option<(u64, u64)>, Error> {
         match self.seeds {
-            Some(Seeds::Count(0)) => Err(self.input_error("at least one seed is needed".into())),
-            Some(Seeds::Range(first, last)) if first > last => {
-                Err(self.input_error("the range of seeds is empty".into()))
-            }
+            Some(Seeds::Count(0)) => Err(self.input_error("at least one seed is required".into())),
+            Some(Seeds::Range(first, last)) if first > last => Err(self.input_error("the seed range is empty".into())),
             seeds => Ok(seeds.map(|seeds| seeds.bounds(default_seed))),
         }
     }
@@ -373,7 +371,9 @@ impl Scenario {
             let seed = match self.seeds {
                 Some(Seeds::Range(first, last)) if first == last => Some(first),
                 Some(_) => {
-                    return Err(self.input_error("random faults are drawn for one seed; `check` runs many".into()));
+                    return Err(
+                        self.input_error("random faults require a single seed; use `check` to run many seeds".into())
+                    );
                 }
                 None => None,
             };
@@ -417,7 +417,7 @@ impl Scenario {
     /// Fails if a setting was selected, for operations that always cover all settings.
     pub(super) fn reject_setting_selection(&self) -> Result<(), Error> {
         if self.setting.is_some() || !self.axis_filters.is_empty() {
-            return Err(self.input_error("a setting can be chosen only for trace, replay and shrink".into()));
+            return Err(self.input_error("only trace, replay and shrink support selecting a setting".into()));
         }
         Ok(())
     }

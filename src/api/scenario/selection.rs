@@ -63,8 +63,8 @@ impl Scenario {
         if let Some(number) = self.setting {
             let index = settings.iter().position(|setting| setting.number == number);
             let last = settings.last().map_or(0, |setting| setting.number);
-            let index =
-                index.ok_or_else(|| InputError::new(format!("no setting {number}")).allowed(format!("0 to {last}")))?;
+            let index = index
+                .ok_or_else(|| InputError::new(format!("unknown setting {number}")).allowed(format!("0 to {last}")))?;
             return if is_match(&index) {
                 Ok(vec![index])
             } else {
@@ -78,7 +78,7 @@ impl Scenario {
             }
             if !settings.iter().any(|setting| has_axis_value(setting, axis, value)) {
                 let labels = axis_labels(settings, axis);
-                let error = InputError::new(format!("no point {value:?} on axis {axis}"));
+                let error = InputError::new(format!("axis {axis} has no value {value:?}"));
                 return Err(error.suggest(value, labels.iter().map(String::as_str)));
             }
         }

@@ -24,7 +24,7 @@ impl Scenario {
             if is_sla(expectation) {
                 self.omissions.push(Omission::new(
                     &expectation.text(0),
-                    "--skip-sla leaves limits to `run`",
+                    "--skip-sla skips SLA limits; use `run` to check them",
                     OmissionKind::ExcludedByUser,
                 ));
             } else {

@@ -157,7 +157,7 @@ impl Scenario {
             check_writable(&path, overwrite)?;
             let diagram_path = path.with_extension("svg");
             if diagram_path == path {
-                let reason = "the scenario needs another file name; this one is used for its diagram";
+                let reason = "this file name is reserved for the diagram; choose another name for the scenario";
                 return Err(Error::for_file(&path.to_string_lossy())(reason));
             }
             self.check_output(&diagram_path)?;
@@ -181,7 +181,7 @@ impl Scenario {
         let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
         let svg = match counterexample.result.after.operations {
             operations if operations > MAX_DIAGRAM_OPERATIONS => {
-                Err(format!("{operations} operations are too many to draw"))
+                Err(format!("too many operations to draw ({operations})"))
             }
             _ => (shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default())))
                 .map_err(|error| error.reason()),
@@ -220,7 +220,7 @@ impl Scenario {
 
     fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
         let may_lack_chaos = !self.chaos && self.stored_runs.is_none() && self.seeds.is_some();
-        let hint = if may_lack_chaos { "; for a seed that `check` has reported, add --chaos" } else { "" };
+        let hint = if may_lack_chaos { "; if `check` reported this seed, add --chaos" } else { "" };
         // An SLA is rarely meant to hold under the random faults of `check`.
         let is_last_resort = |expectation: &Expectation| self.chaos && is_sla(expectation);
         let reason = match shrink::find_violation(self.sharing_source(), spec, options.property, &is_last_resort) {
@@ -317,7 +317,7 @@ impl Counterexample {
     pub fn text(&self) -> String {
         let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.result;
         if *after == Size::default() {
-            return format!("{broken} is still violated\n{}, the smallest so far", pluralize(*runs, "run"));
+            return format!("{broken} is still violated\n{}, smallest scenario so far", pluralize(*runs, "run"));
         }
         let mut text = format!("{broken} is still violated: {example}\n");
         let cells = |size: &Size| {
@@ -328,7 +328,8 @@ impl Counterexample {
             let _ = writeln!(text, "  {label:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() && !self.is_interrupted {
-            text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
+            text += "the failure depends on random values that another build may not reproduce; the file records the \
+                 run's digest\n";
         }
         if self.has_base
             && let Some(caveat) = test_caveats(self.extension.as_ref())
@@ -336,11 +337,11 @@ impl Counterexample {
             text += &format!("{caveat}\n");
         }
         let end = if self.is_interrupted {
-            "the smallest so far"
+            "smallest scenario so far"
         } else if *is_smallest {
             "nothing more could be removed"
         } else {
-            "the budget is used up"
+            "budget exhausted"
         };
         format!("{text}{}, {end}", pluralize(*runs, "run"))
     }

@@ -41,7 +41,9 @@ impl Scenario {
     pub(in crate::api) fn check_not_base(&self, path: &Path, is_test: bool) -> Result<(), Error> {
         let bases = self.source.bases().into_iter().flatten().flat_map(|bases| bases.file_names()).map(Path::new);
         if self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
-            Err(Error::for_file(&path.to_string_lossy())("the test extends this file, so it needs another name"))
+            Err(Error::for_file(&path.to_string_lossy())(
+                "cannot be overwritten because the test extends it; choose another name",
+            ))
         } else {
             Ok(())
         }
@@ -157,7 +159,7 @@ impl RegressionTest {
         push_paths(&self.file["cluster"], "cluster", &mut paths);
         let items = |field: &str| self.file[field].as_array().into_iter().flatten();
         if items("script").any(sets_quorum) || items("clients").any(has_quorum) {
-            paths.push("the clients' own quorums".into());
+            paths.push("per-client quorums".into());
         }
         paths
     }
@@ -177,7 +179,8 @@ fn sets_quorum(step: &Json) -> bool {
 pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option<String> {
     let Some(test) = extension else {
         return Some(
-            "the test has a copy of the cluster, since its story does not fail on top of your file; mend that copy too"
+            "the test contains its own copy of the cluster, because the counterexample does not fail when it extends \
+             your file; apply your fix to that copy too"
                 .into(),
         );
     };
@@ -185,12 +188,12 @@ pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option
     let settings = test.overridden_settings();
     if !settings.is_empty() {
         caveats.push(format!(
-            "the test sets {} itself, whatever its base has",
+            "the test overrides {} regardless of its base file",
             truncated_list(settings.iter().map(String::as_str), 4)
         ));
     }
     if !test.file[regression::FIELD]["ring"].is_null() {
-        caveats.push("the test depends on the ring, so it cannot pass once the nodes or tokens change".into());
+        caveats.push("the test depends on the ring layout, so it cannot pass if the nodes or tokens change".into());
     }
     (!caveats.is_empty()).then(|| caveats.join("; "))
 }

@@ -29,8 +29,8 @@ use crate::scenario::{Draft, Loaded, load};
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
 
-pub(in crate::api) const NO_BOUNDS_ERROR: &str = "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write \
-                                    expectations without `where` and `versus`";
+pub(in crate::api) const NO_BOUNDS_ERROR: &str = "`choose` requires at least one bound; add one such as \
+    --require 'get.latency.p999<20ms', or write expectations without `where` and `versus`";
 
 const AXES: &str = "sweep.axes";
 
@@ -52,7 +52,7 @@ impl Scenario {
     pub fn require(mut self, bound: &str) -> Result<Scenario, Error> {
         const EXPECT: &str = "expect";
         let expectation =
-            requirement::parse(bound).map_err(|reason| Error::input(format!("bound {bound:?}: {reason}")))?;
+            requirement::parse(bound).map_err(|reason| Error::input(format!("invalid bound {bound:?}: {reason}")))?;
         let previous = self.set.iter().rposition(|(path, _)| path == EXPECT).map(|index| self.set.remove(index).1);
         if previous.is_none() {
             self.omissions.extend(self.replaced_expectations());
@@ -106,7 +106,7 @@ impl Scenario {
                 }));
             }
             Err(reason) if direction.is_some() => {
-                return invalid(&format!("only a metric takes `highest` or `lowest`: {reason}"));
+                return invalid(&format!("`highest` and `lowest` apply only to metrics: {reason}"));
             }
             Err(reason) => reason.to_string(),
         };
@@ -115,14 +115,14 @@ impl Scenario {
         let axis_name = find_axis(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| original_axis_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == axis_name), nearest(text, names.iter().copied())) {
-            (Some(index), _) if axes[index].cases => invalid("cases are no choice: all of them must pass"),
+            (Some(index), _) if axes[index].cases => invalid("this axis lists test cases, all of which must pass"),
             (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => {
-                invalid("a load is no choice; without --by, the answer says between which loads a bound breaks")
+                invalid("this axis varies the load; omit --by to see between which loads a bound starts to fail")
             }
             (Some(index), _) => Ok(Some(RankBy::from_axis(&loaded, index))),
-            (None, Some(suggestion)) => invalid(&format!("no such metric or axis; did you mean `{suggestion}`?")),
+            (None, Some(suggestion)) => invalid(&format!("unknown metric or axis; did you mean `{suggestion}`?")),
             (None, None) if names.is_empty() => invalid(&metric_error),
-            (None, None) => invalid(&format!("the axes are {}, and it is no metric: {metric_error}", names.join(", "))),
+            (None, None) => invalid(&format!("expected an axis ({}) or a metric: {metric_error}", names.join(", "))),
         }
     }
 
@@ -186,13 +186,15 @@ impl Scenario {
     ///   [`budget`](Scenario::budget) is below five seeds or allows more than a million runs.
     pub fn plan_choice(&self) -> Result<Plan, Error> {
         if self.goal.precision.is_some() {
-            return Err(self
-                .input_error("a choice adds seeds until its verdicts are sure; a precision goes with a sweep".into()));
+            return Err(self.input_error(
+                "a precision applies only to `sweep`; `choose` adds seeds until its verdicts are conclusive".into(),
+            ));
         }
         let scenario = self.clone().with_candidates()?;
         let mut campaign = scenario.build_campaign()?;
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FIT_AXIS)) {
-            let notice = "only the best fit is used; `sweep --require` with the chosen setting tests the others";
+            let notice =
+                "only the best fit is used; to test the other fits, run `sweep --require` with the chosen setting";
             campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}"));
         }
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
@@ -281,14 +283,17 @@ impl Scenario {
         let campaign = self.build_campaign()?;
         let Some(target) = self.goal.precision else {
             return match self.goal.budget {
-                Some(_) => Err(self.input_error("a budget goes with a precision or a choice".into())),
+                Some(_) => {
+                    Err(self
+                        .input_error("a budget applies only to `choose`, or to a sweep with a target precision".into()))
+                }
                 None => self.apply_ranking(campaign),
             };
         };
         if !(1e-6..=1.0).contains(&target) {
-            return Err(
-                self.input_error(format!("a precision is a share above 0 and at most 1, like 0.02 (got {target})"))
-            );
+            return Err(self.input_error(format!(
+                "precision must be a fraction between 0.000001 and 1, such as 0.02, got {target}"
+            )));
         }
         let first = campaign.budget().max(FIRST_ANALYSIS_SEEDS) as u64;
         let budget = self.goal.budget.unwrap_or(first.max(PRECISION_BUDGET));
@@ -301,18 +306,19 @@ impl Scenario {
     fn apply_sampling(&self, mut campaign: Campaign, sampling: Sampling, budget: u64) -> Result<Campaign, Error> {
         if budget < MIN_SEEDS as u64 {
             return Err(
-                self.input_error(format!("a budget of {budget} is too small: a verdict needs {MIN_SEEDS} seeds"))
+                self.input_error(format!("budget must be at least {MIN_SEEDS} seeds to reach a verdict, got {budget}"))
             );
         }
         let runs = budget.saturating_mul(campaign.loaded.settings.len() as u64);
         if runs > MAX_RUNS {
-            return Err(
-                self.input_error(format!("a budget of {budget} seeds allows {runs} runs, more than {MAX_RUNS}"))
-            );
+            return Err(self.input_error(format!(
+                "a budget of {budget} seeds allows {runs} runs, which exceeds the limit of {MAX_RUNS}"
+            )));
         }
         let last = campaign.seeds.0.checked_add(budget - 1);
-        campaign.seeds.1 =
-            last.ok_or_else(|| self.input_error(format!("a budget of {budget} seeds goes beyond the last seed")))?;
+        campaign.seeds.1 = last.ok_or_else(|| {
+            self.input_error(format!("a budget of {budget} seeds would exceed the largest possible seed"))
+        })?;
         campaign.sampling = sampling;
         self.apply_ranking(campaign)
     }
@@ -320,9 +326,9 @@ impl Scenario {
     /// Applies the ranking that `rank_by` requested, and makes the runs store its metric.
     fn apply_ranking(&self, mut campaign: Campaign) -> Result<Campaign, Error> {
         if self.goal.rank_by.is_some() && campaign.requirements.is_empty() {
-            return Err(
-                self.input_error("settings are ranked among those that meet the bounds, and there is no bound".into())
-            );
+            return Err(self.input_error(
+                "ranking requires at least one bound, because only settings that meet the bounds are ranked".into(),
+            ));
         }
         campaign.options.by.clone_from(&self.goal.rank_by);
         campaign.rank_by = self.parse_ranking(|| Ok(campaign.loaded.clone()))?;
@@ -349,7 +355,10 @@ fn fixed_quorum_notices(loaded: &Loaded) -> Vec<String> {
     let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
         let names = truncated_list(groups.iter().copied(), 4);
         let options: Vec<_> = groups.iter().map(|group| format!("--set clients.{group}.{field}=null")).collect();
-        format!("clients {names} keep their own `{field}` in every candidate; `{}` lets it vary", options.join(" "))
+        format!(
+            "clients {names} keep their own `{field}` in every candidate setting; use `{}` to let it vary",
+            options.join(" ")
+        )
     };
     fixed.map(notice).collect()
 }

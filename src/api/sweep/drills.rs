@@ -70,9 +70,10 @@ impl Scenario {
         let requested = drills::parse(names.iter().copied()).map_err(|error| Error::input(error.to_string()))?;
         let is_replaced = |path: &str| REPLACED_FIELDS.iter().any(|field| path.split('.').next() == Some(field));
         if let Some((path, _)) = self.set.iter().find(|(path, _)| is_replaced(path)) {
-            return Err(
-                self.input_error(format!("{path}: drills replace this field; NAME=10min sets the length of one"))
-            );
+            return Err(self.input_error(format!(
+                "{path}: cannot be overridden because drills replace this field; use NAME=10min to set a \
+                     drill's length"
+            )));
         }
         // Set aside the bounds from `--require`. They apply to the drills, so they must not be validated against the
         // file's own script.
@@ -106,7 +107,9 @@ impl Scenario {
 
     fn require_steady_load(&self, loaded: &Loaded) -> Result<(), Error> {
         if loaded.base.clients.is_empty() {
-            return Err(self.input_error("clients: drills measure what clients get, and there are none".into()));
+            return Err(self.input_error(
+                "clients: drills measure the impact on clients, so at least one client group is required".into(),
+            ));
         }
         match loaded
             .base
@@ -114,9 +117,10 @@ impl Scenario {
             .iter()
             .find(|group| matches!(&group.arrival, Arrival::Trace(trace) if trace.period.is_none()))
         {
-            Some(group) => {
-                Err(self.input_error(format!("clients.{}.arrival.trace: needs `loop` to outlast a drill", group.name)))
-            }
+            Some(group) => Err(self.input_error(format!(
+                "clients.{}.arrival.trace: set `loop` so that the trace lasts for the whole drill",
+                group.name
+            ))),
             None => Ok(()),
         }
     }
@@ -167,7 +171,7 @@ impl Scenario {
 
 /// Lists the expectations of a scenario that its drills omit, including those on script steps.
 fn omitted_expectations(loaded: &Loaded) -> Result<Vec<Omission>, String> {
-    const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
+    const BECAUSE: &str = "drills replace the script and the axes, and keep only the bounds on harms and costs";
     let dropped = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(spec, _)| !is_bound(spec));
     let omitted =
         dropped.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, OmissionKind::Unsupported));

@@ -133,7 +133,7 @@ impl DryRun<'_> {
     pub fn text(&self, out: &Path) -> String {
         let DryRun { plan, runs, threads, cost, .. } = self;
         let (first, last) = plan.campaign.seeds;
-        let mut text = format!("{}: the plan; no results are written\n\n{}", plan.name(), settings_table(plan));
+        let mut text = format!("{}: dry run; no results are written\n\n{}", plan.name(), settings_table(plan));
         for skipped in &plan.campaign.loaded.skipped {
             let _ = writeln!(text, "  skipped {}: {}", describe(&skipped.values), skipped.because);
         }
@@ -142,18 +142,19 @@ impl DryRun<'_> {
             self.shard.map(Shard::pair).map_or(String::new(), |(number, count)| format!(", shard {number} of {count}"));
         let (runs, qualifier, rule) = match plan.campaign.sampling {
             Sampling::Fixed => (runs.to_string(), "about", ""),
-            Sampling::Choice => (format!("{} to {runs}", self.min_runs), "up to", " while a verdict is open"),
+            Sampling::Choice => (format!("{} to {runs}", self.min_runs), "up to", " while a verdict is undecided"),
             Sampling::Precision { .. } => {
                 (format!("{} to {runs}", self.min_runs), "up to", " until the precision is reached")
             }
         };
-        let stored = if self.reused_runs > 0 { format!("; {} more are done", self.reused_runs) } else { String::new() };
+        let stored =
+            if self.reused_runs > 0 { format!("; {} more already done", self.reused_runs) } else { String::new() };
         let settings = pluralize(plan.setting_count(), "setting");
         let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{shard}){stored}");
         let operations = match cost.operations {
             Some(operations) if self.may_end_early => format!("up to {}", humanize::compact_number(operations)),
             Some(operations) => format!("{qualifier} {}", humanize::compact_number(operations)),
-            None => "unknown, since the rate of closed clients depends on latency".into(),
+            None => "unknown, because the rate of closed-loop clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
         let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(humanize::duration_ms);
@@ -161,11 +162,11 @@ impl DryRun<'_> {
         let elapsed = cost.elapsed_s;
         let _ = writeln!(
             text,
-            "  CPU time    {qualifier} {cpu}: an estimate, from the beginning of {timed} ({elapsed:.1} s)"
+            "  CPU time    {qualifier} {cpu}, estimated by timing the start of {timed} ({elapsed:.1} s)"
         );
         let min_wall = humanize::duration_ms(self.min_seconds() * 1e3);
         let wall = if self.min_runs < self.runs { format!("{min_wall} to {wall}") } else { wall };
-        format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
+        format!("{text}  wall time   about {wall}, running {threads} at a time\n  results     {}\n", out.display())
     }
 }
 

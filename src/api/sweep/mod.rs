@@ -202,7 +202,7 @@ impl Plan {
                 self.report_damage(
                     path,
                     1,
-                    &format!("the file is now {QUARANTINED_JOURNAL}, and all runs are repeated"),
+                    &format!("the file was renamed to {QUARANTINED_JOURNAL}, and all runs will be repeated"),
                 );
             }
             if !path.join(journal::NAME).is_file()
@@ -226,9 +226,11 @@ impl Plan {
     pub(super) fn check_shardable(&self) -> Result<(), Error> {
         match self.campaign.sampling {
             Sampling::Fixed => Ok(()),
-            _ => Err(self
-                .scenario
-                .input_error("shards need fixed seeds: one cannot know when the others have enough".into())),
+            _ => Err(self.scenario.input_error(
+                "sharding requires a fixed set of seeds, because a shard cannot tell when the other shards have \
+                     run enough"
+                    .into(),
+            )),
         }
     }
 
@@ -263,7 +265,7 @@ impl Plan {
         }
         // Preparing a shard's directory for output would delete the shard's journal before it is read.
         if shards.iter().any(|shard| is_same_path(shard, destination.path())) {
-            return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
+            return Err(Error::input(format!("--out: {} is one of the input shards", destination.path.display())));
         }
         let directory = plan.prepare_directory(&destination, &provenance)?;
         plan.write_sweep(directory, aggregate, destination.long_table)
@@ -376,7 +378,7 @@ impl fmt::Debug for Sweep {
     }
 }
 
-const SHARD_SYNTAX_ERROR: &str = "needs the form I/N, like 1/4 for the first of four";
+const SHARD_SYNTAX_ERROR: &str = "expected I/N, such as 1/4 for the first of four shards";
 
 impl Shard {
     /// Creates shard `number`, counted from 1, out of `count` shards.
@@ -387,9 +389,11 @@ impl Shard {
     pub fn new(number: u32, count: u32) -> Result<Shard, Error> {
         match count {
             0 => Err(Error::input(SHARD_SYNTAX_ERROR)),
-            _ if u64::from(count) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
+            _ if u64::from(count) > MAX_RUNS => {
+                Err(Error::input(format!("the number of shards must be at most {MAX_RUNS}")))
+            }
             _ if (1..=count).contains(&number) => Ok(Shard { number, count }),
-            _ => Err(Error::input(format!("the shard number must be from 1 to {count}"))),
+            _ => Err(Error::input(format!("the shard number must be between 1 and {count}"))),
         }
     }
 

@@ -61,7 +61,7 @@ impl Scenario {
         let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.input_error(reason))?;
         let mut notices = campaign.loaded.texts_for_part(notices);
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
-            notices.push("a history is written only for a single run; --seed picks one".into());
+            notices.push("a history is written only for a single run; select one with --seed".into());
         }
         Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
     }
@@ -154,7 +154,7 @@ impl Plan {
         let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
         let file = self.scenario.cli_argument();
         let replay = self.replay_command(run.setting, run.seed);
-        let blame = if plugin::is_policy_failure(message) { "" } else { "a bug of the program: " };
+        let blame = if plugin::is_policy_failure(message) { "" } else { "internal error: " };
         Some(format!("{file}{setting}, seed {}: {blame}{message}; {replay}", run.seed))
     }
 
@@ -197,7 +197,7 @@ impl Plan {
         }
         if let Some((build, backup)) = directory.backup() {
             let (from, to) = (directory.path().display(), backup.display());
-            self.scenario.host.notify(&format!("note: {from} held results of {build}; they are now in {to}"));
+            self.scenario.host.notify(&format!("note: {from} contained results from {build}; moved them to {to}"));
         }
     }
 
@@ -298,9 +298,9 @@ pub(in crate::api) fn check_writable(path: &Path, overwrite: bool) -> Result<(),
     let reason = if path.is_dir() {
         "is a directory"
     } else if path.exists() && !overwrite && !is_provisional(path) {
-        "already exists; --force overwrites it"
+        "already exists; use --force to overwrite it"
     } else if folder.is_some_and(|folder| !folder.is_dir()) {
-        "there is no such directory"
+        "the parent directory does not exist"
     } else {
         return Ok(());
     };

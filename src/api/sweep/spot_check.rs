@@ -68,7 +68,11 @@ impl SpotCheck {
     pub fn verify(&self, run: &str) -> Result<(), Error> {
         let record = Codec::for_campaign(&self.plan.campaign).decode_current(run.as_bytes());
         let record = record.filter(|run| self.digests.contains_key(&(run.summary.setting, run.summary.seed)));
-        self.compare(&record.ok_or_else(|| Error::stored("a run is damaged, or is not one to repeat".into()))?.summary)
+        self.compare(
+            &record
+                .ok_or_else(|| Error::stored("a run record is corrupt, or is not part of this spot check".into()))?
+                .summary,
+        )
     }
 
     /// Repeats the runs in this process.
@@ -83,9 +87,9 @@ impl SpotCheck {
         }
         let names = Vec::from_iter(self.plan.campaign.loaded.settings[setting as usize].spec.policy_names());
         let message = format!(
-            "is not deterministic, or a library or file that it uses has changed: setting {setting} with seed {seed} gave \
-             another run when it was repeated. Take time and random draws from `cx`, and keep no state in libraries. \
-             {} discards the stored runs",
+            "is not deterministic, or a library or file that it uses has changed: repeating setting {setting} with \
+             seed {seed} produced a different run. Get time and randomness from `cx`, and keep no state in \
+             libraries. Use {} to discard the stored runs",
             self.force_hint
         );
         Err(Error::Bug(plugin::failure_message(&names.join("` or `"), &message)))

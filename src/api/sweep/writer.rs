@@ -102,13 +102,17 @@ impl Plan {
         let mut seen = std::collections::BTreeSet::new();
         let seed = self.campaign.seeds.0;
         let policies = self.campaign.loaded.settings.iter().map(|setting| setting.spec.policy_names()).enumerate();
-        let probes = policies.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
-            let message = format!(
-                "is not deterministic: two runs of setting {setting} with seed {seed} differ. Take time and random draws \
-                 from `cx`, keep no state in libraries, and do not depend on the order of a hash set"
-            );
-            (Job { setting, seed }, Error::Bug(plugin::failure_message(&Vec::from_iter(names).join("` or `"), &message)))
-        });
+        let probes =
+            policies.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
+                let message = format!(
+                    "is not deterministic: two runs of setting {setting} with seed {seed} differ. Get time and \
+                 randomness from `cx`, keep no state in libraries, and do not depend on hash set iteration order"
+                );
+                (
+                    Job { setting, seed },
+                    Error::Bug(plugin::failure_message(&Vec::from_iter(names).join("` or `"), &message)),
+                )
+            });
         probes.collect()
     }
 
@@ -148,7 +152,7 @@ impl Plan {
         let checks = &self.campaign.checks;
         let Job { setting, seed } = job;
         let Some(number) = self.campaign.loaded.settings.get(setting).map(|setting| setting.number) else {
-            return Err(self.scenario.input_error(format!("no setting {setting}")));
+            return Err(self.scenario.input_error(format!("unknown setting {setting}")));
         };
         let record = host.catch_unless_stopped(|| {
             let (config, _) = self.campaign.config(setting, seed)?;
@@ -233,7 +237,7 @@ impl SweepWriter {
                 return Err(interrupted_sweep_error(path, &provenance, &destination.force_hint).into());
             }
             Ok(None) if destination.existing == Existing::Resume && shard.is_none() && earlier.is_none() => {
-                let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
+                let reason = format!("nothing to resume: {} contains no interrupted sweep", path.display());
                 return Err(plan.stored_error(reason));
             }
             Ok(None) => OpenSweep::create(path, &plan.campaign, &header, permission)?,
@@ -241,7 +245,7 @@ impl SweepWriter {
             Err(Refusal::Journal(reason)) => return Err(plan.stored_error(reason)),
         };
         if let Some(line) = open_sweep.journal.lines().damaged_line() {
-            plan.report_damage(path, line, "the runs from there on are repeated");
+            plan.report_damage(path, line, "the runs from this line on will be repeated");
         }
         plan.report_previous_contents(&open_sweep.directory, destination);
         for run in open_sweep.folded.summaries() {
@@ -296,7 +300,9 @@ impl SweepWriter {
             self.round.binary_search_by_key(&(seed, setting as usize), |job| (job.seed, job.setting)).is_ok()
         };
         if !self.open_sweep.add_text_if(run, is_pending)? {
-            return Err(Error::stored("a run is damaged, from another scenario, or a duplicate".into()));
+            return Err(Error::stored(
+                "a run record is corrupt, belongs to another scenario, or is a duplicate".into(),
+            ));
         }
         self.missing -= 1;
         self.advance()
@@ -341,8 +347,7 @@ impl SweepWriter {
         let write = |text: String| replace(&path.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
         Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
             format!(
-                "interrupted: {} of {}{total} runs are done, {}/{REPORT} has their numbers; \
-                 {} continues it",
+                "interrupted after {} of {}{total} runs; partial results are in {}/{REPORT}; to resume, run {}",
                 aggregate.count(),
                 if sampling == Sampling::Fixed { "" } else { "at least " },
                 path.display(),
@@ -387,6 +392,6 @@ fn resume_hint(plan: &Plan, destination: &Destination) -> &'static str {
 impl Plan {
     pub(in crate::api) fn report_damage(&self, directory: &Path, line: usize, consequence: &str) {
         let path = directory.join(journal::NAME);
-        self.scenario.host.notify(&format!("{}:{line}: note: the line is damaged; {consequence}", path.display()));
+        self.scenario.host.notify(&format!("{}:{line}: note: the line is corrupt; {consequence}", path.display()));
     }
 }

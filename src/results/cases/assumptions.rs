@@ -73,8 +73,8 @@ impl CaseAssumptions {
 fn describe_keys(group: &ClientGroup) -> String {
     let keys = || pluralize(group.keys.count().unwrap_or(0), "key");
     match (&group.arrival, &group.keys) {
-        (Arrival::Trace(_), _) => "the keys of a trace".into(),
-        (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, equally likely", keys()),
+        (Arrival::Trace(_), _) => "keys from a trace".into(),
+        (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, uniform", keys()),
         (_, KeyChoice::Zipf(zipf)) if group.scrambled => format!("{}, scrambled Zipf {}", keys(), zipf.exponent),
         (_, KeyChoice::Zipf(zipf) | KeyChoice::Latest(zipf)) => format!("{}, Zipf {}", keys(), zipf.exponent),
         (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), with_commas(hot.hot.into())),

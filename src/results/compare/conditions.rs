@@ -91,8 +91,8 @@ impl TestConditions {
     /// the age of stale data grow with the length of a run.
     pub fn find_confounder(&self, metric: &Metric) -> Option<&'static str> {
         match self.settle {
-            _ if self.duration_differs => Some("other duration"),
-            Some([old, new]) if new != old && metric.is_of_the_whole_run() => Some("other `settle`"),
+            _ if self.duration_differs => Some("different duration"),
+            Some([old, new]) if new != old && metric.is_of_the_whole_run() => Some("different `settle`"),
             _ => None,
         }
     }
@@ -116,37 +116,37 @@ impl TestConditions {
                         && measurement.has_no_more_events =>
                 {
                     measurement.row.verdict = NoChangeSeen;
-                    measurement.row.reason = "lower under more load".into();
+                    measurement.row.reason = "lower only because of higher load".into();
                     measurement.row.reason_is_size = false;
                     continue;
                 }
-                (Better, Some(differences)) => format!("other {differences}"),
+                (Better, Some(differences)) => format!("different {differences}"),
                 (Worse, _) if measurement.subject == MeasureKind::Throughput && self.load_differs => {
-                    "other load".into()
+                    "different load".into()
                 }
                 // In a shorter run, the same number of harmed operations is a larger share.
                 (Worse, _)
                     if self.duration_differs && (measurement.has_same_events || measurement.has_only_higher_rate) =>
                 {
-                    "other duration".into()
+                    "different duration".into()
                 }
-                (Worse, _) if self.duration_differs && self.has_more_random_faults => "other duration".into(),
-                (Worse, _) if self.load_differs && measurement.has_only_higher_rate => "other load".into(),
+                (Worse, _) if self.duration_differs && self.has_more_random_faults => "different duration".into(),
+                (Worse, _) if self.load_differs && measurement.has_only_higher_rate => "different load".into(),
                 (Worse, _) if measurement.subject.needs_settle() && new_settle < old_settle => {
-                    "new had a shorter `settle`".into()
+                    "shorter `settle` in new".into()
                 }
                 (Better, _) if measurement.subject.needs_settle() && new_settle > old_settle => {
                     if self.only_settle_differs {
                         measurement.row.verdict = NoChangeSeen;
-                        measurement.row.reason = "new only had a longer `settle`".into();
+                        measurement.row.reason = "only due to a longer `settle`".into();
                         measurement.row.reason_is_size = false;
                         continue;
                     }
-                    "new had a longer `settle`".into()
+                    "longer `settle` in new".into()
                 }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
                 (Better, _) if measurement.subject == MeasureKind::RecoveryTime && repairs_less => {
-                    "less is repaired by then".into()
+                    "may reflect less repair".into()
                 }
                 _ => continue,
             };

@@ -74,9 +74,9 @@ impl Drift {
         if let Some(shift) = self.largest_change(|metric| main_metrics.contains(metric)) {
             return format!("The largest change among {MAIN_METRICS_LABEL}: {}.", shift.describe());
         }
-        let unchanged = format!("The {MAIN_METRICS_LABEL} that both have are the same.");
+        let unchanged = format!("The {MAIN_METRICS_LABEL} are unchanged wherever both results have them.");
         match self.largest_change(|_| true) {
-            Some(shift) => format!("{unchanged} The largest change of another metric: {}.", shift.describe()),
+            Some(shift) => format!("{unchanged} The largest change among other metrics: {}.", shift.describe()),
             None => unchanged,
         }
     }

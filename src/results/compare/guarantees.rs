@@ -163,7 +163,7 @@ pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Prope
             let reason = if is_local { "local quorums no longer overlap" } else { "their quorums no longer overlap" };
             (Property::ReadYourWrites, reason)
         } else if classes.iter().any(|(writer, _)| weakened(writer).is_some()) {
-            (Property::Regular, "their quorums no longer overlap those of some writers")
+            (Property::Regular, "their read quorums no longer overlap some clients' write quorums")
         } else {
             continue;
         };
@@ -206,7 +206,10 @@ pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     threats
         .map(|threat| {
             let prefix = if old_long_run.has(threat) { "sooner in new" } else { "only in new" };
-            format!("{prefix}: {}, but not within these runs; longer ones lose guarantees", threat.reason())
+            format!(
+                "{prefix}: {}; these runs are too short to trigger this, but longer runs would lose guarantees",
+                threat.reason()
+            )
         })
         .collect()
 }

@@ -45,7 +45,7 @@ fn diff_json(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {
         return;
     }
     if let Some(new) = reorder_like(old, new) {
-        edits.push(format!("{path} in another order"));
+        edits.push(format!("{path} reordered"));
         return diff_json(path, old, &new, edits);
     }
     let (Some(old), Some(new)) = (children(old), children(new)) else {

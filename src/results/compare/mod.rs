@@ -197,7 +197,8 @@ record! {
 /// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.
 type NoteIndex = BTreeMap<String, (usize, BTreeSet<String>)>;
 
-const DRILLS_NOTE: &str = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
+const DRILLS_NOTE: &str = "harms are counted from the start of the fault, over the period that both drills cover; \
+                           latencies are measured during the fault unless a window is named";
 
 impl Changes {
     /// Returns violated if any row is worse. Otherwise returns inconclusive if any row is undecided, there are no rows
@@ -224,13 +225,13 @@ impl Changes {
                 "Undecided: a sweep has not finished".into()
             }
             _ if self.is_identical() && self.recounted => {
-                "The same events, which the two builds count differently".into()
+                "Same events, but the two builds count them differently".into()
             }
             _ if self.is_identical() => "Identical: the same events and the same values".into(),
             Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical | ChangeVerdict::Changed) => {
                 if self.also_changed.is_empty() { "No change seen" } else { "Nothing got worse for clients" }.into()
             }
-            Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{tally}, none seen to be worse"),
+            Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{tally}, no regression detected"),
             Some(ChangeVerdict::Worse | ChangeVerdict::Undecided) => tally,
         }
     }
@@ -248,11 +249,11 @@ impl Changes {
     /// Returns a caveat about what this number of seeds cannot show.
     pub(crate) fn caveat(&self) -> Option<String> {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
-        let more_seeds_hint = if has_outlier { " More seeds may decide." } else { "" };
+        let more_seeds_hint = if has_outlier { " More seeds may give a verdict." } else { "" };
         let caveat = match self.seeds.0 {
-            _ if self.is_identical() => "With other seeds the runs may differ.".into(),
+            _ if self.is_identical() => "The runs may differ with other seeds.".into(),
             ..MIN_SEEDS => {
-                format!("A verdict on numbers needs {MIN_SEEDS} seeds on both sides, and rare harms need 80.")
+                format!("Comparing metrics requires {MIN_SEEDS} seeds on both sides, and 80 for rare harms.")
             }
             seeds => few_seeds_warning(seeds)
                 .map_or(more_seeds_hint.trim_start().into(), |warning| format!("{warning}.{more_seeds_hint}")),
@@ -292,8 +293,9 @@ impl Changes {
 
         let [old, new] = names;
         let warnings = BTreeSet::from_iter(comparisons.iter().flat_map(|comparison| comparison.warnings.clone()));
-        let left_out =
-            only_new.into_iter().map(|name| Omission::new(name, "it is only in new", OmissionKind::ExcludedByUser));
+        let left_out = only_new
+            .into_iter()
+            .map(|name| Omission::new(name, "it exists only in the new results", OmissionKind::ExcludedByUser));
         let mut changes = Changes {
             old,
             new,
@@ -321,7 +323,7 @@ impl Changes {
             changes.rows.push(missing_runs_row(name, "missing in new".into()));
         }
         if let failed @ 1.. = sides[1].failed_run_count() {
-            let reason = format!("the program or a policy failed in {} of new", pluralize(failed, "run"));
+            let reason = format!("internal or policy error in {} of the new results", pluralize(failed, "run"));
             changes.rows.push(missing_runs_row("", reason));
         }
         Ok(changes)
@@ -371,7 +373,7 @@ fn missing_runs_row(setting: &str, reason: String) -> Change {
 
 fn no_common_setting_error(names: &[String; 2], settings: &[Vec<StoredSetting>; 2]) -> StoredError {
     let [old, new] = [0, 1].map(|side| match &settings[side][..] {
-        [] => format!("{} has no finished run", names[side]),
+        [] => format!("{} has no finished runs", names[side]),
         [only] if only.name.is_empty() => format!("{} has no axes", names[side]),
         several => format!("{} has {}", names[side], truncated_list(several.iter().map(|setting| &*setting.name), 3)),
     });

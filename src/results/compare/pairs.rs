@@ -148,7 +148,7 @@ impl<'a> PairedRuns<'a> {
         if worst_new > 0.0 {
             measurement.worst_run = Some((
                 seed,
-                format!("{seed_label} {seed}: {}, worst old {}", format_value(worst_new), format_value(worst_old)),
+                format!("{seed_label} {seed}: {}, worst old run {}", format_value(worst_new), format_value(worst_old)),
             ));
         }
         measurement.has_outlier = self.has_harm_outlier(kind, is_count);
@@ -321,7 +321,8 @@ impl<'a> PairedRuns<'a> {
 
         let longest_old = self.runs[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
         let outlier = self.find_outlier(finite_time, OUTLIER_FACTOR * longest_old);
-        measurement.add_outlier(outlier, |ms| format!("{}, worst old {}", duration_ms(ms), duration_ms(longest_old)));
+        measurement
+            .add_outlier(outlier, |ms| format!("{}, worst old run {}", duration_ms(ms), duration_ms(longest_old)));
         // If few runs have a fault or recover from it, few pairs have this duration. Drop the row in that case, since
         // more seeds are unlikely to give it a verdict.
         let has_enough_seeds = measurement.row.seeds >= MIN_SEEDS.min(self.pairs.len());
@@ -342,7 +343,7 @@ impl<'a> PairedRuns<'a> {
         measurement.family = RowFamily::from_metric(&Metric::Throughput(MetricOp::Ops));
         let outlier = self.find_outlier(negated, -min_old / OUTLIER_FACTOR);
         measurement.add_outlier(outlier, |rate| {
-            format!("{}/s, worst old {}/s", compact_number(-rate), compact_number(min_old))
+            format!("{}/s, worst old run {}/s", compact_number(-rate), compact_number(min_old))
         });
         Some(measurement)
     }
@@ -448,7 +449,7 @@ impl<'a> PairedRuns<'a> {
         let outlier = self.find_outlier(|run| slow.fraction_if_enough(run), limit);
         measurement.add_outlier(outlier, |max_new| {
             format!(
-                "{} over {}, worst old {}",
+                "{} slower than {}, worst old run {}",
                 precise_percent(max_new),
                 duration_ms(slow.above_ms),
                 precise_percent(max_old)

@@ -291,7 +291,9 @@ fn describe_change(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVe
         ([0, new @ (1..)], _) => Some(format!("{unfinished_label} in {}", pluralize(new, "run"))),
         ([old @ (1..), 0], _) => Some(format!("{unfinished_label} in {}", pluralize(old, "old run"))),
         ([old @ (1..), new], _) => Some(format!("{unfinished_label} in {} and {old} old", pluralize(new, "new run"))),
-        _ if cells.is_some_and(|[_, new]| new.dominant_failure_rate().is_some()) => Some("failures reach it".into()),
+        _ if cells.is_some_and(|[_, new]| new.dominant_failure_rate().is_some()) => {
+            Some("too many failures to measure".into())
+        }
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
         (_, [Some(old), Some(new)]) => match reported_values([old, new], *cells) {
             ([0.0, _], _) => None,

@@ -36,9 +36,9 @@ const LASTING_RESURRECTIONS_FORMAT: u64 = 14;
 fn resurrection_counting_note(old_format: u64, new_format: u64) -> Option<&'static str> {
     let lies_between = |format: u64| (old_format < format) != (new_format < format);
     if lies_between(UNREAD_RESURRECTIONS_FORMAT) {
-        Some("before version 0.8, a delete that returned was counted only if a client read it")
+        Some("before version 0.8, resurrected data was counted only if a client read it")
     } else if lies_between(LASTING_RESURRECTIONS_FORMAT) {
-        Some("before version 0.13, a removed item in a stale read counted as a delete that returned")
+        Some("before version 0.13, a removed item in a stale read was counted as resurrected data")
     } else {
         None
     }
@@ -49,7 +49,7 @@ fn has_faults(setting: &StoredSetting) -> bool {
     has_random_faults(spec) || spec.script.iter().any(|step| step.action.is_fault())
 }
 
-const COUNTED_DIFFERENTLY: &str = "the two builds count them differently, so run the baseline again";
+const COUNTED_DIFFERENTLY: &str = "the two builds count this differently, so rerun the baseline";
 
 /// The comparison of one setting's old and new runs.
 pub(super) struct SettingComparison<'a> {
@@ -101,7 +101,7 @@ impl<'a> SettingComparison<'a> {
         }
         let notes = conditions
             .describe_differences()
-            .map(|differences| format!("the runs differ in {differences}, so no row counts as better"));
+            .map(|differences| format!("the runs differ in {differences}, so no row is reported as better"));
         let seeds = pairs.pairs.len();
         let rows = pairs.harm_and_recovery_rows();
         let mut comparison = SettingComparison {
@@ -120,7 +120,7 @@ impl<'a> SettingComparison<'a> {
         comparison.notes.extend(stranded_note);
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDE_NAMES[index]) {
             comparison.notes.push(format!(
-                "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
+                "{side} has more seeds; unpaired runs count only if many of them show a harm, or if they lose data"
             ));
         }
 
@@ -163,7 +163,8 @@ impl<'a> SettingComparison<'a> {
         for (side, name) in self.sides.iter().zip(SIDE_NAMES) {
             if has_parts && (side.journal.is_none() || side.results.manifest().format() < 9) {
                 self.notes.push(format!(
-                    "not compared: regions, and most metrics of windows and groups; {name} does not store them"
+                    "not compared: regions, and most per-window and per-group metrics; the {name} results do not \
+                     include them"
                 ));
             }
         }
@@ -178,7 +179,10 @@ impl<'a> SettingComparison<'a> {
             let missing_sides =
                 (0..2).filter(|side| pooled[*side].is_none() && matches!(sides[*side].results, Results::Sweep(_)));
             self.notes.extend(missing_sides.map(|side| {
-                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDE_NAMES[side])
+                format!(
+                    "the {} results have no per-run latency histograms; rerun the sweep with this version",
+                    SIDE_NAMES[side]
+                )
             }));
             for q in QUANTILES {
                 let values = [0, 1].map(|side| match &pooled[side] {
@@ -204,7 +208,7 @@ impl<'a> SettingComparison<'a> {
         if !too_few.is_empty() {
             self.notes.push(format!("too few operations to compare {}", too_few.join(", ")));
         } else if self.rows.len() == initial_rows {
-            self.notes.push("no latencies to compare: the runs are samples, or have too few answers".into());
+            self.notes.push("no latencies to compare: the runs are sampled, or have too few responses".into());
         }
     }
 
@@ -259,7 +263,7 @@ impl<'a> SettingComparison<'a> {
             }
         }
         for ((property, reason), groups) in groups_by_loss {
-            let scope = format!(" for the clients {}", truncated_list(affected_groups(property, &groups, pairs), 3));
+            let scope = format!(" for clients {}", truncated_list(affected_groups(property, &groups, pairs), 3));
             self.record_lost_guarantee(property, &scope, &reason, pairs);
         }
         self.add_lost_overlaps(old, new, pairs);
@@ -275,12 +279,7 @@ impl<'a> SettingComparison<'a> {
             return;
         }
         for ((property, reason), groups) in lost_overlaps(old, new) {
-            self.record_lost_guarantee(
-                property,
-                &format!(" for the clients {}", truncated_list(groups, 3)),
-                reason,
-                pairs,
-            );
+            self.record_lost_guarantee(property, &format!(" for clients {}", truncated_list(groups, 3)), reason, pairs);
         }
     }
 
@@ -289,7 +288,7 @@ impl<'a> SettingComparison<'a> {
         let lifetimes = [old, new].map(|spec| Some(tombstone_lifetime(spec)?.as_ms()));
         let mut measurement = pairs.untested_row(MeasureKind::Guarantee, "tombstones kept for", "ms", lifetimes);
         measurement.row.lost_guarantee = Some(format!(
-            "an outage within the hint window of {} can undo a delete, since tombstones now expire sooner",
+            "an outage within the hint window of {} can resurrect deleted data, because tombstones now expire sooner",
             duration_ms(window.as_ms())
         ));
         self.rows.push(measurement);
@@ -323,7 +322,7 @@ impl<'a> SettingComparison<'a> {
             self.rows.push(measurement);
         };
         if let Some(copies @ [old, new]) = reduced_write_quorum(old, new) {
-            let reason = format!("an acknowledgement waits for fewer copies, {new} instead of {old}");
+            let reason = format!("writes are acknowledged by fewer replicas, {new} instead of {old}");
             add_loss("copies waited for", copies, reason);
         }
         if let Some((measure, counts @ [old, new])) = reduced_replication(old, new) {
@@ -333,8 +332,8 @@ impl<'a> SettingComparison<'a> {
         // requests repair them much sooner than they would in a real cluster.
         let counts @ [old_repairs, new_repairs] = [old, new].map(count_background_repairs);
         if old_repairs > 0 && new_repairs == 0 {
-            let reason = "without hints and anti-entropy, a replica lacks a missed write until its key is repaired by \
-                          hand, read or written again";
+            let reason = "without hints and anti-entropy, a replica that misses a write stays stale until the key is \
+                          read, rewritten or manually repaired";
             add_loss("kinds of background repair", counts, reason.into());
         }
     }
@@ -353,8 +352,8 @@ impl<'a> SettingComparison<'a> {
             self.rows.len() - 1
         });
         self.rows[index].row.lost_guarantee.get_or_insert(match CheckHarmKind::from_property(property) {
-            Some(harm) => format!("{}{scope}, since {reason}", harm.declaration().risk),
-            None => format!("`{}` can be violated{scope}, since {reason}", property.name()),
+            Some(harm) => format!("{}{scope}, because {reason}", harm.declaration().risk),
+            None => format!("`{}` can be violated{scope}, because {reason}", property.name()),
         });
     }
 
@@ -399,7 +398,9 @@ impl<'a> SettingComparison<'a> {
                 {
                     "the runs need a `settle` of at least 1s"
                 }
-                _ if row.old.is_none() && is_older_format => "the old results are of an earlier format, and lack it",
+                _ if row.old.is_none() && is_older_format => {
+                    "the old results use an earlier format that does not include it"
+                }
                 _ if row.old == row.new => return true,
                 MeasureKind::Harm(_) | MeasureKind::Unrecovered | MeasureKind::ReplicaRestoreTime
                     if only_builds_differ && (*has_same_events || difference.is_some()) =>
@@ -426,9 +427,10 @@ impl<'a> SettingComparison<'a> {
             new.clients.iter().map(|group| &*group.name).filter(|name| !self.conditions.old_names.contains_key(*name))
         {
             if has_unmatched_old {
-                self.not_compared.push(undecided_group_row(name, "no old group has its name, or its keys and load"))
+                self.not_compared
+                    .push(undecided_group_row(name, "no old group has the same name, or the same keys and load"))
             } else {
-                self.notes.push(format!("not compared by themselves: the clients {name}"))
+                self.notes.push(format!("not compared separately: client group {name}"))
             }
         }
     }
@@ -441,13 +443,16 @@ impl<'a> SettingComparison<'a> {
         let specs = self.settings.map(|setting| setting.spec.as_ref());
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
-            let explanation = "sweeps store them since version 0.7, and more than 32 since version 0.9";
+            let explanation =
+                "sweeps store per-group metrics since version 0.7, and for more than 32 groups since version 0.9";
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| match_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
             self.not_compared.extend(
-                changed.map(|[_, new]| undecided_group_row(&new.name, "they have changed, and are not stored")),
+                changed.map(|[_, new]| {
+                    undecided_group_row(&new.name, "the group changed, but its metrics are not stored")
+                }),
             );
-            return self.notes.push(format!("not compared: single groups of clients; {explanation}"));
+            return self.notes.push(format!("not compared: individual client groups; {explanation}"));
         }
         for name in new {
             let is_matched = specs.contains(&None) || self.conditions.old_names.contains_key(name);

@@ -22,7 +22,7 @@ pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<Str
         return None;
     }
     Some(format!(
-        "not compared: {} (`lost.stranded`), which versions before 0.14 did not count; run the baseline again",
+        "not compared: {} (`lost.stranded`), which versions before 0.14 did not count; rerun the baseline",
         pluralize(excluded, "lost write")
     ))
 }

@@ -118,7 +118,7 @@ pub(super) fn reported_values(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f6
     let change = |[old, new]: [f64; 2]| if old == new { 0.0 } else { (new - old).abs() / (new + old) };
     match agreeing_values(means, cells) {
         Some(values) if 2.0 * change(values) >= change(means) => (values, ""),
-        _ => (means, " in the mean of the runs"),
+        _ => (means, " in the per-run mean"),
     }
 }
 
@@ -143,7 +143,7 @@ impl Measurement {
             *value = value.map(|mean| if has_unfinished { f64::INFINITY } else { mean });
         }
         if self.has_unfinished.contains(&true) && !row.reason.is_empty() {
-            row.reason += " where both runs got there";
+            row.reason += " in seeds where both runs recovered";
         }
     }
 
@@ -254,14 +254,14 @@ impl Measurement {
 
         let description = if failures_reach && before.dominant_failure_rate().is_some() && new.is_finite() && new > old
         {
-            format!("successes took {}, and now {}", with_unit(old, Unit::Ms), with_unit(new, Unit::Ms))
+            format!("latency of successes rose from {} to {}", with_unit(old, Unit::Ms), with_unit(new, Unit::Ms))
         } else if failures_reach && has_more_failures && mean > 0.0 {
-            "failures reach it".into()
+            "too many failures to measure".into()
         } else if !failures_reach && has_fewer_failures && mean <= 0.0 {
-            "failures no longer reach it".into()
+            "no longer too many failures".into()
         } else {
             format!(
-                "{} of operations failed, and now {}",
+                "failure rate went from {} to {}",
                 precise_percent(before.failure_rate),
                 precise_percent(after.failure_rate)
             )
@@ -280,7 +280,7 @@ impl Measurement {
 
     fn worse_reason(&mut self, trend: Trend) -> String {
         match (trend.size, self.take_worst_run()) {
-            (Some(size), Some(run)) => format!("{size} (most in {run})"),
+            (Some(size), Some(run)) => format!("{size} (worst in {run})"),
             (Some(text), None) | (None, Some(text)) => text,
             (None, None) => String::new(),
         }
@@ -309,7 +309,7 @@ impl Measurement {
             self.row.at_most = Some(bound / old - 1.0);
             return format!("at most {}", format_signed_percent(baseline, bound));
         }
-        "no bound".into()
+        "no upper bound".into()
     }
 }
 

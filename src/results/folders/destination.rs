@@ -78,7 +78,7 @@ impl FolderRequest<'_> {
             (Some(out), Some(name)) => ChosenFolder {
                 path: out.join(name),
                 occupied: None,
-                force_advice: format!("{FORCE}, which renews all of this suite in {},", out.display()),
+                force_advice: format!("{FORCE} (which regenerates the whole suite in {})", out.display()),
             },
             (None, name) => self.resolve_in(&default_folder(name.unwrap_or(runs.scenario)), runs),
         }
@@ -97,7 +97,7 @@ impl FolderRequest<'_> {
         // A plain `--force` targets the default folder, and in a suite those of all scenarios.
         let options = format!("`--out {} {FORCE}`", quoted(&path.to_string_lossy()));
         let force_advice = if self.name_in_suite.is_some() {
-            format!("{options}, with this scenario alone,")
+            format!("{options} (with only this scenario)")
         } else if path != default_path {
             options
         } else {

@@ -73,13 +73,15 @@ impl<'a> FolderContents<'a> {
             _ if self.is_effectively_empty => None,
             Some(manifest) if manifest.is_superseded_by(self.runs) => None,
             Some(manifest) => manifest.describe_mismatch(self.runs),
-            None => Some("other files".into()),
+            None => Some("unrelated files".into()),
         };
 
         if let Some(conflict) = conflict {
             let suffix = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
-            let reason =
-                format!("holds {conflict}{suffix}; {force_advice} overwrites them, --out names another directory");
+            let reason = format!(
+                "contains {conflict}{suffix}; use {force_advice} to overwrite them, or --out to choose another \
+                     directory"
+            );
             return Err(OutputError { path: self.path.into(), reason });
         }
         if self.has_interrupted_sweep {
@@ -102,7 +104,8 @@ impl<'a> FolderContents<'a> {
             Err(error) => Err(OutputError {
                 path: self.path.into(),
                 reason: format!(
-                    "holds results of another build, which cannot be moved aside ({error}); {force_advice} overwrites them"
+                    "contains results from another build that cannot be backed up ({error}); use {force_advice} to \
+                     overwrite them"
                 ),
             }),
         }
@@ -132,22 +135,24 @@ impl<'a> FolderContents<'a> {
 
 /// Formats the note printed when a command overwrites earlier results.
 pub(crate) fn replacement_note(losses: &str, folder: &Path) -> String {
-    format!("note: this replaces {losses} in {}", folder.display())
+    format!("note: overwriting {losses} in {}", folder.display())
 }
 
 /// Returns the error for an interrupted sweep that blocks `runs`, including the ways to proceed.
 pub(crate) fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
     let reason = match journal::read_provenance(&path.join(journal::NAME)) {
         Ok(found) if found.build() != Build::current() => format!(
-            "holds an interrupted sweep of {}; merge --partial writes its finished runs as results, \
-             {force_advice} discards them",
+            "contains an interrupted sweep from {}; use merge --partial to write results for its finished runs, or \
+             {force_advice} to discard them",
             found.build()
         ),
         Ok(found) if found.differs(runs).is_some() => format!(
-            "holds an interrupted sweep of other runs; {force_advice} discards it, --out names another directory. \
-             To continue it, repeat its own command (`sweep`, `choose` and `drill` need --resume)"
+            "contains a different, interrupted sweep; use {force_advice} to discard it, or --out to choose another \
+             directory. To continue it, repeat its original command (`sweep`, `choose` and `drill` need --resume)"
         ),
-        Ok(_) | Err(_) => format!("holds an interrupted sweep; --resume continues it, {force_advice} starts over"),
+        Ok(_) | Err(_) => {
+            format!("contains an interrupted sweep; use --resume to continue it, or {force_advice} to start over")
+        }
     };
     OutputError { path: path.into(), reason }
 }

@@ -318,10 +318,10 @@ impl<'a> MetricReader<'a> {
         let results_label = if self.manifest.has_current_format() {
             "these results".into()
         } else {
-            format!("results of {}", self.manifest.build())
+            format!("results from {}", self.manifest.build())
         };
-        InputError::new(format!("{results_label} lack {subject}"))
-            .hint(format!("to store it: {}", self.rerun_command(options)))
+        InputError::new(format!("{results_label} do not include {subject}"))
+            .hint(format!("to store it, run: {}", self.rerun_command(options)))
     }
 
     /// Returns the command that repeats the runs with additional options, without overwriting these results.

@@ -142,7 +142,7 @@ impl MetricReader<'_> {
         if let Some(first) = missing.first() {
             let series = serde_json::json!([&self.declared_series[..], &missing].concat()).to_string();
             return Err(self
-                .not_stored_error(&format!("`{first}` over time"), &assignments(&[("series".into(), series)]))
+                .not_stored_error(&format!("a time series of `{first}`"), &assignments(&[("series".into(), series)]))
                 .into());
         }
         Ok(queries
@@ -171,17 +171,17 @@ pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
     };
     let mut factors = (0..6).flat_map(|power| [1, 2, 3, 5].map(|digit| digit * 10usize.pow(power)));
     let advice = match factors.find(suffices) {
-        Some(1) => "the last one has fewer".into(),
+        Some(1) => "the last bucket has fewer".into(),
         Some(factor) if factor < sparse_run.len() => {
             format!(
-                "measure.bucket={} would do",
+                "set measure.bucket={}",
                 duration_text(Span((sparse_run[0].to_ms * 1e6).round() as u64 * factor as u64))
             )
         }
-        _ => "runs have too few for two buckets; raise `duration` or the rate".into(),
+        _ => "the runs have too few samples to fill two buckets; increase `duration` or the rate".into(),
     };
     Some(format!(
-        "{} needs {} samples in a bucket: {advice}",
+        "{} needs {} samples per bucket: {advice}",
         query.metric,
         crate::measure::humanize::with_commas(*needed)
     ))

@@ -183,7 +183,7 @@ fn aggregation_suffix(over: Option<Over>) -> String {
         None | Some(Over::Each) => String::new(),
         Some(Over::Mean) => " (mean)".into(),
         Some(Over::Median) => " (median)".into(),
-        Some(Over::Some) => " in some seed".into(),
-        Some(Over::Share(fraction)) => format!(" in {} of the seeds", exact_with_unit(fraction, Unit::Fraction)),
+        Some(Over::Some) => " in at least one seed".into(),
+        Some(Over::Share(fraction)) => format!(" in {} of seeds", exact_with_unit(fraction, Unit::Fraction)),
     }
 }

@@ -70,15 +70,15 @@ fn prepare_directory(
 
     if existing == Existing::Overwrite {
         if !earlier.is_null() {
-            notify(&replacement_note("the nines of another scenario or seed", path));
+            notify(&replacement_note("the `nines` results of a different scenario or seed", path));
         }
         return Ok(());
     }
     if sorted_entries(path).map_err(output_error(path))?.iter().all(|name| is_ignorable(name)) {
         return Ok(());
     }
-    let reason =
-        "has other files than the nines of this scenario and seed; --force overwrites them, -o names another directory";
+    let reason = "contains files other than the `nines` results for this scenario and seed; use --force to \
+                  overwrite them, or -o to choose another directory";
     Err(OutputError { path: path.into(), reason: reason.into() }.into())
 }
 

@@ -88,13 +88,11 @@ impl Scenario {
         let budget = self.goal.budget.unwrap_or(DEFAULT_BUDGET);
         if !(MIN_PRECISION..=1.0).contains(&precision) {
             return Err(
-                self.input_error(format!("the precision of nines is from 0.1% to 100%, like 20% (got {precision})"))
+                self.input_error(format!("precision must be between 0.1% and 100%, such as 20%, got {precision}"))
             );
         }
         if !(2..=MAX_EPISODES).contains(&budget) {
-            return Err(
-                self.input_error(format!("the budget of nines is from 2 to {MAX_EPISODES} episodes (got {budget})"))
-            );
+            return Err(self.input_error(format!("budget must be between 2 and {MAX_EPISODES} episodes, got {budget}")));
         }
         let (loaded, seeds) = self.load_validated()?;
         let has_check = self.goal.precision.is_some() || self.goal.budget.is_some();
@@ -102,7 +100,10 @@ impl Scenario {
             (seed, last) if seed == last => {
                 Ok((loaded, EpisodeOptions { simulate_episodes: has_check, precision, budget, seed }))
             }
-            _ => Err(self.input_error("nines take one seed, which draws the ring and all episodes".into())),
+            _ => {
+                Err(self
+                    .input_error("`nines` requires a single seed, which determines the ring and all episodes".into()))
+            }
         }
     }
 
